@@ -1,8 +1,10 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Plugin } from 'vite';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { chooseSeed } from './test/runner/seed.mjs';
+import { notInSample, testFiles } from './test/runner/test-files.mjs';
 import { isSample } from './test/support/sample.ts';
 
 /**
@@ -17,33 +19,16 @@ const longest = [
   ...['unit/runtime/threads', 'cluster/install', 'cluster/cli', 'cluster/migration-page'],
 ];
 
-/**
- * Files that `npm test` leaves out, because they take long, and cheaper tests or the simulations cover their main
- * behaviour. `npm run test:full` runs them, and so does `npm test` with their path.
- */
-const notInSample: Readonly<Record<string, readonly string[]>> = {
-  cluster: [
-    // Short versions of campaigns. `faults` and `upgrade` remain in the sample.
-    ...['bench-smoke', 'damage', 'failover', 'heavy', 'kills', 'linearizability', 'migration', 'overload'],
-    ...['compose', 'crontabs', 'dead-names', 'few-files', 'generated-clients', 'open-files', 'output-events'],
-    ...['etcd', 'follow-and-stop', 'small-disk', 'survivors', 'thread-deaths'],
-    ...['brokers', 'crash', 'cron-switch', 'fleet-switch', 'events', 'launches', 'policies'],
-    ...['dead-mount', 'migration-page', 'not-started', 'retention', 'top', 'unwritable-log'],
-  ],
-  simulation: ['boundaries', 'campaigns', 'fleet-storm', 'mutants'],
-  web: [
-    // `edit`, `jobs`, `login`, `overview`, `run` and `tasks` remain in the sample.
-    ...['accessibility', 'foreign-pages', 'frame', 'job', 'many-jobs', 'nodes', 'pauses', 'problems', 'rehearsal'],
-    ...['rollout', 'run-with', 'runs', 'schedule', 'settings', 'single-sign-on', 'why'],
-  ],
-};
+// `npm test` has already chosen a seed, but `npx vitest` hasn't.
+if (process.env.TEST_SEED === undefined) {
+  process.env.TEST_SEED = chooseSeed();
+  console.log(`TEST_SEED=${process.env.TEST_SEED}`);
+}
 
 const folder = path.join(import.meta.dirname, 'test');
-const isLeftOut = (file: string): boolean =>
-  isSample && notInSample[path.dirname(file)]?.includes(path.basename(file, '.test.ts')) === true;
-const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
-  (file) => file.endsWith('.test.ts') && !isLeftOut(file),
-);
+const files = testFiles()
+  .filter((file) => !(isSample && notInSample.includes(file)))
+  .map((file) => path.relative('test', file));
 
 /**
  * The files of a project share a process and its loaded modules, because starting a process and loading the modules
@@ -56,7 +41,7 @@ const projectOf = (file: string): string => {
   if (readFileSync(path.join(folder, file), 'utf8').includes('vi.mock(')) return 'mocked';
   if (file.startsWith('web/')) return 'web';
   if (/^(?:cluster|api|conformance)\//.test(file)) return 'nodes';
-  return /^unit\/(?:executor|http|shell)\//.test(file) ? 'programs' : 'functions';
+  return /^unit\/(?:executor|http|runner|shell)\//.test(file) ? 'programs' : 'functions';
 };
 /** In the order in which they start. */
 const projects: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {
@@ -83,7 +68,7 @@ class LongestFirst extends BaseSequencer {
 
 /**
  * Loads the compiled modules in `dist` instead of the sources. Node.js runs them faster than Vitest, which transforms
- * each module, and looks up every access to an import. Only `bin/test.mjs` sets this variable, because it compiles the
+ * each module, and looks up every access to an import. Only `npm test` sets this variable, because it compiles the
  * sources first.
  */
 const compiledModules: Plugin = {
@@ -109,7 +94,7 @@ export default defineConfig({
     }),
     // All projects, and later runs, share the transformed modules.
     experimental: { fsModuleCache: true },
-    setupFiles: ['test/support/processor-time.ts'],
+    setupFiles: ['test/support/processor-time.ts', 'test/support/seed-properties.ts'],
     testTimeout: 30_000,
     hookTimeout: 60_000,
     expect: { poll: { timeout: 20_000 } },

@@ -93,15 +93,16 @@ async function runVitest(args, environment) {
   return endOfGroup(child);
 }
 
+export const endSignals = ['SIGHUP', 'SIGINT', 'SIGTERM'];
+
 /**
  * Returns the exit code of a process that leads its own process group (`detached`). A signal that ends this process
  * ends the whole group, because a simulation never handles messages, and vitest's worker would continue without vitest.
  */
 export async function endOfGroup(child) {
   const endGroup = () => process.kill(-child.pid, 'SIGTERM');
-  const signals = ['SIGHUP', 'SIGINT', 'SIGTERM'];
-  for (const signal of signals) process.on(signal, endGroup);
+  for (const signal of endSignals) process.on(signal, endGroup);
   const [status] = await once(child, 'exit');
-  for (const signal of signals) process.off(signal, endGroup);
+  for (const signal of endSignals) process.off(signal, endGroup);
   return status ?? 1;
 }

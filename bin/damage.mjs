@@ -17,6 +17,6 @@ const options = readOptions('npm run damage -- [options]', {
 });
 await runTests('test/cluster/damage.test.ts', {
   DAMAGE_POSITIONS: options.positions,
-  DAMAGE_SEED: options.seed,
+  TEST_SEED: options.seed,
   ...(options.only === undefined ? {} : { DAMAGE_ONLY: options.only }),
 });

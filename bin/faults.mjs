@@ -31,7 +31,7 @@ const options = readOptions('npm run faults -- [options]', {
 });
 await runTests('test/cluster/faults.test.ts', {
   FAULTS_PLAN: options.plan,
-  FAULTS_SEED: options.seed,
+  TEST_SEED: options.seed,
   FAULTS_MINUTES: options.minutes,
   FAULTS_TIMES: options.times,
   FAULTS_SERVERS: options.servers,

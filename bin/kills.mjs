@@ -9,6 +9,6 @@ const options = readOptions('npm run kills -- [options]', {
 });
 await runTests('test/cluster/kills.test.ts', {
   KILLS_TIMES: options.times,
-  KILLS_SEED: options.seed,
+  TEST_SEED: options.seed,
   KILLS_PER_SECOND: options['per-second'],
 });

@@ -20,7 +20,7 @@ const options = readOptions('npm run linearizability -- [options]', {
 });
 await runTests('test/cluster/linearizability.test.ts', {
   LINEARIZABILITY_ROUNDS: options.rounds,
-  LINEARIZABILITY_SEED: options.seed,
+  TEST_SEED: options.seed,
   LINEARIZABILITY_LOG: options.log,
   ...(options.porcupine ? { LINEARIZABILITY_PORCUPINE: '1' } : {}),
 });

@@ -2,16 +2,22 @@
 // detect it.
 import { spawn, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
+import { availableParallelism, tmpdir } from 'node:os';
+import { basename, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
+import { inParallel } from '../test/runner/in-parallel.mjs';
+import { mutantFolder, mutantNames, root } from '../test/runner/test-files.mjs';
 import { withBundledTest } from './bundled-test.mjs';
-import { anyNumber, anyWord, endOfGroup, oneOrMore, readOptions, refuse } from './campaign.mjs';
+import { anyNumber, anyWord, endOfGroup, endSignals, oneOrMore, readOptions, refuse } from './campaign.mjs';
 import { ensure } from './ensure.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const folder = join(root, 'test', 'simulation', 'mutants');
+const folder = join(root, mutantFolder);
+/**
+ * For each mutant that seed 1 doesn't detect, a seed that does. It is tried first. Mutants don't use the seed of a test
+ * run, so their results only depend on the sources.
+ */
+const seedsFile = join(folder, 'seeds.json');
+const knownSeeds = JSON.parse(fs.readFileSync(seedsFile, 'utf8'));
 const copied = ['src', 'actors', 'bench', 'test', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
 /** Only the part of a patch that affects copied files. In git's patterns, `*` also matches slashes. */
 const included = copied.flatMap((name) => [`--include=${name}`, `--include=${name}/*`]);
@@ -39,12 +45,13 @@ const options = readOptions('npm run sim:mutants -- [options]', {
     about: 'run the tests below this path instead of the simulation; can be repeated',
   },
   fleet: { about: 'simulate servers and agents, as for patches whose names begin with fleet-' },
-  seed: { default: '1', pattern: anyNumber, about: 'first seed of the simulation' },
+  seed: { default: '1', pattern: anyNumber, about: 'first seed of the search, if the recorded seed detects nothing' },
+  record: { about: `save the seeds that detect the changes in ${mutantFolder}/seeds.json` },
   'cpu-seconds': {
     placeholder: defaultCpuSeconds.other,
     pattern: oneOrMore,
     about:
-      'processor time in which each change must be detected; with servers and agents, the default is ' +
+      'processor time after which no further seed is tried; with servers and agents, the default is ' +
       defaultCpuSeconds.fleet,
   },
   'end-seconds': {
@@ -56,8 +63,7 @@ const options = readOptions('npm run sim:mutants -- [options]', {
 
 /** Returns the selected patches, or all of them. Exits if a name or file doesn't exist. */
 function chosenPatches() {
-  const ours = fs.readdirSync(folder).filter((name) => name.endsWith('.patch'));
-  const wanted = options.only?.map((name) => `${name}.patch`) ?? ours.sort();
+  const wanted = (options.only ?? mutantNames()).map((name) => `${name}.patch`);
   const files = options.patch?.map((file) => resolve(file)) ?? wanted.map((name) => join(folder, name));
   for (const file of files) {
     if (!fs.existsSync(file)) refuse(`there is no ${file}`);
@@ -71,16 +77,17 @@ function gitApply(tree, patch, ...args) {
   return spawnSync('git', ['apply', ...args, ...included, patch], { cwd: tree, encoding: 'utf8' });
 }
 
-function copySources() {
+function copySources(filter) {
   const tree = fs.mkdtempSync(join(tmpdir(), 'carillon-mutant-'));
-  for (const name of copied) fs.cpSync(join(root, name), join(tree, name), { recursive: true });
+  for (const name of copied) fs.cpSync(join(root, name), join(tree, name), { recursive: true, filter });
   for (const name of ['node_modules', 'dist']) fs.symlinkSync(join(root, name), join(tree, name));
   return tree;
 }
 
 /** Creates a copy of the sources with the patch. The original sources are never changed. */
 function mutatedTree(patch) {
-  const tree = copySources();
+  // Simulations use no recordings, which take long to copy.
+  const tree = copySources((path) => path !== join(root, 'test', 'fixtures'));
   const applied = gitApply(tree, patch);
   if (applied.status === 0) return tree;
   fs.rmSync(tree, { recursive: true });
@@ -129,6 +136,7 @@ async function hunt(patch) {
   const env = {
     ...process.env,
     HUNT_REPORT: report,
+    HUNT_KNOWN_SEED: knownSeeds[basename(patch, '.patch')],
     HUNT_SEED: options.seed,
     HUNT_STORM: stormFor(patch),
     HUNT_CPU_SECONDS: cpuSecondsFor(patch),
@@ -154,12 +162,13 @@ async function missedByTests(patches) {
   const tree = copySources();
   const report = join(tree, 'report.json');
   const args = ['--root', tree, '--reporter=json', `--outputFile=${report}`, ...options.tests];
+  const env = { ...process.env, TEST_SEED: options.seed };
   let missed = 0;
   try {
     for (const patch of patches) {
       if (gitApply(tree, patch).status !== 0) throw new Error(`${patch} does not apply to the sources`);
       fs.rmSync(report, { force: true });
-      const status = await endOfGroup(spawnTests(tree, args, { stdio: 'ignore' }));
+      const status = await endOfGroup(spawnTests(tree, args, { env, stdio: 'ignore' }));
       gitApply(tree, patch, '--reverse');
       const files = fs.existsSync(report) ? JSON.parse(fs.readFileSync(report, 'utf8')).testResults : [];
       const broken = files.find((file) => file.status === 'failed' && file.assertionResults.length === 0);
@@ -192,7 +201,7 @@ const plainLine = (message) => {
 const ownFailureLine = ({ seed, message }) =>
   `    detected by the product itself, with seed ${seed}: ${plainLine(message)}`;
 
-/** Prints the result for a patch, and returns whether the simulation has detected the change in time. */
+/** Prints the result for a patch, and returns whether the simulation has detected the change. */
 function printResult(patch, outcome) {
   const name = basename(patch, '.patch').padEnd(34);
   if (outcome === null) {
@@ -204,20 +213,40 @@ function printResult(patch, outcome) {
     console.log(`${name} NOT ENDED: the simulation did not come to its end with seed ${unended}`);
     return false;
   }
-  const isInTime = cpuSeconds <= Number(cpuSecondsFor(patch));
-  const found = failure === null ? 'NOT FOUND' : `${isInTime ? 'found' : 'TOO LATE,'} by seed ${failure.seed}`;
+  const found = failure === null ? 'NOT FOUND' : `found by seed ${failure.seed}`;
   const effort = `${cpuSeconds.toFixed(1).padStart(5)} s CPU, ${String(seeds).padStart(2)} seeds`;
   console.log(`${name} ${found.padEnd(20)} ${effort}`);
   console.log(`    ${decisionOf(patch)}`);
   if (failure !== null) console.log(`    ${plainLine(failure.message)}`);
   if (ownFailure !== null) console.log(ownFailureLine(ownFailure));
-  return failure !== null && isInTime;
+  return failure !== null;
+}
+
+function recordSeed(patch, seed) {
+  const name = basename(patch, '.patch');
+  if (seed === 1) delete knownSeeds[name];
+  else knownSeeds[name] = seed;
+  fs.writeFileSync(seedsFile, `${JSON.stringify(knownSeeds, Object.keys(knownSeeds).sort(), 2)}\n`);
+}
+
+async function missedBySimulation(patches) {
+  let missed = 0;
+  // `endOfGroup` only ends the running simulations.
+  let isInterrupted = false;
+  for (const signal of endSignals) process.on(signal, () => (isInterrupted = true));
+  await inParallel(patches, availableParallelism(), async (patch) => {
+    if (isInterrupted) {
+      missed += 1;
+      return;
+    }
+    const outcome = await hunt(patch);
+    if (!printResult(patch, outcome)) missed += 1;
+    else if (options.record && options.patch === undefined) recordSeed(patch, outcome.failure.seed);
+  });
+  return missed;
 }
 
 await ensure();
-let missed = options.tests === undefined ? 0 : await missedByTests(chosenPatches());
-for (const patch of options.tests === undefined ? chosenPatches() : []) {
-  if (!printResult(patch, await hunt(patch))) missed += 1;
-}
+const missed = await (options.tests === undefined ? missedBySimulation : missedByTests)(chosenPatches());
 console.log(missed === 0 ? 'all found' : `${missed} not found`);
 process.exitCode = missed === 0 ? 0 : 1;

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import { Prng } from '../../bench/support/prng.ts';
 import { fewThreads, withNode } from '../support/node-process.ts';
+import { runSeed } from '../support/seed.ts';
 import { copyDamaged, placesIn } from './support/damage/data-directory.ts';
 import { DamageJudge, runCarillon } from './support/damage/judge.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -12,7 +13,7 @@ import { DkronClient } from './support/dkron-client.ts';
  */
 const positions = Number(process.env.DAMAGE_POSITIONS ?? '200');
 const sampled = Number(process.env.DAMAGE_SAMPLE ?? '3');
-const seed = Number(process.env.DAMAGE_SEED ?? '1');
+const seed = runSeed;
 const only = process.env.DAMAGE_ONLY;
 const isCampaign = process.env.DAMAGE_POSITIONS !== undefined;
 

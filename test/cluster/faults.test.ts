@@ -2,6 +2,7 @@ import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Prng } from '../../bench/support/prng.ts';
 import { needs } from '../support/programs.ts';
+import { runSeed } from '../support/seed.ts';
 import { cut, freeze, kill } from './support/fleet/faults.ts';
 import { Fleet } from './support/fleet/fleet.ts';
 import { createTicks, endTicks, ticksBetween } from './support/fleet/jobs.ts';
@@ -12,7 +13,7 @@ import { storm } from './support/fleet/storm.ts';
 /** Set by `npm run faults`. */
 const given = process.env;
 const plan = given.FAULTS_PLAN ?? 'short';
-const seed = Number(given.FAULTS_SEED ?? '1');
+const seed = runSeed;
 const minutes = Number(given.FAULTS_MINUTES ?? '2');
 const times = Number(given.FAULTS_TIMES ?? '5');
 const perSecond = Number(given.FAULTS_PER_SECOND ?? '5');

@@ -12,7 +12,7 @@ import { SharedNode } from './support/shared-node.ts';
 const run = promisify(execFile);
 const repository = path.resolve(import.meta.dirname, '../..');
 
-/** `.ci/run` installs openapi-generator in this folder, and the packages that generated clients need. */
+/** `.ci/install` installs openapi-generator in this folder, and the packages that generated clients need. */
 const installed = path.join(homedir(), '.cache/carillon/openapi-generator');
 
 interface Client {

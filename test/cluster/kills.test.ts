@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { runSeed } from '../support/seed.ts';
 import { runEpisode } from './support/kills/episode.ts';
 import { wrongRuns } from './support/kills/hand-runs.ts';
 
@@ -8,7 +9,7 @@ import { wrongRuns } from './support/kills/hand-runs.ts';
  */
 const times = Number(process.env.KILLS_TIMES ?? '3');
 const perSecond = Number(process.env.KILLS_PER_SECOND ?? '25');
-const firstSeed = Number(process.env.KILLS_SEED ?? '1');
+const firstSeed = runSeed;
 const killsPerEpisode = 10;
 const isCampaign = process.env.KILLS_TIMES !== undefined;
 const clients = isCampaign ? { clientPauseMs: 0 } : {};

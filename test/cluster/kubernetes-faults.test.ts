@@ -2,9 +2,11 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { Prng } from '../../bench/support/prng.ts';
 import { KubernetesCluster, kubernetesPrograms } from '../support/kubernetes.ts';
 import { fewThreads, NodeProcess } from '../support/node-process.ts';
 import { needs } from '../support/programs.ts';
+import { runSeed } from '../support/seed.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
 import { leaderOf } from './support/fleet/leader.ts';
@@ -12,6 +14,7 @@ import { leaderOf } from './support/fleet/leader.ts';
 /** Set by `npm run kubernetes:faults`. Otherwise the test is skipped, because it takes several minutes. */
 const faults = Number(process.env.KUBERNETES_FAULTS ?? '0');
 const jobs = ['a', 'b', 'c', 'd'];
+const random = new Prng(runSeed);
 
 it.runIf(faults > 0)(
   'no Kubernetes job is doubled, lost or left behind while processes are killed',
@@ -38,16 +41,16 @@ it.runIf(faults > 0)(
 
       const killNode = async (node: NodeProcess): Promise<void> => {
         await node.kill();
-        await pause(Math.random() * 8_000);
+        await pause(random.below(8_000));
         await node.boot();
       };
       const killProgram = async (program: Parameters<KubernetesCluster['killProgram']>[0]): Promise<void> => {
         await cluster.killProgram(program);
-        await pause(Math.random() * 5_000);
+        await pause(random.below(5_000));
         await cluster.startProgram(program);
       };
       const kinds: Readonly<Record<string, () => Promise<void>>> = {
-        agent: () => killNode(agents[Math.floor(Math.random() * agents.length)]!),
+        agent: () => killNode(agents[random.below(agents.length)]!),
         leader: async () => {
           const leader = await leaderOf(servers);
           await killNode(leader);
@@ -56,7 +59,7 @@ it.runIf(faults > 0)(
         'controller manager': () => killProgram('kube-controller-manager'),
       };
       for (let count = 0; count < faults; count += 1) {
-        await pause(Math.random() * 6_000);
+        await pause(random.below(6_000));
         const [name, kill] = Object.entries(kinds)[count % 4]!;
         process.stdout.write(`${new Date().toISOString()} kills the ${name}\n`);
         await kill();

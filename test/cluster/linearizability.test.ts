@@ -7,6 +7,7 @@ import { EtcdServer } from '../support/etcd.ts';
 import { JobHistory } from '../support/linearizability/job-history.ts';
 import { NodeProcess } from '../support/node-process.ts';
 import { needs } from '../support/programs.ts';
+import { runSeed } from '../support/seed.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { cut, freeze, kill } from './support/fleet/faults.ts';
 import { Fleet } from './support/fleet/fleet.ts';
@@ -15,7 +16,7 @@ import { leaderOf } from './support/fleet/leader.ts';
 /** Set by `npm run linearizability`. */
 const given = process.env;
 const log = given.LINEARIZABILITY_LOG ?? 'own';
-const seed = Number(given.LINEARIZABILITY_SEED ?? '1');
+const seed = runSeed;
 const rounds = Number(given.LINEARIZABILITY_ROUNDS ?? '1');
 const comparesPorcupine = given.LINEARIZABILITY_PORCUPINE === '1';
 

@@ -127,23 +127,30 @@ function failureOf(seed: number): Found | null {
   }
 }
 
+/** The seed that has detected the change before, if there is one, and then all others. */
+function* seedsToTry(): Generator<number> {
+  const known = process.env.HUNT_KNOWN_SEED;
+  if (known !== undefined) yield Number(known);
+  for (let seed = Number(firstSeed); ; seed += 1) if (String(seed) !== known) yield seed;
+}
+
 it('a simulation detects the mutated code', { timeout: 24 * 3_600_000 }, () => {
-  let seed = Number(firstSeed);
+  let seeds = 0;
   let found: Failure | null = null;
   let ownFailure: Failure | null = null;
   const report = (unended: number | null): void => {
     assert(reportFile !== undefined, 'HUNT_REPORT must be the file for the result');
-    const seeds = seed - Number(firstSeed);
     const hunt: Hunt = { failure: found, ownFailure, seeds, cpuSeconds: cpuSecondsUsed(), unended };
     writeFileSync(reportFile, JSON.stringify(hunt));
   };
-  while (found === null && cpuSecondsUsed() < Number(cpuSeconds)) {
+  for (const seed of seedsToTry()) {
     report(seed);
     const storm = clusterStorms[STORM ?? ''];
     const failure = storm === undefined ? failureOf(seed) : clusterFailureOf(storm, seed);
     if (failure?.isOwn === true) ownFailure ??= failure;
     else found = failure;
-    seed += 1;
+    seeds += 1;
+    if (found !== null || cpuSecondsUsed() >= Number(cpuSeconds)) break;
   }
   report(null);
 });

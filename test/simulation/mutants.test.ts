@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 
 const root = path.resolve(import.meta.dirname, '../..');
 const folder = path.join(import.meta.dirname, 'mutants');
-const patches = readdirSync(folder);
+const patches = readdirSync(folder).filter((name) => name.endsWith('.patch'));
 
 /**
  * Each patch changes one decision without causing an error message, and the simulation must detect this.

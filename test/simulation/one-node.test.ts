@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { isSample, sampleOf } from '../support/sample.ts';
+import { runSeed } from '../support/seed.ts';
 import { Storm } from './support/storm.ts';
 import { Tally } from './support/tally.ts';
 
@@ -12,9 +13,9 @@ import { Tally } from './support/tally.ts';
  */
 /**
  * Seeds that don't take long, and together cover everything that is counted. The first one is started twice, to compare
- * both runs.
+ * both runs. The seed of the test run adds a new situation each time.
  */
-const usualSeeds = sampleOf([23, 24, 21, 15, 7]);
+const usualSeeds = sampleOf([23, 24, 21, 15, 7, runSeed]);
 /** Seeds that are added one by one if the usual ones no longer cover everything. */
 const furtherSeeds = [4, 25, 18, 19, 8, 9, 11, 3];
 const isCampaign = process.env.SIM_SEEDS !== undefined;

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftCluster } from '../support/raft-cluster.ts';
+import { runSeed } from '../support/seed.ts';
 import { stormOfRaft } from './support/raft-storm.ts';
 
 /** `RAFT_SEEDS=5000` tests more seeds. */
@@ -30,4 +31,8 @@ describe('Raft voters under lost, delayed and duplicate messages, partitions, cr
       expect(snapshots / SEEDS).toBeGreaterThan(0.2);
     }, 120_000);
   }
+
+  it.each([1, 2, 3, 5])('keep these properties with the seed of the test run (%i voters)', (size) => {
+    expect(() => stormOfRaft(runSeed, size)).not.toThrow();
+  });
 });

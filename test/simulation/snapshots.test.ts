@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { runSeed } from '../support/seed.ts';
 import { stormOfSnapshots } from './support/snapshot-storm.ts';
 
 /** `SNAPSHOT_SEEDS=200` tests more seeds. */
@@ -15,5 +16,9 @@ describe('an interrupted snapshot transfer', () => {
     let deaths = 0;
     for (let seed = 1; seed <= SEEDS / 3; seed += 1) deaths += stormOfSnapshots(seed, true);
     expect(deaths).toBeGreaterThan(0);
+  }, 120_000);
+
+  it('leaves the old or the new state with the seed of the test run', () => {
+    expect(() => stormOfSnapshots(runSeed)).not.toThrow();
   }, 120_000);
 });

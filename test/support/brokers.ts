@@ -21,7 +21,7 @@ interface Start {
   readonly limitMs?: number;
 }
 
-/** `.ci/run` installs Kafka here, with Maven. */
+/** `.ci/install` installs Kafka here, with Maven. */
 export const kafkaFolder = path.join(homedir(), '.cache/carillon/kafka');
 export const rabbitProgram = '/usr/lib/rabbitmq/bin/rabbitmq-server';
 

@@ -11,7 +11,7 @@ import { Kubelet } from './kubelet.ts';
 import { TemporaryFolder } from './temporary-folder.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** `.ci/run` installs these programs here, with micromamba. */
+/** `.ci/install` installs these programs here, with micromamba. */
 const programs = path.join(homedir(), '.cache/carillon/kubernetes/bin');
 const programOf = (name: string): string => path.join(programs, name);
 

@@ -46,7 +46,6 @@ describe('notification templates', () => {
         const filled = compileTemplate('{"text": {{.Output | json}}}')({ ...data, Output: output });
         expect(JSON.parse(filled)).toEqual({ text: output });
       }),
-      { seed: 23 },
     );
   });
 
@@ -81,7 +80,7 @@ describe('notification templates', () => {
           expect(error).toBeInstanceOf(TemplateError);
         }
       }),
-      { seed: 23, numRuns: 500 },
+      { numRuns: 500 },
     );
   });
 

@@ -94,7 +94,7 @@ it('each due time has the outcome that was recorded for it, regardless of the or
         expect([time, told(stored.of(wallMs(time)))]).toEqual([time, outcome]);
       expect(stored.of(wallMs(dueMs + 1))).toBeNull();
     }),
-    { seed: 46, numRuns: 60 },
+    { numRuns: 60 },
   );
 });
 

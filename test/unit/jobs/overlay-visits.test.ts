@@ -99,7 +99,7 @@ describe('visiting a table with uncommitted changes', () => {
           }
         }
       }),
-      { numRuns: 300, seed: 1 },
+      { numRuns: 300 },
     );
   });
 

@@ -107,7 +107,7 @@ describe('a job that runs after several scheduled jobs', () => {
           .map((cycle) => settings.map(({ offset }) => 10 * (cycle + 1) + offset).join('+'));
         expect(new Cycles(Object.fromEntries(jobs)).playUntil(80).reports).toEqual(expected);
       }),
-      { seed: 7, numRuns: 10 },
+      { numRuns: 10 },
     );
   });
 

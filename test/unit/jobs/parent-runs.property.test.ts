@@ -13,7 +13,7 @@ it('readValues returns the values that were written, and the last value of dupli
       const file = Buffer.from(pairs.map(([key, text]) => `${key}=${text}\n`).join(''));
       expect(readValues(file)).toEqual({ ok: true, values: Object.fromEntries(pairs) });
     }),
-    { seed: 7, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 
@@ -23,7 +23,7 @@ it('readValues returns values or reports the invalid line, whatever the file con
       const read = readValues(file);
       if (!read.ok) expect(read.error).toMatch(/^has an invalid line \d+/);
     }),
-    { seed: 7, numRuns: 200 },
+    { numRuns: 200 },
   );
 });
 

@@ -75,7 +75,7 @@ describe('a schedule from a crontab of BusyBox', () => {
         const due = Array.isArray(times) ? times.filter((time) => time <= from + 7_200) : times;
         expect([written.join(' '), due]).toEqual([written.join(' '), expected]);
       }),
-      { seed: 35, numRuns: 150 },
+      { numRuns: 150 },
     );
   });
 });

@@ -74,7 +74,7 @@ it('sixFields converts five cron fields to a schedule with the same due times, o
         ]);
       }
     }),
-    { seed: 23, numRuns: 300 },
+    { numRuns: 300 },
   );
   expect(translated).toBeGreaterThan(100);
 });

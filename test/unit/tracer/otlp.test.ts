@@ -160,6 +160,6 @@ it('reading a protocol buffers response never throws an error, whatever the resp
       retryInfoMs(message);
       rejectionInBytes(message);
     }),
-    { seed: 1, numRuns: 1_000 },
+    { numRuns: 1_000 },
   );
 });

@@ -47,7 +47,7 @@ it('the form shows on how many nodes the server runs a job, for all tags and clu
         if (selected === 1) expect(startedOn(written, members, 'all')).toBe(Math.min(1, matching));
       }
     }),
-    { seed: 1, numRuns: 1_000 },
+    { numRuns: 1_000 },
   );
 });
 

@@ -13,7 +13,7 @@ import {
 } from '../../../src/web/format/schedule-text.ts';
 import { testRules } from '../../support/api-harness.ts';
 
-const runs = { seed: 1, numRuns: 300 };
+const runs = { numRuns: 300 };
 const context = fc.record({
   timezone: fc.constantFrom('', 'Europe/Berlin'),
   clockChange: fc.constantFrom('', 'once'),

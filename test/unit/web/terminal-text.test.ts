@@ -65,7 +65,6 @@ describe('terminal output in the web UI', () => {
         const written = pieces.map(([text, sequence]) => text + sequence).join('');
         expect(textIn(terminalLines(written))).toBe(pieces.map(([text]) => text).join(''));
       }),
-      { seed: 24 },
     );
   });
 });

@@ -1,7 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
+import { Prng } from '../../../bench/support/prng.ts';
 import { findInPath } from '../../../src/shell/programs.ts';
 import { needs } from '../../support/programs.ts';
+import { runSeed } from '../../support/seed.ts';
 
 /** A step that waits in vain fails after this time, which is shorter than the time limit of a test. */
 const stepMs = 30_000;
@@ -11,6 +13,7 @@ const stepMs = 30_000;
  * order of responses that a busy machine does not guarantee.
  */
 const slowMs = Number(process.env.SLOW ?? 0);
+const delays = new Prng(runSeed);
 
 /** The headless shell comes first, because its pages need a quarter less processor time. */
 const names = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
@@ -87,7 +90,7 @@ export async function openPage(browser: Browser, baseURL: string, options?: Page
   const page = await context.newPage();
   if (slowMs > 0) {
     await page.route(/\/(?:v1|assets)\//, async (route) => {
-      await pause(Math.random() * slowMs);
+      await pause(delays.below(slowMs));
       // The page may be closed by now.
       await route.fallback().catch(() => undefined);
     });

@@ -77,9 +77,11 @@ class Pool {
   }
 }
 
+let read = 0;
 let created = 0;
 const gets = new Pool('GET', () => {
-  const name = jobNames[Math.floor(Math.random() * jobNames.length)];
+  read += 1;
+  const name = jobNames[read % jobNames.length];
   return `GET /v1/jobs/${name} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
 });
 const creates = new Pool('POST', () => {

@@ -1,0 +1,124 @@
+// The last part of `.ci/run`: the tests of the guarantees, and then as much of the rotation as fits. It ends with the
+// total of the whole run, including the reports of the earlier parts, whose paths are its arguments.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { ensure } from '../../bin/ensure.mjs';
+import { inParallel } from './in-parallel.mjs';
+import { failure, isGreen, row, summaryLines } from './results.mjs';
+import { rotation } from './rotation.mjs';
+import { chooseSeed } from './seed.mjs';
+import { filesInRotation, guarantees, mutantNames, root } from './test-files.mjs';
+
+const options = {
+  // How long the earlier parts have taken.
+  'spent-seconds': { type: 'string', default: '0' },
+  // The major version of Node.js that this part must run on.
+  node: { type: 'string' },
+};
+const { values: given, positionals: earlierReports } = parseArgs({ options, allowPositionals: true });
+
+/** The minutes of `.ci/run` after which no more items of the rotation start, and after which everything is stopped. */
+const lastMinute = { others: 20, due: 23, running: 29 };
+const minutesSpent = () => (Number(given['spent-seconds']) + process.uptime()) / 60;
+
+/** Tests spend more than a third of their time waiting, so three of them keep two cores busy. */
+const concurrentItems = 3;
+
+const readReport = (file, name) =>
+  existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [failure(name, 'ended without a result')];
+
+/** The process groups of the running items. */
+const groups = new Set();
+
+function signalGroup(pid, signal) {
+  try {
+    process.kill(-pid, signal);
+  } catch (error) {
+    if (error.code !== 'ESRCH') throw error;
+  }
+}
+
+for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) {
+  process.on(signal, () => {
+    for (const pid of groups) signalGroup(pid, 'SIGTERM');
+    process.exit(1);
+  });
+}
+
+/** Runs a script until it ends, or until the time is over. */
+async function runScript(...args) {
+  const child = spawn(process.execPath, args, { cwd: root, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text) => (output += text));
+  const stop = () => {
+    output += `\nstopped after minute ${lastMinute.running} of the run\n`;
+    signalGroup(child.pid, 'SIGTERM');
+  };
+  const leftMs = Math.max(0, lastMinute.running - minutesSpent()) * 60_000;
+  const timers = [setTimeout(stop, leftMs), setTimeout(() => signalGroup(child.pid, 'SIGKILL'), leftMs + 10_000)];
+  groups.add(child.pid);
+  // A process that a test has left behind may keep the pipes open, so this doesn't wait until they are closed.
+  const [status] = await once(child, 'exit');
+  groups.delete(child.pid);
+  timers.forEach(clearTimeout);
+  return { status, output };
+}
+
+async function runFile(file) {
+  const folder = mkdtempSync(join(tmpdir(), 'carillon-report-'));
+  const report = join(folder, 'report.json');
+  const { output } = await runScript('test/runner/main.mjs', '--no-checks', '--report', report, file);
+  const rows = readReport(report, file);
+  rmSync(folder, { recursive: true });
+  return { rows, output };
+}
+
+async function runMutant(name) {
+  const { status, output } = await runScript('bin/sim-mutants.mjs', '--only', name);
+  const title = `mutant ${name}`;
+  return { rows: [status === 0 ? row(title, { passed: 1 }) : failure(title, output)], output };
+}
+
+const rows = earlierReports.flatMap((file) => readReport(file, file));
+
+/** An item is a test file or a mutant. Its output is only printed if something went wrong. */
+async function runItem(name) {
+  const startedAtMs = performance.now();
+  const result = await (name.endsWith('.test.ts') ? runFile(name) : runMutant(name));
+  rows.push(...result.rows);
+  const hasFailed = result.rows.some(({ failed }) => failed > 0);
+  const seconds = Math.round((performance.now() - startedAtMs) / 1_000);
+  console.log(`${hasFailed ? 'failed' : 'passed'} after ${seconds} s: ${name}`);
+  if (hasFailed || result.rows.some(({ firstError }) => firstError !== '')) console.log(result.output);
+}
+
+async function runAll() {
+  const today = new Date();
+  const { due, others } = rotation([...filesInRotation(), ...mutantNames()], today);
+  console.log(`guarantees: ${guarantees.join(', ')}`);
+  console.log(`due on ${today.toISOString().slice(0, 10)}: ${due.join(', ')}`);
+  await ensure();
+  const notStarted = [];
+  await inParallel([...guarantees, ...due, ...others], concurrentItems, async (name) => {
+    const limit = guarantees.includes(name) ? Infinity : lastMinute[due.includes(name) ? 'due' : 'others'];
+    if (minutesSpent() < limit) await runItem(name);
+    else notStarted.push(name);
+  });
+  for (const [title, names] of Object.entries({ 'due on other days': others, 'due today': due })) {
+    const left = notStarted.filter((name) => names.includes(name));
+    if (left.length > 0)
+      console.log(`no time for ${left.length} of ${names.length} items ${title}: ${left.join(', ')}`);
+  }
+}
+
+const seed = chooseSeed(process.env.TEST_SEED);
+process.env.TEST_SEED = seed;
+console.log(`seed ${seed}, Node.js ${process.versions.node}`);
+if (given.node !== undefined && !process.versions.node.startsWith(`${given.node}.`))
+  rows.push(failure(`Node.js ${given.node}`, 'is missing. Install it, or micromamba, with which .ci/install gets it'));
+await runAll().catch((error) => rows.push(failure('the test run', error.message)));
+process.stdout.write(`${summaryLines(rows, seed).join('\n')}\n`, () => process.exit(isGreen(rows) ? 0 : 1));

@@ -1,0 +1,77 @@
+// The results of a test run are rows: one for each test file, check or mutant.
+import { withRealProcesses } from './test-files.mjs';
+
+/** `error` is the first error of the row. `firstError` is that of the first attempt, if the file was run again. */
+export const row = (name, fields) => ({
+  name,
+  passed: 0,
+  failed: 0,
+  skipped: 0,
+  error: '',
+  firstError: '',
+  missingPrograms: [],
+  durationMs: 0,
+  processorMs: 0,
+  ...fields,
+});
+
+export const failure = (name, error) => row(name, { failed: 1, error });
+
+/** If more files than this fail, none is run again, because a busy machine doesn't cause so many failures. */
+const maxRetriedFiles = 8;
+
+/** Returns the names of the failed files that get a second attempt. */
+export function filesToRetry(rows) {
+  const failed = rows.filter(({ failed }) => failed > 0).map(({ name }) => name);
+  if (failed.length > maxRetriedFiles) return [];
+  return failed.filter((name) => withRealProcesses.some((path) => name.startsWith(path)));
+}
+
+/**
+ * Replaces the rows of the retried files with those of their second attempt. All other failures of both attempts
+ * remain. So does the failure of a file whose second attempt had no result, or skipped more tests.
+ */
+export function afterRetry(first, second) {
+  const retried = filesToRetry(first);
+  const merged = first.map((before) => {
+    const again = retried.includes(before.name) ? second.find(({ name }) => name === before.name) : undefined;
+    if (again === undefined) return before;
+    const provesNothing = again.failed === 0 && again.skipped > before.skipped;
+    return provesNothing ? before : { ...again, firstError: before.error };
+  });
+  return [...merged, ...second.filter(({ name, failed }) => failed > 0 && !retried.includes(name))];
+}
+
+const sum = (rows, key) => rows.reduce((total, each) => total + each[key], 0);
+
+export const isGreen = (rows) => sum(rows, 'failed') === 0 && sum(rows, 'passed') > 0;
+
+const listedFiles = 15;
+
+/** Lists the files that need most processor time. Their durations also depend on what else the machine does. */
+export function slowestLines(files) {
+  const slowest = files.toSorted((a, b) => b.processorMs - a.processorMs || b.durationMs - a.durationMs);
+  const inSeconds = (ms) => (ms / 1_000).toFixed(1).padStart(6);
+  return [
+    'slowest files: seconds of processor time, duration in seconds',
+    ...slowest
+      .slice(0, listedFiles)
+      .map(({ name, processorMs, durationMs }) => `${inSeconds(processorMs)} ${inSeconds(durationMs)}  ${name}`),
+    `${inSeconds(sum(files, 'processorMs'))}         all ${files.length} files`,
+  ];
+}
+
+/** The end of the output. Its last line is `N passed, N failed`. */
+export function summaryLines(rows, seed) {
+  const lines = [];
+  const indented = (error) => error.split('\n', 5).map((line) => `    ${line}`);
+  const missing = [...new Set(rows.flatMap(({ missingPrograms }) => missingPrograms))].sort();
+  if (missing.length > 0) lines.push(`skipped tests need these missing programs: ${missing.join(', ')}`);
+  for (const { name, firstError } of rows)
+    if (firstError !== '') lines.push(`run again: ${name}. Its first error was:`, ...indented(firstError));
+  for (const { name, failed, error } of rows) if (failed > 0) lines.push(`failed: ${name}`, ...indented(error));
+  if (seed !== undefined && rows.some(({ failed, firstError }) => failed > 0 || firstError !== ''))
+    lines.push(`to repeat with the same random input: npm test -- --seed ${seed} PATH`);
+  if (sum(rows, 'skipped') > 0) lines.push(`${sum(rows, 'skipped')} skipped`);
+  return [...lines, `${sum(rows, 'passed')} passed, ${sum(rows, 'failed')} failed`];
+}

@@ -1,0 +1,105 @@
+// Which tests run when. All paths are relative to the repository.
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const root = fileURLToPath(new URL('../..', import.meta.url));
+export const mutantFolder = 'test/simulation/mutants';
+
+const filesIn = (folder, names) => names.map((name) => `${folder}/${name}.test.ts`);
+
+/**
+ * The tests below these paths use real nodes, servers or a browser, which can miss a deadline on a busy machine. Only
+ * they may be run again. A unit test that starts a process is still a unit test.
+ */
+export const withRealProcesses = [
+  'test/api/',
+  'test/cluster/',
+  'test/conformance/dkron/golden.test.ts',
+  'test/conformance/dkron/processor-plugin.test.ts',
+  'test/conformance/etcd.test.ts',
+  'test/web/',
+];
+
+/** The tests of the guarantees with real processes that `npm test` leaves out. `.ci/run` always runs them. */
+export const guarantees = filesIn('test/cluster', [
+  'kills',
+  'linearizability',
+  'failover',
+  'damage',
+  'crash',
+  'launches',
+  'policies',
+]);
+
+/**
+ * Files that `npm test` leaves out, because they take long, and cheaper tests or the simulations cover their main
+ * behaviour. `npm run test:full` runs them, and so does `npm test` with their path.
+ */
+export const notInSample = [
+  ...guarantees,
+  ...filesIn('test/cluster', [
+    'bench-smoke',
+    'brokers',
+    'compose',
+    'cron-switch',
+    'crontabs',
+    'dead-mount',
+    'dead-names',
+    'etcd',
+    'events',
+    'few-files',
+    'fleet-switch',
+    'follow-and-stop',
+    'generated-clients',
+    'heavy',
+    'migration',
+    'migration-page',
+    'not-started',
+    'open-files',
+    'output-events',
+    'overload',
+    'retention',
+    'small-disk',
+    'survivors',
+    'thread-deaths',
+    'top',
+    'unwritable-log',
+  ]),
+  ...filesIn('test/simulation', ['boundaries', 'campaigns', 'fleet-storm', 'mutants']),
+  ...filesIn('test/web', [
+    'accessibility',
+    'foreign-pages',
+    'frame',
+    'job',
+    'many-jobs',
+    'nodes',
+    'pauses',
+    'problems',
+    'rehearsal',
+    'rollout',
+    'run-with',
+    'runs',
+    'schedule',
+    'settings',
+    'single-sign-on',
+    'why',
+  ]),
+];
+
+export const testFiles = () =>
+  readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.test.ts'))
+    .map((file) => `test/${file}`);
+
+export const mutantNames = () =>
+  readdirSync(join(root, mutantFolder))
+    .filter((file) => file.endsWith('.patch'))
+    .map((file) => basename(file, '.patch'))
+    .sort();
+
+const skipsCases = (file) => /^import .*\/sample\.ts';$/m.test(readFileSync(join(root, file), 'utf8'));
+
+/** The files that `npm test` leaves out completely or in part, except for the `guarantees`. */
+export const filesInRotation = () =>
+  testFiles().filter((file) => !guarantees.includes(file) && (notInSample.includes(file) || skipsCases(file)));
