@@ -31,6 +31,8 @@ export function shellWord(text: string): string {
   const format = text
     .replaceAll('\\', '\\\\')
     .replaceAll('%', '%%')
+    // `printf` would take a format that begins with a hyphen for an option.
+    .replace(/^-/, '\\055')
     .replace(foreignBytes, (character) => `\\${byteOf(character).toString(8)}`);
   return `"$(printf ${shellQuoted(format)})"`;
 }

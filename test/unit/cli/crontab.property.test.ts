@@ -84,7 +84,9 @@ describe('a crontab', () => {
 
   it('texts from a crontab are quoted for shell scripts without changing a byte', () => {
     // Each word ends with a period, because a shell removes newlines at the end of `$(…)`.
-    const words = fc.sample(bytes, { numRuns: 50 }).map((word) => Buffer.concat([word, Buffer.from('.')]));
+    const likeOption = Buffer.from('-Y\xa7', 'latin1');
+    const samples = [likeOption, ...fc.sample(bytes, { numRuns: 50 })];
+    const words = samples.map((word) => Buffer.concat([word, Buffer.from('.')]));
     const script = words.map((word) => `printf '%s\\0' ${shellWord(decodeLeniently(word))}\n`).join('');
     const { stdout } = spawnSync('/bin/sh', { input: Buffer.from(script), env: { LC_ALL: 'C' } });
     expect(stdout).toEqual(Buffer.concat(words.flatMap((word) => [word, Buffer.from([0])])));
