@@ -60,8 +60,26 @@ new SMTPServer({
 }).listen(25, () => createWriteStream('/run/mails', { flags: 'a' }));
 `;
 
+/** Runs the commands for many hosts, and confirms their questions. Here, the only host is also the server. */
+async function moveFleetAndBack(host: CronHost, commands: string): Promise<void> {
+  await host.run('until carillon members >/dev/null 2>&1; do sleep 1; done');
+  await host.runOnTerminal(commands, async (terminal) => {
+    for (const question of [
+      'Send a test email to ann@example.com?',
+      'Switch from cron to Carillon?',
+      'Return to cron?',
+    ]) {
+      await terminal.untilShown(`${question} [y/N]`, { deadlineMs: 90_000 });
+      terminal.type('y\r');
+    }
+    expect((await terminal.ended).code, terminal.written).toBe(0);
+    expect(terminal.written).toContain('2 lines of 1 host moved to Carillon');
+    expect(terminal.written).toContain('2 lines of 1 host returned to cron');
+  });
+}
+
 it('every command of the migration guide works on a host with crontabs', {
-  ...needs('busybox', 'ip'),
+  ...needs('busybox', 'ip', 'script'),
   timeout: 300_000,
 }, async ({ skip }) => {
   const network = await PrivateNetwork.make(['web1']);
@@ -78,6 +96,11 @@ it('every command of the migration guide works on a host with crontabs', {
     const examples = examplesIn(readFileSync(path.join(repository, 'docs/migration.md'), 'utf8'));
     const outputs = new Map<string, string>();
     for (const { text, line } of examples) {
+      if (text.includes('carillon fleet')) {
+        expect(host.read('/var/spool/cron/crontabs/root')).toBe(crontab);
+        await moveFleetAndBack(host, text);
+        continue;
+      }
       const { code, out, error } = await host.run(text);
       expect(code, `line ${line}: ${text}\n${out}${error}`).toBe(0);
       outputs.set(text.trim().split('\n').at(-1) ?? '', out);

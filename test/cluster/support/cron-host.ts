@@ -3,10 +3,16 @@ import { once } from 'node:events';
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { findInPath } from '../../../src/shell/programs.ts';
+import { onTerminal, type TerminalProcess } from '../../support/terminal-process.ts';
 import type { PrivateNetwork } from './fleet/private-network.ts';
 
 const script = path.join(import.meta.dirname, 'cron-host.sh');
 const bin = path.resolve(import.meta.dirname, '../../../bin');
+const rootEnvironment = {
+  PATH: ['/run/bin', path.dirname(process.execPath), '/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin'].join(':'),
+  HOME: '/run/work',
+  LOGNAME: 'root',
+};
 
 export interface HostCommand {
   readonly code: number | null;
@@ -52,14 +58,9 @@ export class CronHost {
 
   /** Runs a script with `sh -e` as root on the host, in the folder /run/work. */
   async run(command: string, environment: Readonly<Record<string, string>> = {}): Promise<HostCommand> {
-    const [program = '', ...args] = this.startedBy;
-    const child = spawn(program, [...args, 'sh', '-e', '-c', `cd /run/work\n${command}`], {
-      env: {
-        PATH: ['/run/bin', path.dirname(process.execPath), '/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin'].join(':'),
-        HOME: '/run/work',
-        LOGNAME: 'root',
-        ...environment,
-      },
+    const [program = '', ...args] = this.#commandLine(command);
+    const child = spawn(program, args, {
+      env: { ...rootEnvironment, ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     let [out, error] = ['', ''];
@@ -71,6 +72,15 @@ export class CronHost {
     });
     const [code] = await once(child, 'close');
     return { code: typeof code === 'number' ? code : null, out, error };
+  }
+
+  /** Like `run`, but on a terminal, so that `use` can answer the questions of the script. */
+  runOnTerminal(command: string, use: (terminal: TerminalProcess) => Promise<void>): Promise<void> {
+    return onTerminal(this.#commandLine(command), { directory: '/', env: rootEnvironment }, use);
+  }
+
+  #commandLine(command: string): readonly string[] {
+    return [...this.startedBy, 'sh', '-e', '-c', `cd /run/work\n${command}`];
   }
 
   read(file: string): string {
