@@ -211,8 +211,9 @@ describe('the Schedule page', needsBrowser, () => {
           await hourOf(page, '03:00').getByText('currency-rates').waitFor();
           await page.getByLabel('From').selectOption('18:00');
           await page.getByLabel('To', { exact: true }).selectOption('19:00');
-          await page.getByText('Weekdays').or(page.getByText('New York time')).first().waitFor();
-          expect(await page.getByRole('heading', { level: 3 }).count()).toBe(1);
+          // The page updates the rows later than the filters.
+          await expect.poll(() => page.getByRole('heading', { level: 3 }).count()).toBe(1);
+          await hourOf(page, '18:00').getByText('Weekdays').or(page.getByText('New York time')).first().waitFor();
           await page.getByLabel('From').selectOption('20:00');
           await page.getByLabel('To', { exact: true }).selectOption('21:00');
           await page.getByText('Nothing due in these hours').waitFor();
