@@ -14,10 +14,22 @@ const baseOfDevelopment = {
   transformIndexHtml: (html) => html.replace('<base href="./"', '<base href="/ui/"'),
 };
 
+/**
+ * Vite would otherwise use the `NODE_ENV` of whoever starts the build, such as a test. With any other value, it bundles
+ * the development version of React, which is larger and slower.
+ */
+const alwaysForProduction = {
+  name: 'carillon-production',
+  apply: 'build',
+  config() {
+    process.env.NODE_ENV = 'production';
+  },
+};
+
 export default defineConfig(({ command }) => ({
   // Built files refer to each other by relative paths, because a proxy may serve the web interface below any prefix.
   base: command === 'serve' ? '/ui/' : './',
-  plugins: [baseOfDevelopment, docsPlugin],
+  plugins: [baseOfDevelopment, alwaysForProduction, docsPlugin],
   server: { fs: { allow: ['../..'] }, proxy: { '/v1': { target: `http://${node}`, ws: true } } },
   build: {
     // Never embeds files as `data:` URLs, because the Content-Security-Policy forbids them.
