@@ -82,7 +82,14 @@ describe('a job in the web UI', needsBrowser, () => {
   });
 
   it('says that its schedule is paused after failures, and can be resumed', async () => {
-    await create({ name: 'breaks', schedule: '@every 1s', pause_after_failures: 1, ...shell('exit 3') });
+    // If a second run could start before the first one has ended, the page would count two failures.
+    await create({
+      name: 'breaks',
+      schedule: '@every 1s',
+      concurrency: 'forbid',
+      pause_after_failures: 1,
+      ...shell('exit 3'),
+    });
     await visit('/ui/jobs/breaks', async (page) => {
       const notice = page.getByText('The schedule is paused after 1 failure in a row.');
       await notice.waitFor();
@@ -130,6 +137,8 @@ describe('a job in the web UI', needsBrowser, () => {
             }`);
           await page.getByRole('link', { name: 'Open log' }).click();
           await page.getByText('1 error').waitFor();
+          // The number of errors can arrive before the lines, which give the log its height.
+          await page.locator('#L61').waitFor();
           // The log extends to the bottom of the window. On phones, the navigation is below it.
           const below = await page.evaluate(
             `innerHeight - document.querySelector('.log-box').getBoundingClientRect().bottom`,
@@ -173,7 +182,7 @@ describe('a job in the web UI', needsBrowser, () => {
       const follow = page.getByRole('button', { name: 'Follow' });
       const find = async (text: string, count: string): Promise<void> => {
         await page.getByLabel('Search all output').fill(text);
-        await page.getByText(count, { exact: true }).first().waitFor();
+        await page.locator('.log-bar .found').getByText(count, { exact: true }).waitFor();
         await page.keyboard.press('Enter');
         await page.locator(`#L${text} mark.at`).waitFor();
       };
