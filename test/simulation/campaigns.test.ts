@@ -41,7 +41,7 @@ describe('the test campaign scripts', () => {
     expect(stderr).toContain('documents.patch changes nothing of src, actors, bench, test');
   });
 
-  it('stop a simulation that never ends because of a patch', { timeout: 120_000 }, () => {
+  it('stop a simulation that never ends because of a patch', { timeout: 600_000 }, () => {
     const directory = mkdtempSync(join(tmpdir(), 'carillon-campaign-'));
     const patch = join(directory, 'endless.patch');
     const file = 'src/jobs/state-machine/apply-finish.ts';
@@ -50,7 +50,8 @@ describe('the test campaign scripts', () => {
     const added = '+  while (command.items.length >= 0) command.items.at(0);';
     const hunk = `@@ -${at + 1},2 +${at + 1},3 @@\n ${lines[at]}\n${added}\n ${lines[at + 1]}\n`;
     writeFileSync(patch, `--- a/${file}\n+++ b/${file}\n${hunk}`);
-    const { status, stdout, stderr } = run('sim-mutants', '--patch', patch, '--end-seconds', '8');
+    // The limit also applies to Vitest, which needs about 8 s of processor time before the simulation begins.
+    const { status, stdout, stderr } = run('sim-mutants', '--patch', patch, '--end-seconds', '30');
     rmSync(directory, { recursive: true });
     expect([status, stderr]).toEqual([1, '']);
     expect(stdout).toContain('NOT ENDED: the simulation did not come to its end with seed 1');
