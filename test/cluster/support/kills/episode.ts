@@ -104,6 +104,7 @@ export async function runEpisode({
     );
     const endMs = Date.now() + longestMs;
     writing = Promise.all(writers.map((writer) => writer.run()));
+    await untilAcknowledged(writers);
     const outages: Outage[] = [];
     const survivors: string[] = [];
     while (outages.length < kills && Date.now() < endMs) {
@@ -132,6 +133,20 @@ export async function runEpisode({
     observer.close();
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/**
+ * Waits until the node has answered each kind of request, so that the faults have something to destroy. A busy node
+ * may answer only a few requests between two faults.
+ */
+async function untilAcknowledged(writers: readonly Writer[]): Promise<void> {
+  await waitUntil(
+    () =>
+      writers.some(({ toggled }) => toggled > 0) &&
+      writers.some(({ runs }) => runs.launches.length > 0) &&
+      writers.some(({ read }) => read > 0),
+    { what: 'a job was toggled, run by hand and read', deadlineMs: servesWithinMs },
+  );
 }
 
 /**
