@@ -169,7 +169,7 @@ describe('a job in the web UI', needsBrowser, () => {
     }
   });
 
-  it('keeps a search match in view while the output grows', async () => {
+  it('keeps a search match in view while the output grows, and counts matches even if the search is slow', async () => {
     const gate = `${node().dataDir}/gate`;
     await create(
       { name: 'grows', ...shell(`seq 200; while :; do test -e ${gate} && echo more; sleep 0.1; done`) },
@@ -199,8 +199,17 @@ describe('a job in the web UI', needsBrowser, () => {
       writeFileSync(gate, '');
       await staysWhileItGrows();
       await follow.click();
+      await page.route('**/matches?text=*', async (route) => {
+        await delay(2_000);
+        // The page may have cancelled the request.
+        await route.continue().catch(() => undefined);
+      });
       await find('50', '2');
       await staysWhileItGrows();
+      await page.getByLabel('Search all output').fill('more');
+      const found = page.locator('.log-bar .found', { hasText: /\d/ });
+      const first = Number(await found.textContent());
+      await expect.poll(async () => Number(await found.textContent())).toBeGreaterThan(first);
       await page.getByRole('button', { name: 'Stop…' }).click();
       await page.getByRole('button', { name: 'Stop run' }).click();
       await page.getByRole('button', { name: 'Rerun' }).waitFor();

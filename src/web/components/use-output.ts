@@ -158,7 +158,9 @@ export class OutputLoader {
     const page = await this.#load(isFollowed || last === undefined ? {} : more);
     if (page === null || turn !== this.#turn) return;
     const { page: current } = this.#output;
-    const isAdded = this.#output.isFollowed || hasSpace || current === null;
+    // Another part of the output may have been loading when this request was sent. New lines must not replace it.
+    const isSamePart = last === undefined || current?.lines.some(({ line }) => line === last) === true;
+    const isAdded = this.#output.isFollowed || (hasSpace && isSamePart) || current === null;
     this.#show({ page: isAdded ? joined(current, page, 'down') : { ...page, lines: current.lines } });
     this.#versionTimer ??= setTimeout(() => {
       this.#versionTimer = undefined;

@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { type RefObject, useDeferredValue, useRef, useState } from 'react';
+import { type RefObject, useDeferredValue, useEffect, useRef, useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 
@@ -37,13 +37,18 @@ export interface Matches {
 export function useMatches({ job, execution, text, version, visible, goTo }: Options): Matches {
   const path = { job, execution };
   const searched = useDeferredValue(text);
-  const { data } = useQuery({
-    queryKey: [operation, path, searched, version],
+  const [searchedVersion, setSearchedVersion] = useState(version);
+  const { data, isFetching } = useQuery({
+    queryKey: [operation, path, searched, searchedVersion],
     queryFn: async ({ signal }) => (await request(operation, { path, query: queryOf(searched), signal })).body,
     enabled: searched !== '',
     gcTime: 0,
     placeholderData: (before, query) => (query?.queryKey[2] === searched ? before : undefined),
   });
+  // A new search cancels the previous one. So if new output started one immediately, a slow search would never end.
+  useEffect(() => {
+    if (!isFetching) setSearchedVersion(version);
+  }, [isFetching, version]);
   const [selected, setSelected] = useState<{ readonly text: string | undefined; readonly match: Match } | null>(null);
   const last = useRef<typeof selected>(null);
   /**
