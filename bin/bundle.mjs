@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
 
 /** These packages contain binaries, or load files relative to their own path. */
-const leftAlone = ['lmdb', 'piscina', 'uWebSockets.js', 'uws-node24', 'ws'];
+const leftAlone = ['lmdb', 'piscina', 'ws'];
 
 /**
  * Entry points of processes and threads. Each is a small file that loads its code after the code cache has been

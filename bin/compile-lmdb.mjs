@@ -3,16 +3,14 @@
 // version that Node.js requires.
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { installLocked, lockedVersion } from './conda.mjs';
 
-export const compiledGlibc = '2.28';
 export const prebuiltGlibc = '2.34';
-/** The names that the compiler has for each architecture: as a package, and as a program. */
+/** The name of the compiler for each architecture: as a package, and as a prefix of its programs. */
 const compilers = {
-  x64: { package: 'gxx_linux-64', sysroot: 'sysroot_linux-64', prefix: 'x86_64-conda-linux-gnu' },
-  arm64: { package: 'gxx_linux-aarch64', sysroot: 'sysroot_linux-aarch64', prefix: 'aarch64-conda-linux-gnu' },
+  x64: { package: 'gxx_linux-64', prefix: 'x86_64-conda-linux-gnu' },
+  arm64: { package: 'gxx_linux-aarch64', prefix: 'aarch64-conda-linux-gnu' },
 };
-/** A fixed version, so that the same commit gives the same bytes. */
-const compilerVersion = '14.3.0';
 
 /**
  * Replaces the prebuilt binary in `modules`. The compiler and the C library come from conda-forge, and are installed in
@@ -20,24 +18,12 @@ const compilerVersion = '14.3.0';
  * header files.
  */
 export async function compileLmdb({ run, env, npm, modules, nodeFolder, arch, work }) {
+  if (process.arch !== 'x64') throw new Error('the pinned compilers only run on x64');
   const compiler = compilers[arch];
-  const tools = join(work, `compiler-${arch}`);
-  const versions = [`${compiler.package}=${compilerVersion}`, `${compiler.sysroot}=${compiledGlibc}`];
-  const channel = ['--channel', 'conda-forge', '--override-channels'];
-  await run(
-    work,
-    env,
-    'micromamba',
-    'create',
-    '--yes',
-    '--quiet',
-    '--prefix',
-    tools,
-    ...channel,
-    ...versions,
-    'make',
-    'python',
-  );
+  const environment = `compiler-${arch}`;
+  const tools = join(work, environment);
+  installLocked(environment, tools);
+  const compilerVersion = lockedVersion(environment, compiler.package);
   // With this file, the compiler would add its own folder to the places where the binary looks for libraries. On other
   // machines, anyone could create this folder.
   fs.rmSync(join(tools, 'lib', 'gcc', compiler.prefix, compilerVersion, 'specs'));

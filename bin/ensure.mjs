@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const oldestNode = 20;
+const major = Number(process.versions.node.split('.')[0]);
 const at = (...parts) => join(root, ...parts);
 const lockFile = at('.ensure.lock');
 /**
@@ -16,7 +17,7 @@ const lockFile = at('.ensure.lock');
  * same.
  */
 const runtimeFile = at('node_modules', '.carillon-runtime');
-const runtime = `${process.platform} ${process.arch} ${process.versions.modules}`;
+const runtime = `${process.platform} ${process.arch} ${major}`;
 const web = at('dist', 'web');
 /** What the built web interface depends on. */
 const webInputs = ['bin/build-web.mjs', 'src/web', 'docs', 'package-lock.json'];
@@ -44,7 +45,6 @@ const lockPollMs = 100;
  * user.
  */
 export async function ensure() {
-  const major = Number(process.versions.node.split('.')[0]);
   if (major < oldestNode)
     throw new Error(`Node.js ${oldestNode} or newer is required; this is ${process.versions.node}`);
   if (!isInstalled() || !isBuilt()) await prepareApart();
