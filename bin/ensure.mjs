@@ -129,21 +129,23 @@ function isBuilt() {
   return isCurrent(at('dist'), inputs) && isCurrent(web, webInputs);
 }
 
-/** Whether the folder was built from the current state of these inputs. */
+/** The code cache only works with the version of V8 that has created it. */
+const forThisV8 = `\n${process.versions.v8}`;
+
+/** Whether the folder was built from the current state of these inputs, for every version of V8 or for this one. */
 function isCurrent(folder, paths) {
   try {
-    return fs.readFileSync(join(folder, '.fingerprint'), 'utf8') === fingerprint(paths);
+    const stored = fs.readFileSync(join(folder, '.fingerprint'), 'utf8');
+    const current = fingerprint(paths);
+    return stored === current || stored === current + forThisV8;
   } catch {
     return false;
   }
 }
 
-/**
- * Returns a hash of the names, sizes and modification times of all files, and of the version of V8, which compiles
- * them.
- */
+/** Returns a hash of the names, sizes and modification times of all files. */
 function fingerprint(paths) {
-  const hash = createHash('sha256').update(process.versions.v8);
+  const hash = createHash('sha256');
   const visit = (path) => {
     const status = fs.statSync(at(path), { throwIfNoEntry: false });
     if (status === undefined) return;
@@ -198,7 +200,7 @@ async function build() {
   else say('this version of Node.js is too old to bundle the code, so nodes start more slowly');
   const { writeApiTypes } = await import('./api-types.mjs');
   await writeApiTypes(fresh);
-  fs.writeFileSync(join(fresh, '.fingerprint'), before);
+  fs.writeFileSync(join(fresh, '.fingerprint'), before + forThisV8);
   if (fs.existsSync(web)) fs.renameSync(web, join(fresh, 'web'));
   fs.rmSync(at('dist'), { recursive: true, force: true });
   fs.renameSync(fresh, at('dist'));
@@ -211,8 +213,10 @@ async function buildInterface() {
   const before = fingerprint(webInputs);
   fs.rmSync(fresh, { recursive: true, force: true });
   const { buildWeb } = await import('./build-web.mjs');
-  if (!(await buildWeb(fresh))) say('the web interface is not built, because it requires Node.js 20.19 or newer');
-  fs.writeFileSync(join(fresh, '.fingerprint'), before);
+  const isComplete = await buildWeb(fresh);
+  if (!isComplete) say('the web interface is not built, because it requires Node.js 20.19 or newer');
+  // A complete build is kept when the version of Node.js changes.
+  fs.writeFileSync(join(fresh, '.fingerprint'), isComplete ? before : before + forThisV8);
   fs.rmSync(web, { recursive: true, force: true });
   fs.renameSync(fresh, web);
 }

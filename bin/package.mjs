@@ -138,7 +138,9 @@ async function installModules({ work, source, env, npm }, { arch, tree, nodeFold
     await compileLmdb({ run, env, npm, modules, nodeFolder, arch, work });
     glibc = oldestGlibc;
   } catch (error) {
-    skipped.push(`the packages for ${arch} require glibc ${glibc}, because lmdb could not be compiled: ${error.message}`);
+    skipped.push(
+      `the packages for ${arch} require glibc ${glibc}, because lmdb could not be compiled: ${error.message}`,
+    );
   }
   await run(folder, env, 'find', 'node_modules', '-type', 'd', '-empty', '-delete');
   fs.renameSync(modules, join(tree, 'node_modules'));

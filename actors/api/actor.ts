@@ -514,7 +514,8 @@ class ApiActor implements Actor<ApiCommand> {
       return;
     }
     const where = describeServedAddresses({ host, port: outcome.port }, this.#config);
-    this.#context.log.info(`Carillon ${this.#config.version} is ready: ${where}`, { engine: this.#server.engine });
+    const { engine, packageName = engine } = this.#server;
+    this.#context.log.info(`Carillon ${this.#config.version} is ready: ${where}`, { engine, package: packageName });
     this.#context.ready();
   }
 

@@ -12,6 +12,7 @@ import {
   wallMs,
   wallMsOfInstant,
 } from '../../src/common/units.ts';
+import type { HttpServerChoice } from '../../src/config/agent-config.ts';
 import { callS3 } from '../../src/delivery/senders.ts';
 import type { S3Account } from '../../src/delivery/settings.ts';
 import { OWN_TOKEN_FILE } from '../../src/jobs/access.ts';
@@ -33,7 +34,8 @@ import type { ApiConfig, ApiPorts } from './actor.ts';
 import type { WebFile } from './request/services.ts';
 import type { HttpHandler, HttpServer, HttpServerFactory, HttpServerOptions } from './server/http.ts';
 import { NodeServer } from './server/node-server.ts';
-import { loadUws, UwsServer } from './server/uws-server.ts';
+import { loadUws } from './server/uws-package.ts';
+import { UwsServer } from './server/uws-server.ts';
 import { createOutputFinder } from './stored-outputs.ts';
 
 type Warn = (message: string, reason: string) => void;
@@ -45,15 +47,20 @@ type Warn = (message: string, reason: string) => void;
 const listening = new Map<string, HttpServer>();
 
 /**
- * Creates HTTP servers based on uWebSockets.js. If that can't be loaded, Node's own server is used, and `warn` is
- * called.
+ * Creates HTTP servers. With `auto`, they are based on uWebSockets.js. If that can't be loaded, Node's own server is
+ * used, and `warn` is called unless the failure is expected on this system.
  */
-export function httpServerFactory(warn: Warn, options: HttpServerOptions = {}): HttpServerFactory {
+export function httpServerFactory(
+  choice: HttpServerChoice,
+  warn: Warn,
+  options: HttpServerOptions = {},
+): HttpServerFactory {
   return (handler) => {
-    const server = makeServer(handler, warn, options);
+    const { server, packageName } = makeServer(choice, handler, warn, options);
     let key = '';
     return {
       engine: server.engine,
+      packageName,
       listen: (host, port, done) => {
         key = `${host}:${port}`;
         if (port !== 0) {
@@ -72,19 +79,21 @@ export function httpServerFactory(warn: Warn, options: HttpServerOptions = {}): 
   };
 }
 
-/**
- * Whether users can do something about the error. uWebSockets.js needs a recent glibc. Users of older systems such as
- * Debian 12 can't change that, so they aren't warned.
- */
-export const isFixable = (loadError: string): boolean => !/\bGLIBC_/.test(loadError);
-
-function makeServer(handler: HttpHandler, warn: Warn, options: HttpServerOptions): HttpServer {
-  const loaded = loadUws();
+function makeServer(
+  choice: HttpServerChoice,
+  handler: HttpHandler,
+  warn: Warn,
+  options: HttpServerOptions,
+): { readonly server: HttpServer; readonly packageName: string } {
   const mostConnections = connectionLimit(openFileLimit());
-  if (loaded.ok) return new UwsServer(loaded.uws, handler, mostConnections, options);
-  if (isFixable(loaded.error))
-    warn('uWebSockets.js could not be loaded: using node:http instead, which needs twice the CPU', loaded.error);
-  return new NodeServer(handler, mostConnections, options);
+  if (choice === 'auto') {
+    const loaded = loadUws();
+    if (loaded.ok)
+      return { server: new UwsServer(loaded.uws, handler, mostConnections, options), packageName: loaded.packageName };
+    if (!loaded.isExpected)
+      warn('uWebSockets.js could not be loaded: using node:http instead, which needs twice the CPU', loaded.error);
+  }
+  return { server: new NodeServer(handler, mostConnections, options), packageName: 'node:http' };
 }
 
 /** The path of the reader thread relative to this module is the same in the compiled sources and in the bundle. */
@@ -169,6 +178,7 @@ export { definition } from './actor.ts';
 
 export interface ApiPortsConfig extends ApiConfig {
   readonly dataDirectory: string;
+  readonly httpServer: HttpServerChoice;
   /** The time zone of this server. */
   readonly localZone: string;
   readonly declaredSecrets: DeclaredSecrets;
@@ -188,7 +198,7 @@ export async function openPorts(config: ApiPortsConfig, world: PortsContext): Pr
 const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'loginProvider'> => ({
   certificate: certificateLook(config),
   state: () => new ApiStateReader(lmdbStores(config.dataDirectory).open('state', 'read'), () => wallMs(Date.now())),
-  server: httpServerFactory((message, reason) => process.emitWarning(message, { detail: reason }), {
+  server: httpServerFactory(config.httpServer, (message, reason) => process.emitWarning(message, { detail: reason }), {
     tls: config.tls,
     proxyHeaders: config.login.proxyHeaders,
   }),

@@ -1,6 +1,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { loadUws, type Uws, type UwsResponse } from '../../actors/api/server/uws-server.ts';
+import { loadUws } from '../../actors/api/server/uws-package.ts';
+import type { Uws, UwsResponse } from '../../actors/api/server/uws-server.ts';
 import type { ConstantAnswer, Serving } from './constant-server.ts';
 
 /**

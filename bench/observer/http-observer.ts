@@ -1,4 +1,4 @@
-import { loadUws } from '../../actors/api/server/uws-server.ts';
+import { loadUws } from '../../actors/api/server/uws-package.ts';
 import type { Scope } from '../frame/scope.ts';
 import { RealClock } from '../support/real-clock.ts';
 import type { SeenStart } from './protocol.ts';

@@ -38,6 +38,9 @@ export interface KubernetesSettings {
   readonly namespace: string;
 }
 
+/** `auto` selects uWebSockets.js if it can be loaded, and `node` always selects the HTTP server of Node.js. */
+export type HttpServerChoice = 'auto' | 'node';
+
 /** All settings of a node. They are validated, addresses are resolved, and paths are absolute. */
 export interface AgentConfig {
   readonly nodeName: NodeName;
@@ -53,6 +56,7 @@ export interface AgentConfig {
   readonly httpAddress: Address;
   /** Host names under which a proxy forwards requests to the API, in lower case. */
   readonly httpNames: readonly string[];
+  readonly httpServer: HttpServerChoice;
   /**
    * Whether the node may start even if other machines can access its API without a token, or its cluster ports without
    * a key.

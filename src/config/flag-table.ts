@@ -71,6 +71,12 @@ export const flagTable = [
     'name',
     'Host name that a proxy sends in its requests to the API. Only needed behind a proxy, if the API listens on loopback without tokens. Not in Dkron.',
   ),
+  choice(
+    'http-server',
+    'auto',
+    ['auto', 'node'],
+    'HTTP server of the API: `auto` uses [uWebSockets.js](dependencies.md#uwebsocketsjs) if it can be loaded, and `node` always uses the server of Node.js. Not in Dkron.',
+  ),
   bool(
     'insecure-open',
     false,

@@ -155,6 +155,7 @@ class ConfigReader {
       ),
       httpAddress: this.#httpAddress(),
       httpNames: settings.list('http-name').map((name) => name.toLowerCase()),
+      httpServer: this.#choice('http-server', ['auto', 'node']),
       insecureOpen: settings.boolean('insecure-open'),
       httpTls: readHttpTls(this.#host, settings, refuse),
       login: readLogin(this.#host, settings, refuse),

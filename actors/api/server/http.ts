@@ -140,6 +140,8 @@ export type ListenOutcome =
 export interface HttpServer {
   /** Name of the HTTP library, for the log. */
   readonly engine: string;
+  /** The package from which that library was loaded, for the log. */
+  readonly packageName?: string;
   /** An empty host stands for all addresses, and port 0 for any free port. */
   listen(host: string, port: number, done: (outcome: ListenOutcome) => void): void;
   /**

@@ -1,5 +1,4 @@
 import { STATUS_CODES } from 'node:http';
-import { createRequire } from 'node:module';
 import { limits } from '../../../src/common/limits.ts';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
 import { FileReserve } from '../../../src/platform/open-files.ts';
@@ -127,32 +126,6 @@ export interface UwsResponse {
   /** The response is no longer valid after this call. */
   upgrade(userData: object, key: string, protocol: string, extensions: string, context: UwsUpgradeContext): void;
   close(): UwsResponse;
-}
-
-type LoadedUws = { readonly ok: true; readonly uws: Uws } | { readonly ok: false; readonly error: string };
-
-/**
- * The ABI version of Node 23, the last one that the older package, `uWebSockets.js`, supports. The newer package,
- * `uws-node24`, supports Node 22, 24 and 26.
- */
-const LAST_ABI_OF_OLDER = 131;
-
-/**
- * Loads the package with a binary for this version of Node. If none can be loaded, for example because glibc is too
- * old, the error contains the reason.
- */
-export function loadUws(): LoadedUws {
-  const name = Number(process.versions.modules) <= LAST_ABI_OF_OLDER ? 'uWebSockets.js' : 'uws-node24';
-  try {
-    const uws = createRequire(import.meta.url)(name) as Uws;
-    return { ok: true, uws };
-  } catch (error) {
-    // The package's own message comes first. The actual reason is in the last line that begins with `Error:`.
-    const reasons = String(error)
-      .split('\n')
-      .filter((line) => line.startsWith('Error: '));
-    return { ok: false, error: `${name}: ${reasons.at(-1)?.slice('Error: '.length) ?? String(error)}` };
-  }
 }
 
 type Upgrade = NonNullable<ResponseTransport['upgrade']>;

@@ -1,10 +1,9 @@
-import path from 'node:path';
+import { loadUws } from '../../../actors/api/server/uws-package.ts';
 import type { NodeOptions } from '../../support/node-process.ts';
 
-const withoutUws = path.resolve(import.meta.dirname, '../../fixtures/no-uws.cjs');
+type Engine = readonly [engine: string, options: NodeOptions];
 
-/** Node options for each of the two HTTP servers. Without uWebSockets.js, a node uses `node:http`. */
-export const engines: readonly (readonly [engine: string, options: NodeOptions])[] = [
-  ['uWebSockets.js', {}],
-  ['node:http', { env: { NODE_OPTIONS: `--require=${withoutUws}` } }],
-];
+const nodeHttp: Engine = ['node:http', { flags: ['--http-server=node'] }];
+
+/** Node options for each HTTP server that runs on this system. */
+export const engines: readonly Engine[] = loadUws().ok ? [['uWebSockets.js', {}], nodeHttp] : [nodeHttp];

@@ -102,6 +102,7 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
     region: 'global',
     encrypted: false,
     httpNames: [],
+    httpServer: 'auto',
     insecureOpen: false,
     runsAsRoot: false,
     tls: null,

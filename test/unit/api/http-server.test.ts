@@ -1,6 +1,6 @@
 import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { httpServerFactory, isFixable } from '../../../actors/api/ports.ts';
+import { httpServerFactory } from '../../../actors/api/ports.ts';
 import type {
   AnswerStream,
   BodyRefusal,
@@ -12,7 +12,8 @@ import type {
   ListenOutcome,
 } from '../../../actors/api/server/http.ts';
 import { NodeServer } from '../../../actors/api/server/node-server.ts';
-import { loadUws, UwsServer } from '../../../actors/api/server/uws-server.ts';
+import { loadUws } from '../../../actors/api/server/uws-package.ts';
+import { UwsServer } from '../../../actors/api/server/uws-server.ts';
 import { limits } from '../../../src/common/limits.ts';
 import { send } from '../../support/http-client.ts';
 import { RawSocket } from '../../support/raw-socket.ts';
@@ -88,11 +89,6 @@ class EchoHandler implements HttpHandler {
 
 const listen = (server: HttpServer, port = 0): Promise<ListenOutcome> =>
   new Promise((resolve) => server.listen('127.0.0.1', port, resolve));
-
-it("a failure to load uWebSockets.js counts as fixable by the user, unless the system's glibc is too old", () => {
-  const older = "uws-node24: /lib/x86_64-linux-gnu/libm.so.6: version `GLIBC_2.38' not found (required by uws.node)";
-  expect([isFixable(older), isFixable("uws-node24: Cannot find module 'uws-node24'")]).toEqual([false, true]);
-});
 
 const loaded = loadUws();
 type MakeServer = (handler: HttpHandler, options?: HttpServerOptions) => HttpServer;
@@ -450,7 +446,7 @@ describe('httpServerFactory', () => {
       probe.listen(0, '127.0.0.1', () => resolve((probe.address() as { port: number }).port));
     });
     await new Promise((resolve) => probe.close(resolve));
-    const factory = httpServerFactory(() => undefined);
+    const factory = httpServerFactory('auto', () => undefined);
     const [first, second] = [factory(new EchoHandler()), factory(new EchoHandler())];
     expect(await listen(first, port)).toEqual({ ok: true, port });
     expect((await send(port, { method: 'GET', path: '/first' })).status).toBe(200);

@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Exchange, HttpAnswer, HttpHandler, HttpServer, WebSocketPort } from '../../../actors/api/server/http.ts';
 import { NodeServer } from '../../../actors/api/server/node-server.ts';
-import { loadUws, UwsServer } from '../../../actors/api/server/uws-server.ts';
+import { loadUws } from '../../../actors/api/server/uws-package.ts';
+import { UwsServer } from '../../../actors/api/server/uws-server.ts';
 import { limits } from '../../../src/common/limits.ts';
 import { send } from '../../support/http-client.ts';
 import { RawSocket } from '../../support/raw-socket.ts';

@@ -32,7 +32,7 @@ describe('bash completion', () => {
     ],
     [
       ['carillon', 'agent', '--http'],
-      ['--http-addr', '--http-name'],
+      ['--http-addr', '--http-name', '--http-server'],
     ],
     [['carillon', 'agent', '--server', '--ui', '--enable'], ['--enable-prometheus']],
     [['carillon', 'agent', '--node-name', 'x', '--profile', 'w'], ['wan']],

@@ -72,6 +72,7 @@ describe('the default settings', () => {
       bindAddress: { host: '127.0.0.1', port: 8946 },
       advertiseAddress: { host: '127.0.0.1', port: 8946 },
       httpNames: [],
+      httpServer: 'auto',
       insecureOpen: false,
       httpAddress: { host: '127.0.0.1', port: 8080 },
       httpTls: null,

@@ -1,0 +1,46 @@
+import { cpSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { loadUws, repackagedUws } from '../../actors/api/server/uws-package.ts';
+import { withNode } from '../support/node-process.ts';
+import { TemporaryFolder } from '../support/temporary-folder.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+describe('the HTTP server of a node', () => {
+  /** Nodes look for packages in this folder, too. */
+  let modules: TemporaryFolder;
+  beforeEach(() => {
+    modules = new TemporaryFolder();
+  });
+  afterEach(() => modules.remove());
+
+  /** Starts a node, and checks that it responds and that its log contains all of these texts. */
+  const expectLog = (flags: readonly string[], ...texts: readonly string[]) =>
+    withNode({ flags, env: { NODE_PATH: modules.path } }, async (node) => {
+      expect((await node.request({ method: 'GET', path: '/v1/jobs' })).status).toBe(200);
+      await waitUntil(() => texts.every((text) => node.log.includes(text)), {
+        what: `the log contains ${texts.join(' and ')}`,
+        seen: () => node.log,
+      });
+    });
+
+  it.runIf(loadUws().ok)('is the repackaged uWebSockets.js by default', async () => {
+    await expectLog([], `"package":"${repackagedUws}"`);
+  });
+
+  it.runIf(loadUws().ok)("is the makers' uWebSockets.js if that is installed", async () => {
+    const original = path.resolve(import.meta.dirname, '../../node_modules', repackagedUws);
+    cpSync(original, path.join(modules.path, 'uWebSockets.js'), { recursive: true });
+    await expectLog([], '"package":"uWebSockets.js"');
+  });
+
+  it("is that of Node.js, with a warning, if the makers' package can't be loaded", async () => {
+    modules.write('uWebSockets.js/index.js', 'throw new Error("no binary for this system");');
+    await expectLog([], '"package":"node:http"', 'no binary for this system');
+  });
+
+  it('is that of Node.js with --http-server=node, which loads no uWebSockets.js', async () => {
+    modules.write('uWebSockets.js/index.js', 'process.kill(process.pid, "SIGKILL");');
+    await expectLog(['--http-server=node'], '"package":"node:http"');
+  });
+});
