@@ -1,4 +1,4 @@
-// Installs the programs from conda-forge that `npm run package` needs. `conda-lock.json` pins each package with its
+// Installs the compilers from conda-forge that `npm run package` needs. `conda-lock.json` pins each package with its
 // hash. To update that file, change `wanted` in it if necessary, and run `node bin/conda.mjs`.
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -25,31 +25,16 @@ function create(platform, folder, args) {
   return JSON.parse(output).actions.LINK;
 }
 
-/**
- * Installs one of the lock file's environments in `folder`. Some libraries contain the path of their installation,
- * where they look for settings and modules. They get `finalFolder` as that path.
- */
-export function installLocked(environment, folder, finalFolder = folder) {
+/** Installs one of the lock file's environments in `folder`. */
+export function installLocked(environment, folder) {
   const { platform, packages } = lock[environment];
   const specs = Object.entries(packages).map(([name, { version, build }]) => `${name}==${version}=${build}`);
   // micromamba compares each download with the hash in the channel's index, which is compared with the lock file here.
   // Nothing from the packages runs before that.
-  const options = ['--no-deps', '--skip-run-link-scripts', '--no-pyc', '--relocate-prefix', finalFolder];
+  const options = ['--no-deps', '--skip-run-link-scripts', '--no-pyc'];
   for (const { name, sha256 } of create(platform, folder, [...options, ...specs]))
     if (sha256 !== packages[name]?.sha256)
       throw new Error(`${name} from conda-forge has an unexpected SHA-256: ${sha256}`);
-}
-
-/** Copies the licenses of all packages that are installed in `folder`, to one folder per package in `target`. */
-export function copyLicenses(folder, target) {
-  const records = join(folder, 'conda-meta');
-  for (const file of fs.readdirSync(records).filter((name) => name.endsWith('.json'))) {
-    const record = JSON.parse(fs.readFileSync(join(records, file), 'utf8'));
-    const licenses = join(record.extracted_package_dir, 'info', 'licenses');
-    if (fs.existsSync(licenses)) fs.cpSync(licenses, join(target, record.name), { recursive: true, dereference: true });
-  }
-  // The libraries of GCC install their license themselves.
-  fs.cpSync(join(folder, 'share', 'licenses'), target, { recursive: true, dereference: true });
 }
 
 function updateLock() {

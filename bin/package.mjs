@@ -2,6 +2,7 @@
 // includes Node.js, a Debian package and an RPM package. They only depend on the last commit, so the same commit always
 // gives the same bytes. They are written to `packages/`. What this machine can't build is skipped, with the reason.
 import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,11 +12,21 @@ import { gzipSync } from 'node:zlib';
 import { compileLmdb, prebuiltGlibc } from './compile-lmdb.mjs';
 import { oldestGlibc } from './conda.mjs';
 import { npmCommand } from './ensure.mjs';
-import { nodes } from './package-node.mjs';
 import { buildOf } from './version.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const packages = join(root, 'packages');
+/**
+ * The version of Node.js in the packages. Update it with each security release. `docs/dependencies.md` says who
+ * publishes it in the npm registry, and why it doesn't come from conda-forge.
+ */
+const node = {
+  version: '24.24.0',
+  sha512: {
+    x64: 'xYN4A7XAcYxmqIBttSk7fqc+bJzsZoID7vOkRt0Q15P21Sjc9NdoOQWk94YYs8LQNaCUhN7P0Kz0quC7Q6+/TA==',
+    arm64: 'pxQg6NSyNSbDkc/kp1M+AiVWL5piml+GwA7qVlho/cwdJ/7EHbxWGlyM4rnaDtsSN6opRIRQb3mt0tzoslDotQ==',
+  },
+};
 const architectures = {
   x64: { debian: 'amd64', rpm: 'x86_64' },
   arm64: { debian: 'arm64', rpm: 'aarch64' },
@@ -37,7 +48,6 @@ async function makePackages(work) {
   const build = buildOf(root);
   if (process.platform !== 'linux' || !(process.arch in architectures))
     throw new Error('packages can only be built on Linux, on x64 or arm64');
-  if (!isInstalled('micromamba')) throw new Error('install micromamba, which downloads Node.js from conda-forge');
   if (build.commit === 'unknown') throw new Error('packages can only be built in a clone, with git installed');
   if ((await run(root, process.env, 'git', 'rev-parse', '--is-shallow-repository')).trim() !== 'false')
     throw new Error('the version depends on the history, which this shallow clone lacks: run `git fetch --unshallow`');
@@ -47,11 +57,8 @@ async function makePackages(work) {
   fs.rmSync(packages, { recursive: true, force: true });
   fs.mkdirSync(packages);
 
-  for (const [arch, node] of Object.entries(nodes)) {
-    say(`Node.js ${node.version} for ${arch}`);
-    await node.fetch(join(work, `node-${arch}`), run);
-  }
-  const nodeFolder = join(work, `node-${process.arch}`);
+  say(`Node.js ${node.version}`);
+  const nodeFolder = await fetchNode(work, process.arch);
   const ownNode = join(nodeFolder, 'bin', 'node');
   const [npmProgram, ...npmArgs] = npmCommand();
   const npm = npmArgs.length > 0 ? [ownNode, ...npmArgs] : [npmProgram];
@@ -97,10 +104,11 @@ async function makeSystemPackages(context, arch) {
   fs.mkdirSync(tree);
   const unpack = ['-C', tree, '--strip-components=1'];
   await run(work, env, 'tar', '-xzf', join(packages, `carillon-${version}.tgz`), ...unpack);
-  const nodeFolder = join(work, `node-${arch}`);
+  const nodeFolder = arch === process.arch ? join(work, `node-${arch}`) : await fetchNode(work, arch);
   const glibc = await installModules(context, { arch, tree, nodeFolder, skipped });
   fs.copyFileSync(join(source, 'bin', 'carillon'), join(tree, 'bin', 'carillon'));
-  nodes[arch].copy(nodeFolder, tree);
+  fs.copyFileSync(join(nodeFolder, 'bin', 'node'), join(tree, 'bin', 'node'));
+  fs.copyFileSync(join(nodeFolder, 'LICENSE'), join(tree, 'LICENSE.node'));
   const archive = join(packages, `${name}.tar.gz`);
   const same = ['--sort=name', `--mtime=@${date}`, '--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX'];
   await run(work, env, 'tar', ...same, '--use-compress-program=gzip -n', '-cf', archive, name);
@@ -133,15 +141,23 @@ async function installModules({ work, source, env, npm }, { arch, tree, nodeFold
   await run(folder, env, ...npm, 'ci', '--omit=dev', ...target, ...quiet);
   const modules = join(folder, 'node_modules');
   let glibc = prebuiltGlibc;
-  say(`lmdb for ${arch}`);
-  try {
-    await compileLmdb({ run, env, npm, modules, nodeFolder, arch, work });
-    glibc = oldestGlibc;
-  } catch (error) {
+  if (isInstalled('micromamba')) {
+    say(`lmdb for ${arch}`);
+    try {
+      await compileLmdb({ run, env, npm, modules, nodeFolder, arch, work });
+      glibc = oldestGlibc;
+    } catch (error) {
+      skipped.push(
+        `the packages for ${arch} require glibc ${glibc}, because lmdb could not be compiled: ${error.message}`,
+      );
+    }
+  } else
+    skipped.push(`the packages for ${arch} require glibc ${glibc}: to support ${oldestGlibc}, install micromamba`);
+  const [major] = node.version.split('.');
+  if (!fs.existsSync(join(modules, '@uwsjs', `linux-${arch}-${major}`)))
     skipped.push(
-      `the packages for ${arch} require glibc ${glibc}, because lmdb could not be compiled: ${error.message}`,
+      `the packages for ${arch} use Node's own HTTP server: package-lock.json has no uWebSockets.js for them`,
     );
-  }
   await run(folder, env, 'find', 'node_modules', '-type', 'd', '-empty', '-delete');
   fs.renameSync(modules, join(tree, 'node_modules'));
   return glibc;
@@ -216,6 +232,20 @@ async function makeRpmPackage({ work, env, version, settings, arch, glibc, files
   const file = `carillon-${version}-1.${target}.rpm`;
   fs.copyFileSync(join(top, target, file), join(packages, file));
   fs.rmSync(top, { recursive: true });
+}
+
+/** The package from the registry has no install script, and is verified before anything in it runs. */
+async function fetchNode(work, arch) {
+  const [npm, ...args] = npmCommand();
+  const spec = `node-linux-${arch}@${node.version}`;
+  await run(work, process.env, npm, ...args, 'pack', spec, '--silent', '--pack-destination', work);
+  const file = join(work, `node-linux-${arch}-${node.version}.tgz`);
+  const found = createHash('sha512').update(fs.readFileSync(file)).digest('base64');
+  if (found !== node.sha512[arch]) throw new Error(`${spec} has an unexpected SHA-512: ${found}`);
+  const folder = join(work, `node-${arch}`);
+  fs.mkdirSync(folder);
+  await run(work, process.env, 'tar', '-xzf', file, '-C', folder, '--strip-components=1');
+  return folder;
 }
 
 // Packages contain the modes of files, so these must not depend on the umask of the user.
