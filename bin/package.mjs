@@ -151,8 +151,7 @@ async function installModules({ work, source, env, npm }, { arch, tree, nodeFold
         `the packages for ${arch} require glibc ${glibc}, because lmdb could not be compiled: ${error.message}`,
       );
     }
-  } else
-    skipped.push(`the packages for ${arch} require glibc ${glibc}: to support ${oldestGlibc}, install micromamba`);
+  } else skipped.push(`the packages for ${arch} require glibc ${glibc}: to support ${oldestGlibc}, install micromamba`);
   const [major] = node.version.split('.');
   if (!fs.existsSync(join(modules, '@uwsjs', `linux-${arch}-${major}`)))
     skipped.push(
