@@ -109,11 +109,6 @@ export interface UwsResponse {
   cork(write: () => void): UwsResponse;
   writeStatus(status: string): UwsResponse;
   writeHeader(name: string, value: string): UwsResponse;
-  /**
-   * Sends the headers immediately. The package for older versions of Node.js lacks this method, and sends the headers
-   * with the first chunk.
-   */
-  beginWrite?(): UwsResponse;
   /** Sends a chunk of the body. Returns false if the client is behind. The chunk is still sent later. */
   write(chunk: Uint8Array): boolean;
   /**
@@ -479,10 +474,9 @@ function send(response: UwsResponse, answer: HttpAnswer, isHead: boolean, closes
 function begin(response: UwsResponse, head: AnswerHead): BodySink {
   let isBehind = false;
   let listeners: (() => void)[] = [];
-  response.cork(() => {
-    writeHead(response, head);
-    response.beginWrite?.();
-  });
+  // The headers are completed with the first chunk. The library's `beginWrite` would do that earlier, but in version
+  // 20.69, an extra line break then precedes the first chunk, and clients reject the response.
+  response.cork(() => writeHead(response, head));
   response.onWritable(() => {
     // While this listener is registered, the library only sends the rest of its buffer with the next write. `cork`
     // counts as a write, even if its callback writes nothing.
