@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const oldestNode = 20;
+const major = Number(process.versions.node.split('.')[0]);
 const at = (...parts) => join(root, ...parts);
 const lockFile = at('.ensure.lock');
 /**
@@ -16,7 +17,7 @@ const lockFile = at('.ensure.lock');
  * same.
  */
 const runtimeFile = at('node_modules', '.carillon-runtime');
-const runtime = `${process.platform} ${process.arch} ${process.versions.modules}`;
+const runtime = `${process.platform} ${process.arch} ${major}`;
 const web = at('dist', 'web');
 /** What the built web interface depends on. */
 const webInputs = ['bin/build-web.mjs', 'src/web', 'docs', 'package-lock.json'];
@@ -44,7 +45,6 @@ const lockPollMs = 100;
  * user.
  */
 export async function ensure() {
-  const major = Number(process.versions.node.split('.')[0]);
   if (major < oldestNode)
     throw new Error(`Node.js ${oldestNode} or newer is required; this is ${process.versions.node}`);
   if (!isInstalled() || !isBuilt()) await prepareApart();
@@ -129,21 +129,23 @@ function isBuilt() {
   return isCurrent(at('dist'), inputs) && isCurrent(web, webInputs);
 }
 
-/** Whether the folder was built from the current state of these inputs. */
+/** The code cache only works with the version of V8 that has created it. */
+const forThisV8 = `\n${process.versions.v8}`;
+
+/** Whether the folder was built from the current state of these inputs, for every version of V8 or for this one. */
 function isCurrent(folder, paths) {
   try {
-    return fs.readFileSync(join(folder, '.fingerprint'), 'utf8') === fingerprint(paths);
+    const stored = fs.readFileSync(join(folder, '.fingerprint'), 'utf8');
+    const current = fingerprint(paths);
+    return stored === current || stored === current + forThisV8;
   } catch {
     return false;
   }
 }
 
-/**
- * Returns a hash of the names, sizes and modification times of all files, and of the version of V8, which compiles
- * them.
- */
+/** Returns a hash of the names, sizes and modification times of all files. */
 function fingerprint(paths) {
-  const hash = createHash('sha256').update(process.versions.v8);
+  const hash = createHash('sha256');
   const visit = (path) => {
     const status = fs.statSync(at(path), { throwIfNoEntry: false });
     if (status === undefined) return;
@@ -198,7 +200,7 @@ async function build() {
   else say('this version of Node.js is too old to bundle the code, so nodes start more slowly');
   const { writeApiTypes } = await import('./api-types.mjs');
   await writeApiTypes(fresh);
-  fs.writeFileSync(join(fresh, '.fingerprint'), before);
+  fs.writeFileSync(join(fresh, '.fingerprint'), before + forThisV8);
   if (fs.existsSync(web)) fs.renameSync(web, join(fresh, 'web'));
   fs.rmSync(at('dist'), { recursive: true, force: true });
   fs.renameSync(fresh, at('dist'));
@@ -211,8 +213,10 @@ async function buildInterface() {
   const before = fingerprint(webInputs);
   fs.rmSync(fresh, { recursive: true, force: true });
   const { buildWeb } = await import('./build-web.mjs');
-  if (!(await buildWeb(fresh))) say('the web interface is not built, because it requires Node.js 20.19 or newer');
-  fs.writeFileSync(join(fresh, '.fingerprint'), before);
+  const isComplete = await buildWeb(fresh);
+  if (!isComplete) say('the web interface is not built, because it requires Node.js 20.19 or newer');
+  // A complete build is kept when the version of Node.js changes.
+  fs.writeFileSync(join(fresh, '.fingerprint'), isComplete ? before : before + forThisV8);
   fs.rmSync(web, { recursive: true, force: true });
   fs.renameSync(fresh, web);
 }

@@ -9,13 +9,17 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { compiledGlibc, compileLmdb, prebuiltGlibc } from './compile-lmdb.mjs';
+import { compileLmdb, prebuiltGlibc } from './compile-lmdb.mjs';
+import { oldestGlibc } from './conda.mjs';
 import { npmCommand } from './ensure.mjs';
 import { buildOf } from './version.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const packages = join(root, 'packages');
-/** The version of Node.js in the packages, from the npm registry. Update it with each security release. */
+/**
+ * The version of Node.js in the packages. Update it with each security release. `docs/dependencies.md` says who
+ * publishes it in the npm registry, and why it doesn't come from conda-forge.
+ */
 const node = {
   version: '24.24.0',
   sha512: {
@@ -141,18 +145,17 @@ async function installModules({ work, source, env, npm }, { arch, tree, nodeFold
     say(`lmdb for ${arch}`);
     try {
       await compileLmdb({ run, env, npm, modules, nodeFolder, arch, work });
-      glibc = compiledGlibc;
+      glibc = oldestGlibc;
     } catch (error) {
       skipped.push(
         `the packages for ${arch} require glibc ${glibc}, because lmdb could not be compiled: ${error.message}`,
       );
     }
-  } else
-    skipped.push(`the packages for ${arch} require glibc ${glibc}: to support ${compiledGlibc}, install micromamba`);
+  } else skipped.push(`the packages for ${arch} require glibc ${glibc}: to support ${oldestGlibc}, install micromamba`);
   const [major] = node.version.split('.');
   if (!fs.existsSync(join(modules, '@uwsjs', `linux-${arch}-${major}`)))
     skipped.push(
-      `the packages for ${arch} use Node's own HTTP server: the npm registry has no uWebSockets.js for them`,
+      `the packages for ${arch} use Node's own HTTP server: package-lock.json has no uWebSockets.js for them`,
     );
   await run(folder, env, 'find', 'node_modules', '-type', 'd', '-empty', '-delete');
   fs.renameSync(modules, join(tree, 'node_modules'));

@@ -1,5 +1,4 @@
 import { STATUS_CODES } from 'node:http';
-import { createRequire } from 'node:module';
 import { limits } from '../../../src/common/limits.ts';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
 import { FileReserve } from '../../../src/platform/open-files.ts';
@@ -110,11 +109,6 @@ export interface UwsResponse {
   cork(write: () => void): UwsResponse;
   writeStatus(status: string): UwsResponse;
   writeHeader(name: string, value: string): UwsResponse;
-  /**
-   * Sends the headers immediately. The package for older versions of Node.js lacks this method, and sends the headers
-   * with the first chunk.
-   */
-  beginWrite?(): UwsResponse;
   /** Sends a chunk of the body. Returns false if the client is behind. The chunk is still sent later. */
   write(chunk: Uint8Array): boolean;
   /**
@@ -127,32 +121,6 @@ export interface UwsResponse {
   /** The response is no longer valid after this call. */
   upgrade(userData: object, key: string, protocol: string, extensions: string, context: UwsUpgradeContext): void;
   close(): UwsResponse;
-}
-
-type LoadedUws = { readonly ok: true; readonly uws: Uws } | { readonly ok: false; readonly error: string };
-
-/**
- * The ABI version of Node 23, the last one that the older package, `uWebSockets.js`, supports. The newer package,
- * `uws-node24`, supports Node 22, 24 and 26.
- */
-const LAST_ABI_OF_OLDER = 131;
-
-/**
- * Loads the package with a binary for this version of Node. If none can be loaded, for example because glibc is too
- * old, the error contains the reason.
- */
-export function loadUws(): LoadedUws {
-  const name = Number(process.versions.modules) <= LAST_ABI_OF_OLDER ? 'uWebSockets.js' : 'uws-node24';
-  try {
-    const uws = createRequire(import.meta.url)(name) as Uws;
-    return { ok: true, uws };
-  } catch (error) {
-    // The package's own message comes first. The actual reason is in the last line that begins with `Error:`.
-    const reasons = String(error)
-      .split('\n')
-      .filter((line) => line.startsWith('Error: '));
-    return { ok: false, error: `${name}: ${reasons.at(-1)?.slice('Error: '.length) ?? String(error)}` };
-  }
 }
 
 type Upgrade = NonNullable<ResponseTransport['upgrade']>;
@@ -506,10 +474,9 @@ function send(response: UwsResponse, answer: HttpAnswer, isHead: boolean, closes
 function begin(response: UwsResponse, head: AnswerHead): BodySink {
   let isBehind = false;
   let listeners: (() => void)[] = [];
-  response.cork(() => {
-    writeHead(response, head);
-    response.beginWrite?.();
-  });
+  // The headers are completed with the first chunk. The library's `beginWrite` would do that earlier, but in version
+  // 20.69, an extra line break then precedes the first chunk, and clients reject the response.
+  response.cork(() => writeHead(response, head));
   response.onWritable(() => {
     // While this listener is registered, the library only sends the rest of its buffer with the next write. `cork`
     // counts as a write, even if its callback writes nothing.
