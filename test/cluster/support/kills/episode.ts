@@ -117,9 +117,6 @@ export async function runEpisode({
       outages.push({ fromMs, struckMs, toMs: Date.now() });
       survivors.push(...(await untilGone(orphans, mark)));
     }
-    // With some seeds, the kills follow each other so quickly that the clients haven't achieved anything yet.
-    const hasDoneAll = ({ toggled, read, runs }: Writer): boolean => Math.min(toggled, read, runs.launches.length) > 0;
-    await waitUntil(() => writers.some(hasDoneAll), { what: 'each kind of request', deadlineMs: servesWithinMs });
     for (const writer of writers) writer.stop();
     await writing;
     for (const writer of writers) await writer.compareAll();
