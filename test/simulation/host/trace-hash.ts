@@ -26,10 +26,8 @@ export class TraceHash {
       this.#text('l', value.constructor.name);
       for (const item of value) this.add(item);
     } else {
-      for (const [key, item] of Object.entries(value)) {
-        this.#text('k', key);
-        this.add(item);
-      }
+      // The names of fields are left out, so that the hash can show that renaming a field has changed nothing else.
+      for (const item of Object.values(value)) this.add(item);
     }
     this.#word(3);
   }
