@@ -4,16 +4,16 @@
 FROM node:24-trixie-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
-COPY bin/ensure.mjs bin/api-types.mjs bin/build-web.mjs bin/bundle.mjs bin/compile-code.mjs bin/record-code.cjs bin/version.mjs bin/
+COPY src/packaging/build/ensure.mjs src/packaging/build/api-types.mjs src/packaging/build/build-web.mjs src/packaging/build/bundle.mjs src/packaging/build/compile-code.mjs src/packaging/build/record-code.cjs src/packaging/build/version.mjs bin/
 COPY tsconfig.json tsconfig.build.json ./
 COPY bench bench
 COPY docs docs
 COPY src src
 COPY actors actors
-# Version and commit, as printed by `node bin/version.mjs` in a clone. They can't be determined here, because the Git
+# Version and commit, as printed by `node src/packaging/build/version.mjs` in a clone. They can't be determined here, because the Git
 # history isn't copied.
 ARG CARILLON_BUILD
-RUN node bin/ensure.mjs \
+RUN node src/packaging/build/ensure.mjs \
  && npm prune --omit=dev --no-audit --no-fund \
  && npm pkg delete devDependencies peerDependencies peerDependenciesMeta \
  && mkdir data

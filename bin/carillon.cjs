@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 ':' /* # A shell runs this part, up to `exec`. For Node.js, it is a comment.
 # Node.js raises its limit of open files before it runs any code. Jobs must get the original limit, so the shell passes
-# it on (src/shell/job-open-files.ts).
+# it on (src/executors/shell/job-open-files.ts).
 # An installation may include its own Node.js.
 node=${0%/*}/node
 [ -x "$node" ] || node=node
@@ -39,7 +39,7 @@ const program = join(__dirname, '..', 'dist', 'bundle', 'actors', 'main.js');
 async function prepare() {
   const isClone = existsSync(join(__dirname, 'ensure.mjs'));
   if (!isClone || (existsSync(program) && !isAgent)) return;
-  const { ensure } = await import('./ensure.mjs');
+  const { ensure } = await import('../src/packaging/build/ensure.mjs');
   await ensure();
 }
 

@@ -1,14 +1,9 @@
-import type { CalendarReader } from '../../src/calendar-files/calendar-reader.ts';
 import { assertNever } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { describeServedAddresses } from '../../src/config/addresses.ts';
 import type { LoginConfig } from '../../src/config/login.ts';
-import type { JobRules } from '../../src/jobs/definition/job-rules.ts';
-import type { JobSecrets } from '../../src/jobs/definition/secrets.ts';
-import type { StateReads } from '../../src/jobs/reads.ts';
-import { launchKey } from '../../src/jobs/records.ts';
-import { StoredCalendars, StoredDefaultZone } from '../../src/jobs/storage/schedule-sources.ts';
+import type { CalendarReader } from '../../src/importers/calendars/calendar-reader.ts';
 import type { MetricsSource } from '../../src/runtime/counters.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
@@ -23,34 +18,40 @@ import {
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import type { SecretKeys } from '../../src/security/secret-keys.ts';
 import { CertificateWatch, type KeyPairPaths, type LoadedKeyPair } from '../../src/security/tls-files.ts';
+import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { launchKey } from '../../src/state/jobs/records.ts';
+import type { StateReads } from '../../src/state/machine/reads.ts';
+import { StoredCalendars, StoredDefaultZone } from '../../src/state/schedules/schedule-sources.ts';
+import type { JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand, StateTextEvent } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
+import type { LoginProvider } from './access/sso/provider.ts';
+import { Sessions } from './access/sso/sessions.ts';
+import { OwnToken, TokenRequirement, type TokenSecretStore } from './access/token-requirement.ts';
 import { Api } from './api.ts';
-import { ActorRequests } from './cluster-requests.ts';
 import { HostCrontabs } from './crontabs/host-crontabs.ts';
-import { EventHub } from './events/event-hub.ts';
-import { JobListing } from './job-index/listing.ts';
-import { JobLoads } from './load/job-loads.ts';
-import { DueForecast } from './overview/due-forecast.ts';
-import { FailureReader } from './overview/failures.ts';
-import { ActiveWork } from './overview/running.ts';
-import { PacedReads } from './overview/shared-reads.ts';
-import { StallWatch } from './overview/stall-watch.ts';
+import { JobListing } from './jobs/job-index/listing.ts';
+import { JobJsonCache } from './jobs/job-json-cache.ts';
+import { ActorRequests } from './nodes/cluster-requests.ts';
+import { KnownCluster, LeaderClient, SecretKeyWatch, Timers } from './nodes/cluster-view.ts';
+import { SummarySchedule } from './notifications/summaries.ts';
+import { OpenOutputs } from './outputs/open-outputs.ts';
+import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
+import { FailureReader } from './problems/failures.ts';
+import { StallWatch } from './problems/stall-watch.ts';
 import type { ApiCommand } from './protocol.ts';
-import { TokenRateLimiter } from './request/authentication.ts';
-import { KnownCluster, LeaderClient, SecretKeyWatch, Timers } from './request/cluster-view.ts';
-import { Consistency } from './request/consistency.ts';
-import { JobJsonCache } from './request/job-json-cache.ts';
-import { OpenOutputs } from './request/open-outputs.ts';
-import type { Services, WebFile } from './request/services.ts';
-import { OutputSubscription, StateSubscription } from './request/subscriptions.ts';
-import { ExecutionWaiters, LaunchWaiters } from './request/waiting-requests.ts';
-import { RunReports } from './run-report/reports.ts';
-import { SummarySchedule } from './run-report/summaries.ts';
-import { SecretKeySharing } from './secret-key-sharing.ts';
+import { RunReports } from './runs/report/reports.ts';
+import { ActiveWork } from './runs/running.ts';
+import { ExecutionWaiters, LaunchWaiters } from './runs/waiting-requests.ts';
+import { DueForecast } from './schedules/due-forecast.ts';
+import { JobLoads } from './schedules/job-loads.ts';
+import { SecretKeySharing } from './secrets/secret-key-sharing.ts';
+import { TokenRateLimiter } from './server/authentication.ts';
+import { Consistency } from './server/consistency.ts';
+import { EventHub } from './server/events/event-hub.ts';
 import type {
   AnswerHead,
   AnswerStream,
@@ -60,11 +61,10 @@ import type {
   ListenOutcome,
   WebSocketListener,
 } from './server/http.ts';
-import type { LoginProvider } from './sso/provider.ts';
-import { Sessions } from './sso/sessions.ts';
-import type { StoredOutput, StoredOutputQuery } from './stored-outputs.ts';
-import { OwnToken, TokenRequirement, type TokenSecretStore } from './token-requirement.ts';
-import { ActorWrites } from './writes.ts';
+import type { Services, WebFile } from './server/services.ts';
+import { PacedReads } from './server/shared-reads.ts';
+import { OutputSubscription, StateSubscription } from './server/subscriptions.ts';
+import { ActorWrites } from './server/writes.ts';
 
 type Turns = Pick<Context<never>, 'enter'>;
 

@@ -1,17 +1,17 @@
 import { AssertionFailed, assertNever } from '../../src/common/assert.ts';
 import { jobName } from '../../src/common/units.ts';
-import { isJobName } from '../../src/jobs/definition/job-rules.ts';
-import { currentName } from '../../src/jobs/former-names.ts';
-import { badTarget, emptyError, jsonError, pageNotFound, redirect, secondOf, textError } from './request/answers.ts';
-import { accessRules, admit, type Caller, isCrossSite, mayAccessJob, secretIn } from './request/authentication.ts';
-import { Call, messageOf } from './request/call.ts';
-import { sentenceOf } from './request/errors.ts';
-import type { Failure } from './request/outcomes.ts';
-import { decodePercent, Query } from './request/query.ts';
-import type { Route } from './request/route.ts';
-import type { Services } from './request/services.ts';
+import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
+import { currentName } from '../../src/state/jobs/former-names.ts';
 import { routes } from './routes.ts';
+import { badTarget, emptyError, jsonError, pageNotFound, redirect, secondOf, textError } from './server/answers.ts';
+import { accessRules, admit, type Caller, isCrossSite, mayAccessJob, secretIn } from './server/authentication.ts';
+import { Call, messageOf } from './server/call.ts';
+import { sentenceOf } from './server/errors.ts';
 import type { BodyRefusal, Exchange, Header, HttpAnswer, HttpHandler } from './server/http.ts';
+import type { Failure } from './server/outcomes.ts';
+import { decodePercent, Query } from './server/query.ts';
+import type { Route } from './server/route.ts';
+import type { Services } from './server/services.ts';
 
 type Match =
   | { readonly type: 'route'; readonly route: Route; readonly parameters: readonly string[] }

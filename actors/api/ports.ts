@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { CalendarReader } from '../../src/calendar-files/calendar-reader.ts';
 import { limits } from '../../src/common/limits.ts';
 import {
   type Instant,
@@ -13,14 +12,9 @@ import {
   wallMsOfInstant,
 } from '../../src/common/units.ts';
 import type { HttpServerChoice } from '../../src/config/agent-config.ts';
-import { callS3 } from '../../src/delivery/senders.ts';
-import type { S3Account } from '../../src/delivery/settings.ts';
-import { OWN_TOKEN_FILE } from '../../src/jobs/access.ts';
-import { ScheduleRules } from '../../src/jobs/definition/schedule-rules.ts';
-import { type DeclaredSecrets, JobSecrets } from '../../src/jobs/definition/secrets.ts';
-import type { ListedJob } from '../../src/jobs/reads.ts';
-import type { ExecutionRecord, JobRecord } from '../../src/jobs/records.ts';
-import { StateReader } from '../../src/jobs/storage/state-reader.ts';
+import { CalendarReader } from '../../src/importers/calendars/calendar-reader.ts';
+import { callS3 } from '../../src/notifications/senders.ts';
+import type { S3Account } from '../../src/notifications/settings.ts';
 import { connectionLimit, openFileLimit } from '../../src/platform/open-files.ts';
 import type { PortsContext } from '../../src/runtime/threads/module.ts';
 import { cronExtensions } from '../../src/schedule/cron-extensions.ts';
@@ -28,15 +22,21 @@ import { IntlZones } from '../../src/schedule/time-zones.ts';
 import { ZonesWithDefault } from '../../src/schedule/zone-table.ts';
 import { type SecretKeySource, SecretKeys } from '../../src/security/secret-keys.ts';
 import { KeyPairFiles, keepServedCertificate } from '../../src/security/tls-files.ts';
+import { OWN_TOKEN_FILE } from '../../src/state/access/access.ts';
+import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
+import type { ExecutionRecord, JobRecord } from '../../src/state/jobs/records.ts';
+import type { ListedJob } from '../../src/state/machine/reads.ts';
+import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { type DeclaredSecrets, JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store } from '../../src/store/port.ts';
 import type { ApiConfig, ApiPorts } from './actor.ts';
-import type { WebFile } from './request/services.ts';
+import { createOutputFinder } from './outputs/output-finder.ts';
 import type { HttpHandler, HttpServer, HttpServerFactory, HttpServerOptions } from './server/http.ts';
 import { NodeServer } from './server/node-server.ts';
+import type { WebFile } from './server/services.ts';
 import { loadUws } from './server/uws-package.ts';
 import { UwsServer } from './server/uws-server.ts';
-import { createOutputFinder } from './stored-outputs.ts';
 
 type Warn = (message: string, reason: string) => void;
 
@@ -97,7 +97,7 @@ function makeServer(
 }
 
 /** The path of the reader thread relative to this module is the same in the compiled sources and in the bundle. */
-const readerThread = new URL('../../src/calendar-files/reader-thread.js', import.meta.url);
+const readerThread = new URL('../../src/importers/calendars/reader-thread.js', import.meta.url);
 
 /** Secret scanners can recognise a leaked token by this prefix. */
 export const newSecret = (): string => `carillon_${randomBytes(20).toString('hex')}`;
@@ -191,7 +191,7 @@ export async function openPorts(config: ApiPortsConfig, world: PortsContext): Pr
   const { oidc } = config.login;
   // The library for OpenID Connect is only loaded if it is needed.
   const warn = (message: string): void => process.emitWarning(message);
-  const loginProvider = oidc === null ? null : new (await import('./sso/oidc.ts')).OidcProvider(oidc, warn);
+  const loginProvider = oidc === null ? null : new (await import('./access/sso/oidc.ts')).OidcProvider(oidc, warn);
   return { ...portsOf(config, world), loginProvider };
 }
 

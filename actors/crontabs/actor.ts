@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import { assertNever } from '../../src/common/assert.ts';
 import { monoMs } from '../../src/common/units.ts';
 import type { ConfigHost } from '../../src/config/host.ts';
-import type { MachineFiles } from '../../src/crontabs/crontab-files.ts';
-import { readSources, replacedJobs, reportCrontabs } from '../../src/crontabs/crontab-report.ts';
-import { knownLines, moveLines } from '../../src/crontabs/moved-lines.ts';
-import { quietPauseMs } from '../../src/crontabs/quiet-time.ts';
-import type { MovedLines, RequestedJobs } from '../../src/crontabs/reported-lines.ts';
-import { completeChanges } from '../../src/crontabs/unfinished-changes.ts';
+import type { MachineFiles } from '../../src/importers/crontab/crontab-files.ts';
+import { readSources, replacedJobs, reportCrontabs } from '../../src/importers/crontab/crontab-report.ts';
+import { knownLines, moveLines } from '../../src/importers/crontab/moved-lines.ts';
+import { quietPauseMs } from '../../src/importers/crontab/quiet-time.ts';
+import type { MovedLines, RequestedJobs } from '../../src/importers/crontab/reported-lines.ts';
+import { completeChanges } from '../../src/importers/crontab/unfinished-changes.ts';
 import type { Actor, ActorDefinition, Context, ReplyToken } from '../../src/runtime/types.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from './protocol.ts';
 

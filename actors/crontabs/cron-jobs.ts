@@ -1,6 +1,6 @@
 import type { KubernetesSettings } from '../../src/config/agent-config.ts';
-import { fieldOf, readAccess, textIn } from '../../src/kubernetes/access.ts';
-import { ApiRefusal, KubernetesClient } from '../../src/kubernetes/client.ts';
+import { fieldOf, readAccess, textIn } from '../../src/executors/kubernetes/access.ts';
+import { ApiRefusal, KubernetesClient } from '../../src/executors/kubernetes/client.ts';
 
 const LIST_MS = 10_000;
 

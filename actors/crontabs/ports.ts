@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import type { KubernetesSettings } from '../../src/config/agent-config.ts';
 import { systemConfigHost } from '../../src/config/host.ts';
-import { MachineFiles } from '../../src/crontabs/crontab-files.ts';
-import { Accounts } from '../../src/shell/job.ts';
-import { findInPath } from '../../src/shell/programs.ts';
+import { Accounts } from '../../src/executors/shell/job.ts';
+import { findInPath } from '../../src/executors/shell/programs.ts';
+import { MachineFiles } from '../../src/importers/crontab/crontab-files.ts';
 import type { CrontabsConfig, CrontabsPorts } from './actor.ts';
 import { listCronJobs } from './cron-jobs.ts';
 

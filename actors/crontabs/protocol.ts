@@ -1,5 +1,11 @@
-import type { CrontabReport } from '../../src/crontabs/crontab-report.ts';
-import type { KnownLine, LineRef, MovedLines, RequestedJobs, Scheduler } from '../../src/crontabs/reported-lines.ts';
+import type { CrontabReport } from '../../src/importers/crontab/crontab-report.ts';
+import type {
+  KnownLine,
+  LineRef,
+  MovedLines,
+  RequestedJobs,
+  Scheduler,
+} from '../../src/importers/crontab/reported-lines.ts';
 import type { Replies } from '../../src/runtime/types.ts';
 
 /** Messages that `crontabs` accepts. The actor only exists on nodes with `--manage-crontabs`. */

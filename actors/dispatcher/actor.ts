@@ -8,20 +8,6 @@ import {
   nodeOf,
   type Term,
 } from '../../src/common/units.ts';
-import type { ExecutionStart } from '../../src/jobs/changes.ts';
-import { commandLevel } from '../../src/jobs/command-levels.ts';
-import type { Origin } from '../../src/jobs/commands.ts';
-import type { JobRules } from '../../src/jobs/definition/job-rules.ts';
-import { currentName } from '../../src/jobs/former-names.ts';
-import type { StateReads } from '../../src/jobs/reads.ts';
-import { launchKey } from '../../src/jobs/records.ts';
-import { fillRunDates } from '../../src/jobs/run-dates.ts';
-import { lateLaunches } from '../../src/jobs/schedule-changes.ts';
-import { deletedJob, executionStart } from '../../src/jobs/state-machine/apply-launch.ts';
-import { boundToNode, placementOf, poolOf, retryPauses } from '../../src/jobs/state-machine/launch-rules.ts';
-import { StoredCalendars } from '../../src/jobs/storage/schedule-sources.ts';
-import { StateReader } from '../../src/jobs/storage/state-reader.ts';
-import { neededTags } from '../../src/jobs/targets.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
   type Actor,
@@ -33,6 +19,20 @@ import {
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import { SecretKeys } from '../../src/security/secret-keys.ts';
+import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { currentName } from '../../src/state/jobs/former-names.ts';
+import { launchKey } from '../../src/state/jobs/records.ts';
+import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
+import type { Origin } from '../../src/state/machine/command-results.ts';
+import type { StateReads } from '../../src/state/machine/reads.ts';
+import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { neededTags } from '../../src/state/nodes/targets.ts';
+import { deletedJob, executionStart } from '../../src/state/runs/apply-launch.ts';
+import { boundToNode, placementOf, poolOf, retryPauses } from '../../src/state/runs/launch-rules.ts';
+import { fillRunDates } from '../../src/state/runs/run-dates.ts';
+import { lateLaunches } from '../../src/state/schedules/schedule-changes.ts';
+import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import { type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
 import type { AttachRefusal, RefusedAttach } from '../executor/core/leader-fence.ts';
 import type { FinishedWork } from '../executor/core/types.ts';

@@ -1,6 +1,6 @@
 import type { NodeName } from '../../src/common/units.ts';
-import type { StringMap } from '../../src/jobs/records.ts';
-import { tagsWithName, type Worker, workerOf } from '../../src/jobs/targets.ts';
+import type { StringMap } from '../../src/state/jobs/records.ts';
+import { tagsWithName, type Worker, workerOf } from '../../src/state/nodes/targets.ts';
 import type { Member } from '../membership/protocol.ts';
 
 interface FoundWorkers {

@@ -1,6 +1,6 @@
 import type { ExecutionId, NodeName } from '../../src/common/units.ts';
-import type { ExecutionStart } from '../../src/jobs/changes.ts';
 import type { Context, Ref } from '../../src/runtime/types.ts';
+import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import type { OutputPart } from '../executor/core/live-output.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
 import type { DispatcherCommand, OutputEvent, OutputSubscription } from './protocol.ts';

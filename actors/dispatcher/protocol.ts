@@ -1,10 +1,10 @@
 import type { ExecutionId, JobName, NodeName, Stamp, WallNs } from '../../src/common/units.ts';
-import type { Requester } from '../../src/jobs/access.ts';
-import type { MaintenanceCommand, MissedItem, Origin } from '../../src/jobs/commands.ts';
-import type { RunInput, StringMap } from '../../src/jobs/records.ts';
-import type { SeriesSoFar } from '../../src/jobs/run-series.ts';
-import type { DueLaunch } from '../../src/jobs/schedule-changes.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
+import type { Requester } from '../../src/state/access/access.ts';
+import type { RunInput, StringMap } from '../../src/state/jobs/records.ts';
+import type { MaintenanceCommand, MissedItem, Origin } from '../../src/state/machine/command-results.ts';
+import type { SeriesSoFar } from '../../src/state/reruns/run-series.ts';
+import type { DueLaunch } from '../../src/state/schedules/schedule-changes.ts';
 import type { OutputPart } from '../executor/core/live-output.ts';
 import type { ExecutorEvent } from '../executor/protocol.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';

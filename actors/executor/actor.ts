@@ -10,11 +10,6 @@ import {
   term,
 } from '../../src/common/units.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
-import type { ExecutionStart } from '../../src/jobs/changes.ts';
-import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../src/jobs/executors.ts';
-import { getRetainedBytes } from '../../src/jobs/outputs.ts';
-import { fillPlaceholders, type PlaceholderKind, type PlaceholderLookup } from '../../src/jobs/params.ts';
-import type { StringMap } from '../../src/jobs/records.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import {
   type Actor,
@@ -25,6 +20,11 @@ import {
   type Ref,
   type ReplyToken,
 } from '../../src/runtime/types.ts';
+import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../src/state/jobs/executors.ts';
+import { fillPlaceholders, type PlaceholderKind, type PlaceholderLookup } from '../../src/state/jobs/params.ts';
+import type { StringMap } from '../../src/state/jobs/records.ts';
+import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
 import { type AppendFiles, isStoreDamage, StoreFull, type StorePort } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { AttachRefusal, LeaderClaim, RefusedAttach } from './core/leader-fence.ts';

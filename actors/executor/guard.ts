@@ -3,8 +3,8 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename } from 'node:path';
 import { limits } from '../../src/common/limits.ts';
 import type { Epoch } from '../../src/common/units.ts';
-import { SHELL_OWNER_VARIABLE } from '../../src/shell/pooled-shell.ts';
-import { bashPaths } from '../../src/shell/shell-pool.ts';
+import { SHELL_OWNER_VARIABLE } from '../../src/executors/shell/pooled-shell.ts';
+import { bashPaths } from '../../src/executors/shell/shell-pool.ts';
 import { StoreFiles } from '../../src/store/store-files.ts';
 
 /**

@@ -11,7 +11,7 @@ import {
   pooledText,
 } from '../../src/encoding/msgpack.ts';
 import { bytes, count, flag, later, long, record, withFiller } from '../../src/encoding/shapes.ts';
-import { resultDetails } from '../../src/jobs/execution-result.ts';
+import { resultDetails } from '../../src/state/runs/execution-result.ts';
 import { type AppendFiles, type Store, StoreFull, type StoreWrite } from '../../src/store/port.ts';
 import type { JournalContents, JournalEntry, JournalWrite, WorkProcess } from './core/types.ts';
 

@@ -2,23 +2,23 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { version } from '../../src/common/version.ts';
 import type { AgentConfig } from '../../src/config/agent-config.ts';
-import { callS3 } from '../../src/delivery/senders.ts';
-import type { S3Account } from '../../src/delivery/settings.ts';
-import type { Executor, ExecutorName } from '../../src/jobs/executors.ts';
+import { createClientExecutors } from '../../src/executors/brokers/executor.ts';
+import { createContainerExecutor } from '../../src/executors/container/executor.ts';
+import { createHttpExecutor } from '../../src/executors/http/executor.ts';
+import { createPluginExecutor, createPluginRunner, type PluginHost } from '../../src/executors/plugins/runner.ts';
+import type { PluginTable } from '../../src/executors/plugins/types.ts';
+import { createShellExecutor } from '../../src/executors/shell/executor.ts';
+import { callS3 } from '../../src/notifications/senders.ts';
+import type { S3Account } from '../../src/notifications/settings.ts';
 import { readBootId } from '../../src/platform/boot-id.ts';
 import { FileWork } from '../../src/platform/file-work.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
-import { createPluginExecutor, createPluginRunner, type PluginHost } from '../../src/plugins/runner.ts';
-import type { PluginTable } from '../../src/plugins/types.ts';
-import { createShellExecutor } from '../../src/shell/executor.ts';
+import type { Executor, ExecutorName } from '../../src/state/jobs/executors.ts';
 import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { ExecutorConfig, ExecutorPorts } from './actor.ts';
 import { openAppendFiles } from './append-files.ts';
-import { createClientExecutors } from './clients/executor.ts';
-import { createContainerExecutor } from './container/executor.ts';
 import { createGuard } from './guard.ts';
-import { createHttpExecutor } from './http.ts';
 import { OutputArchive } from './output-archive.ts';
 
 export { executorActor as definition } from './actor.ts';
@@ -37,7 +37,7 @@ export interface ExecutorPortsConfig extends ExecutorConfig {
 }
 
 /** The folder of the plugin scripts. Its relative path is the same in the sources and in the bundle. */
-const scripts = new URL('../../src/plugins/', import.meta.url);
+const scripts = new URL('../../src/executors/plugins/', import.meta.url);
 
 export const openPorts = async (config: ExecutorPortsConfig): Promise<ExecutorPorts> => ({
   store: lmdbStores(config.dataDirectory),
@@ -70,7 +70,7 @@ export const openPorts = async (config: ExecutorPortsConfig): Promise<ExecutorPo
 
 /** The code for Kubernetes is only loaded on nodes that need it. */
 const openKubernetes = async ({ kubernetes, stopGraceMs }: ExecutorPortsConfig): Promise<Executor> =>
-  (await import('./kubernetes/executor.ts')).createKubernetesExecutor({ ...kubernetes, stopGraceMs });
+  (await import('../../src/executors/kubernetes/executor.ts')).createKubernetesExecutor({ ...kubernetes, stopGraceMs });
 
 /** Opens all other executors. If a plugin has the same name as a built-in executor, it comes later and replaces it. */
 function openOthers(config: ExecutorPortsConfig): readonly (readonly [name: string, executor: Executor])[] {
@@ -83,7 +83,7 @@ function openOthers(config: ExecutorPortsConfig): readonly (readonly [name: stri
       stopGraceMs: config.stopGraceMs,
     }),
     http: createHttpExecutor({ version, files }),
-    ...createClientExecutors(new URL('./clients/runner.js', import.meta.url)),
+    ...createClientExecutors(new URL('../../src/executors/brokers/runner.js', import.meta.url)),
   };
   const host: PluginHost = { shell: () => executors.shell, scripts };
   const plugins = Object.entries(config.plugins).map(

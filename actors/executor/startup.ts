@@ -1,7 +1,7 @@
 import { limits } from '../../src/common/limits.ts';
 import { type Epoch, epoch, monoMs } from '../../src/common/units.ts';
-import type { Executor } from '../../src/jobs/executors.ts';
 import type { Context } from '../../src/runtime/types.ts';
+import type { Executor } from '../../src/state/jobs/executors.ts';
 import { StoreFull } from '../../src/store/port.ts';
 import type { JournalContents, JournalWrite } from './core/types.ts';
 import type { Journal } from './journal.ts';

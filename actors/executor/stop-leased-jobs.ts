@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../src/common/limits.ts';
+import { ContainerEngine, defaultSockets, labels } from '../../src/executors/container/engine.ts';
+import { findOrphan, TreeKiller } from '../../src/executors/shell/execution.ts';
+import { CachedProcessTable, openProcessTable } from '../../src/executors/shell/process-table.ts';
 import { readBootId } from '../../src/platform/boot-id.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
-import { findOrphan, TreeKiller } from '../../src/shell/execution.ts';
-import { CachedProcessTable, openProcessTable } from '../../src/shell/process-table.ts';
 import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import { openAppendFiles } from './append-files.ts';
-import { ContainerEngine, defaultSockets, labels } from './container/engine.ts';
 import type { JournalEntry } from './core/types.ts';
 import type { StopOrder } from './guard.ts';
 import { Journal } from './journal.ts';

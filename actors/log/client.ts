@@ -1,8 +1,8 @@
 import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
-import type { Command, CommandResult, Origin } from '../../src/jobs/commands.ts';
-import { encodeEntry, levelOf, rowOf } from '../../src/jobs/state-machine/log-entries.ts';
 import { type Context, localRef, type Ref } from '../../src/runtime/types.ts';
+import type { Command, CommandResult, Origin } from '../../src/state/machine/command-results.ts';
+import { encodeEntry, levelOf, rowOf } from '../../src/state/machine/log-entries.ts';
 import type { DispatcherCommand, ManualRun } from '../dispatcher/protocol.ts';
 import type { ProposalApplied } from '../state/protocol.ts';
 import type { LeadershipEvent, LogCommand, LogRefusal, RefusalReason } from './protocol.ts';

@@ -1,8 +1,8 @@
 import { assert } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs } from '../../src/common/units.ts';
-import type { Purpose } from '../../src/jobs/state-machine/command-row.ts';
 import type { Logger } from '../../src/runtime/types.ts';
+import type { Purpose } from '../../src/state/machine/command-row.ts';
 import type { Store } from '../../src/store/port.ts';
 import type { Compaction, LogCommit } from './append-queue.ts';
 import type { RaftCore } from './core/raft.ts';

@@ -1,8 +1,8 @@
 import type { Server, VoterId } from '../../src/common/servers.ts';
 import { type LogIndex, monoMs, type NodeName } from '../../src/common/units.ts';
-import { commandLevel } from '../../src/jobs/command-levels.ts';
-import type { UntaggedRule } from '../../src/jobs/records.ts';
 import { type Context, localRef, type Ref } from '../../src/runtime/types.ts';
+import type { UntaggedRule } from '../../src/state/jobs/records.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { StoreWrite } from '../../src/store/port.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { SnapshotQuestion } from '../state/protocol.ts';

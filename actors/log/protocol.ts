@@ -1,7 +1,7 @@
 import type { VoterId } from '../../src/common/servers.ts';
 import type { Epoch, LogIndex, NodeName, Term } from '../../src/common/units.ts';
-import type { Purpose } from '../../src/jobs/state-machine/command-row.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
+import type { Purpose } from '../../src/state/machine/command-row.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
 import type { SnapshotQuestion } from '../state/protocol.ts';
 import type { LinkEvent } from '../transport/protocol.ts';
@@ -12,7 +12,7 @@ import type { RaftMessage } from './core/types.ts';
 
 /**
  * Messages that the `log` actor accepts. It doesn't interpret the entries of the log. Each contains a command and its
- * origin, encoded by `src/jobs/state-machine/log-entries.ts`.
+ * origin, encoded by `src/state/machine/log-entries.ts`.
  */
 export type LogCommand =
   /**

@@ -1,6 +1,6 @@
 import type { Server, VoterId } from '../../src/common/servers.ts';
 import type { Epoch, NodeName } from '../../src/common/units.ts';
-import { commandLevel, oldestLevel } from '../../src/jobs/command-levels.ts';
+import { commandLevel, oldestLevel } from '../../src/state/machine/command-levels.ts';
 import type { Member } from '../membership/protocol.ts';
 import type { DiscoveredServer } from './core/bootstrap.ts';
 import type { ServerStatus } from './core/server-checks.ts';

@@ -1,28 +1,34 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
 import { type JobName, monoMs, type NodeName, type WallMs, wallMs, wallMsOf } from '../../src/common/units.ts';
-import { failureReasonOf } from '../../src/delivery/failure-reason.ts';
-import { type JobLabel, titleOf } from '../../src/delivery/message-texts.ts';
-import { type Run, type WebhookSource, wasStopped } from '../../src/delivery/notifications.ts';
-import { Outbox, SendRefused } from '../../src/delivery/outbox.ts';
-import type { Senders } from '../../src/delivery/senders.ts';
-import { type NotificationSettings, reportsEveryRun } from '../../src/delivery/settings.ts';
-import type { Change } from '../../src/jobs/changes.ts';
-import type { JobRules } from '../../src/jobs/definition/job-rules.ts';
-import { readVersion } from '../../src/jobs/job-changes.ts';
-import { LocalTimes, zoneOfJob } from '../../src/jobs/local-time.ts';
-import { describeNoteReason } from '../../src/jobs/note-reasons.ts';
-import { StoredOutcomes } from '../../src/jobs/outcomes.ts';
-import type { ExecutionRecord, JobRecord, LaunchNote, SubmittedJob, UntaggedRule } from '../../src/jobs/records.ts';
-import { hasSucceeded, resultOfNote } from '../../src/jobs/run-results.ts';
-import { isTrialRun } from '../../src/jobs/runs.ts';
-import { StoredCalendars } from '../../src/jobs/storage/schedule-sources.ts';
-import { StateReader } from '../../src/jobs/storage/state-reader.ts';
-import { matchesTags, neededTags, parseTags, tagsWithName } from '../../src/jobs/targets.ts';
+import { failureReasonOf } from '../../src/notifications/failure-reason.ts';
+import { type JobLabel, titleOf } from '../../src/notifications/message-texts.ts';
+import { type Run, type WebhookSource, wasStopped } from '../../src/notifications/notifications.ts';
+import { Outbox, SendRefused } from '../../src/notifications/outbox.ts';
+import type { Senders } from '../../src/notifications/senders.ts';
+import { type NotificationSettings, reportsEveryRun } from '../../src/notifications/settings.ts';
 import type { Timers } from '../../src/platform/timers.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
+import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { readVersion } from '../../src/state/jobs/job-changes.ts';
+import type {
+  ExecutionRecord,
+  JobRecord,
+  LaunchNote,
+  SubmittedJob,
+  UntaggedRule,
+} from '../../src/state/jobs/records.ts';
+import type { Change } from '../../src/state/machine/changes.ts';
+import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { matchesTags, neededTags, parseTags, tagsWithName } from '../../src/state/nodes/targets.ts';
+import { StoredOutcomes } from '../../src/state/runs/history/outcomes.ts';
+import { describeNoteReason } from '../../src/state/runs/note-reasons.ts';
+import { hasSucceeded, resultOfNote } from '../../src/state/runs/run-results.ts';
+import { isTrialRun } from '../../src/state/runs/runs.ts';
+import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
+import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';

@@ -13,16 +13,16 @@ import {
   overdueNotification,
   type Run,
   slowNotification,
-} from '../../src/delivery/notifications.ts';
-import { awaitsAll, parentsOf } from '../../src/jobs/after.ts';
-import type { JobRules } from '../../src/jobs/definition/job-rules.ts';
-import { type DelayReads, findDelayReason } from '../../src/jobs/explanations/delay-reason.ts';
-import { selectsJob } from '../../src/jobs/job-selector.ts';
-import { LocalTimes, readLocalTime, zoneOfJob } from '../../src/jobs/local-time.ts';
-import { isPausedReason } from '../../src/jobs/note-reasons.ts';
-import type { NotifiedMark } from '../../src/jobs/notified-mark.ts';
-import type { ExecutionRecord, JobRecord, LaunchNote } from '../../src/jobs/records.ts';
-import type { SchedulePause } from '../../src/jobs/schedule-pauses.ts';
+} from '../../src/notifications/notifications.ts';
+import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { selectsJob } from '../../src/state/jobs/job-selector.ts';
+import type { ExecutionRecord, JobRecord, LaunchNote } from '../../src/state/jobs/records.ts';
+import type { NotifiedMark } from '../../src/state/notifications/notified-mark.ts';
+import type { SchedulePause } from '../../src/state/pauses/schedule-pauses.ts';
+import { awaitsAll, parentsOf } from '../../src/state/runs/chains/after.ts';
+import { type DelayReads, findDelayReason } from '../../src/state/runs/explanations/delay-reason.ts';
+import { isPausedReason } from '../../src/state/runs/note-reasons.ts';
+import { LocalTimes, readLocalTime, zoneOfJob } from '../../src/state/schedules/local-time.ts';
 import { millisecondsOf, repeatMsOf } from './notifier.ts';
 
 /**

@@ -1,10 +1,10 @@
 import { type JobName, type MonoMs, type WallMs, wallMs, wallMsOf, wallMsOfInstant } from '../../src/common/units.ts';
-import { type Change, isFailedStatus } from '../../src/jobs/changes.ts';
-import type { NotifiedMark } from '../../src/jobs/notified-mark.ts';
-import { isLateExecution } from '../../src/jobs/reads.ts';
-import type { ExecutionRecord, JobRecord, LaunchNote } from '../../src/jobs/records.ts';
-import { isFailedResult, isStoppedResult, type RunResult } from '../../src/jobs/run-results.ts';
-import { groupRuns, isTrialRun, type StoredRun } from '../../src/jobs/runs.ts';
+import type { ExecutionRecord, JobRecord, LaunchNote } from '../../src/state/jobs/records.ts';
+import { type Change, isFailedStatus } from '../../src/state/machine/changes.ts';
+import { isLateExecution } from '../../src/state/machine/reads.ts';
+import type { NotifiedMark } from '../../src/state/notifications/notified-mark.ts';
+import { isFailedResult, isStoppedResult, type RunResult } from '../../src/state/runs/run-results.ts';
+import { groupRuns, isTrialRun, type StoredRun } from '../../src/state/runs/runs.ts';
 
 /** News about a job that the former leader may not have reported before its process died. */
 export interface UnreportedNews {

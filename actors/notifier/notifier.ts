@@ -12,9 +12,10 @@ import {
   wallMsOfInstant,
   wallNs,
 } from '../../src/common/units.ts';
-import { ownOutputOf } from '../../src/delivery/failure-reason.ts';
-import { type JobLabel, mailTexts } from '../../src/delivery/message-texts.ts';
-import { isForPeople } from '../../src/delivery/named-webhooks.ts';
+import { parseGoDuration } from '../../src/encoding/go-text.ts';
+import { ownOutputOf } from '../../src/notifications/failure-reason.ts';
+import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
+import { isForPeople } from '../../src/notifications/named-webhooks.ts';
 import {
   createMails,
   createMessages,
@@ -33,22 +34,14 @@ import {
   type WebhookSource,
   wasStopped,
   withPause,
-} from '../../src/delivery/notifications.ts';
-import { type Delivery, type Message, refuse } from '../../src/delivery/outbox.ts';
-import { causeOfDelay, causeOfMissedRun, noServer } from '../../src/delivery/problem-causes.ts';
-import { type RunSummaryMessage, summaryNotification } from '../../src/delivery/run-summary.ts';
-import { originOf, type Senders } from '../../src/delivery/senders.ts';
-import type { NotificationSettings, Webhook } from '../../src/delivery/settings.ts';
-import { compileTemplate, TemplateError } from '../../src/delivery/template.ts';
-import { parseGoDuration } from '../../src/encoding/go-text.ts';
-import { type Change, type DroppedEnd, isFailedStatus, isLateStart } from '../../src/jobs/changes.ts';
-import { isMailbox, type Recipient, readAddresses, readRecipient } from '../../src/jobs/definition/recipients.ts';
-import { parseMemoryLimit } from '../../src/jobs/definition/shell-config.ts';
-import { formatDuration } from '../../src/jobs/local-time.ts';
-import { isPausedReason, isRunStoppedReason } from '../../src/jobs/note-reasons.ts';
-import type { NotifiedMark } from '../../src/jobs/notified-mark.ts';
-import type { LateStartCause } from '../../src/jobs/outcome-ranges.ts';
-import { startNs } from '../../src/jobs/reads.ts';
+} from '../../src/notifications/notifications.ts';
+import { type Delivery, type Message, refuse } from '../../src/notifications/outbox.ts';
+import { causeOfDelay, causeOfMissedRun, noServer } from '../../src/notifications/problem-causes.ts';
+import { type RunSummaryMessage, summaryNotification } from '../../src/notifications/run-summary.ts';
+import { originOf, type Senders } from '../../src/notifications/senders.ts';
+import type { NotificationSettings, Webhook } from '../../src/notifications/settings.ts';
+import { compileTemplate, TemplateError } from '../../src/notifications/template.ts';
+import { parseMemoryLimit } from '../../src/state/jobs/definition/shell-config.ts';
 import {
   alarmEvents,
   type ExecutionRecord,
@@ -60,7 +53,14 @@ import {
   type NotifyPolicy,
   type ReportedEvent,
   type UntaggedRule,
-} from '../../src/jobs/records.ts';
+} from '../../src/state/jobs/records.ts';
+import { type Change, type DroppedEnd, isFailedStatus, isLateStart } from '../../src/state/machine/changes.ts';
+import { startNs } from '../../src/state/machine/reads.ts';
+import { maxNodesOf, neededTags } from '../../src/state/nodes/targets.ts';
+import type { NotifiedMark } from '../../src/state/notifications/notified-mark.ts';
+import { isMailbox, type Recipient, readAddresses, readRecipient } from '../../src/state/notifications/recipients.ts';
+import type { LateStartCause } from '../../src/state/runs/history/outcome-ranges.ts';
+import { isPausedReason, isRunStoppedReason } from '../../src/state/runs/note-reasons.ts';
 import {
   hasSucceeded,
   isFailedResult,
@@ -68,9 +68,9 @@ import {
   lastAttempts,
   type RunResult,
   resultOfNote,
-} from '../../src/jobs/run-results.ts';
-import { groupRuns, isTrialRun } from '../../src/jobs/runs.ts';
-import { maxNodesOf, neededTags } from '../../src/jobs/targets.ts';
+} from '../../src/state/runs/run-results.ts';
+import { groupRuns, isTrialRun } from '../../src/state/runs/runs.ts';
+import { formatDuration } from '../../src/state/schedules/local-time.ts';
 import type { FindAcknowledgement } from './acknowledgements.ts';
 import { CombinedMessages } from './combined-messages.ts';
 import type { UnreportedNews } from './handover.ts';

@@ -1,13 +1,13 @@
 import { limits } from '../../src/common/limits.ts';
 import type { NodeName } from '../../src/common/units.ts';
-import type { Mail } from '../../src/delivery/mail.ts';
-import type { Run } from '../../src/delivery/notifications.ts';
-import { SendLater, SendLimited, SendRefused } from '../../src/delivery/outbox.ts';
-import { type Senders, slackRequest } from '../../src/delivery/senders.ts';
-import type { StringMap } from '../../src/jobs/records.ts';
-import { sharedSettingsTag } from '../../src/jobs/targets.ts';
+import type { Mail } from '../../src/notifications/mail.ts';
+import type { Run } from '../../src/notifications/notifications.ts';
+import { SendLater, SendLimited, SendRefused } from '../../src/notifications/outbox.ts';
+import { type Senders, slackRequest } from '../../src/notifications/senders.ts';
 import { isLoopback } from '../../src/platform/loopback.ts';
 import type { Context, Ref } from '../../src/runtime/types.ts';
+import type { StringMap } from '../../src/state/jobs/records.ts';
+import { sharedSettingsTag } from '../../src/state/nodes/targets.ts';
 import type { Member } from '../membership/protocol.ts';
 import type { NotifierCommand, TestReport } from './protocol.ts';
 

@@ -1,10 +1,10 @@
-import { senders } from '../../src/delivery/senders.ts';
-import { ScheduleRules } from '../../src/jobs/definition/schedule-rules.ts';
+import { senders } from '../../src/notifications/senders.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
 import { cronExtensions } from '../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../src/schedule/time-zones.ts';
 import { ZonesWithDefault } from '../../src/schedule/zone-table.ts';
 import { type SecretKeySource, SecretKeys } from '../../src/security/secret-keys.ts';
+import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { NotifierConfig, NotifierPorts } from './actor.ts';
 

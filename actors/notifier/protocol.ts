@@ -1,9 +1,9 @@
-import type { Run } from '../../src/delivery/notifications.ts';
-import type { RunSummaryMessage } from '../../src/delivery/run-summary.ts';
-import type { NotificationSettings } from '../../src/delivery/settings.ts';
-import type { Recipient } from '../../src/jobs/definition/recipients.ts';
-import type { SentSummary } from '../../src/jobs/run-summaries.ts';
+import type { Run } from '../../src/notifications/notifications.ts';
+import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
+import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import type { Replies } from '../../src/runtime/types.ts';
+import type { Recipient } from '../../src/state/notifications/recipients.ts';
+import type { SentSummary } from '../../src/state/notifications/run-summaries.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
 import type { ProposalApplied, StateEvent } from '../state/protocol.ts';

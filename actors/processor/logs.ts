@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { limits } from '../../src/common/limits.ts';
-import { outputFile } from '../../src/jobs/outputs.ts';
 import { FileWork } from '../../src/platform/file-work.ts';
 import { systemTimers, type Timers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
+import { outputFile } from '../../src/state/outputs/outputs.ts';
 import { encodeText, isForwarded, type ProcessedExecution, type Processor } from './types.ts';
 
 export type WriteBlock = (block: Uint8Array) => void;

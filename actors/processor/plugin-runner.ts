@@ -1,7 +1,7 @@
-import type { Executor } from '../../src/jobs/executors.ts';
-import { createPluginRunner } from '../../src/plugins/runner.ts';
-import type { PluginRunner, PluginSettings } from '../../src/plugins/types.ts';
-import { createShellExecutor } from '../../src/shell/executor.ts';
+import { createPluginRunner } from '../../src/executors/plugins/runner.ts';
+import type { PluginRunner, PluginSettings } from '../../src/executors/plugins/types.ts';
+import { createShellExecutor } from '../../src/executors/shell/executor.ts';
+import type { Executor } from '../../src/state/jobs/executors.ts';
 
 let shell: Executor | null = null;
 

@@ -1,5 +1,5 @@
 import { limits } from '../../src/common/limits.ts';
-import type { PluginRunner, PluginSettings } from '../../src/plugins/types.ts';
+import type { PluginRunner, PluginSettings } from '../../src/executors/plugins/types.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { ProcessedExecution, Processor } from './types.ts';
 

@@ -1,8 +1,8 @@
-import { Outbox } from '../../src/delivery/outbox.ts';
-import { senders } from '../../src/delivery/senders.ts';
+import type { PluginTable } from '../../src/executors/plugins/types.ts';
+import { Outbox } from '../../src/notifications/outbox.ts';
+import { senders } from '../../src/notifications/senders.ts';
 import { Printer } from '../../src/platform/printer.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
-import type { PluginTable } from '../../src/plugins/types.ts';
 import type { PortsContext } from '../../src/runtime/threads/module.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { ProcessorConfig, ProcessorPorts } from './actor.ts';
@@ -24,7 +24,7 @@ export interface ProcessorPortsConfig extends ProcessorConfig {
 const DRAIN_MS = 3_000;
 
 /** The folder of the plugin scripts. Its relative path is the same in the sources and in the bundle. */
-const scripts = new URL('../../src/plugins/', import.meta.url);
+const scripts = new URL('../../src/executors/plugins/', import.meta.url);
 
 const formatLostLines = (lines: number): string => `----- ${lines} LINES OF OUTPUTS COULD NOT BE PRINTED HERE -----\n`;
 

@@ -1,4 +1,4 @@
-import type { ProcessorName } from '../../src/jobs/executors.ts';
+import type { ProcessorName } from '../../src/state/jobs/executors.ts';
 import { createFilesProcessor, createLogProcessor, createSyslogProcessor, type WriteBlock } from './logs.ts';
 import {
   createElasticsearchProcessor,

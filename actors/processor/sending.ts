@@ -1,7 +1,8 @@
 import { jobName, nodeName, stamp, wallNs } from '../../src/common/units.ts';
-import type { FluentServer } from '../../src/delivery/fluent.ts';
-import { formatGoTime, GoTime } from '../../src/delivery/go-time.ts';
-import { type JobLabel, mailTexts } from '../../src/delivery/message-texts.ts';
+import { parseGoBool } from '../../src/encoding/go-text.ts';
+import type { FluentServer } from '../../src/notifications/fluent.ts';
+import { formatGoTime, GoTime } from '../../src/notifications/go-time.ts';
+import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
 import {
   createMails,
   failureNotification,
@@ -10,13 +11,12 @@ import {
   type Run,
   runNotification,
   unknownTeam,
-} from '../../src/delivery/notifications.ts';
-import type { Message, Outbox } from '../../src/delivery/outbox.ts';
-import { originOf, type Senders } from '../../src/delivery/senders.ts';
-import type { ElasticCluster, MailAccount, SlackTeam } from '../../src/delivery/settings.ts';
-import { parseGoBool } from '../../src/encoding/go-text.ts';
-import type { Recipient } from '../../src/jobs/definition/recipients.ts';
+} from '../../src/notifications/notifications.ts';
+import type { Message, Outbox } from '../../src/notifications/outbox.ts';
+import { originOf, type Senders } from '../../src/notifications/senders.ts';
+import type { ElasticCluster, MailAccount, SlackTeam } from '../../src/notifications/settings.ts';
 import type { Logger } from '../../src/runtime/types.ts';
+import type { Recipient } from '../../src/state/notifications/recipients.ts';
 import { encodeText, isForwarded, type ProcessedExecution, type Processor } from './types.ts';
 
 type Config = Readonly<Record<string, string>>;

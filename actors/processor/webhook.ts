@@ -1,9 +1,9 @@
 import { nodeName } from '../../src/common/units.ts';
-import { notificationJson, templateData } from '../../src/delivery/notifications.ts';
-import { originOf } from '../../src/delivery/senders.ts';
-import { headersOf } from '../../src/delivery/settings.ts';
-import { compileTemplate, TemplateError } from '../../src/delivery/template.ts';
-import { hidden } from '../../src/jobs/definition/secrets.ts';
+import { notificationJson, templateData } from '../../src/notifications/notifications.ts';
+import { originOf } from '../../src/notifications/senders.ts';
+import { headersOf } from '../../src/notifications/settings.ts';
+import { compileTemplate, TemplateError } from '../../src/notifications/template.ts';
+import { hidden } from '../../src/state/secrets/job-secrets.ts';
 import { createSendingProcessor, isWanted, runOf, type SendingOptions } from './sending.ts';
 import type { ProcessedExecution, Processor } from './types.ts';
 

@@ -13,19 +13,20 @@ import {
   wallMsOf,
   wallNs,
 } from '../../src/common/units.ts';
-import type { Change } from '../../src/jobs/changes.ts';
-import type { PruneItem, RewindItem } from '../../src/jobs/commands.ts';
-import { ScheduleRules } from '../../src/jobs/definition/schedule-rules.ts';
-import type { ExecutionRecord, JobRecord } from '../../src/jobs/records.ts';
-import { type PlannerEffect, type PlannerInput, plannerInput } from '../../src/jobs/schedule-changes.ts';
-import { jobSchedule } from '../../src/jobs/state-machine/apply-job.ts';
-import { isSeenAhead, mayBeDueAgain } from '../../src/jobs/state-machine/apply-rewind.ts';
-import { StoredCalendars } from '../../src/jobs/storage/schedule-sources.ts';
-import { StateReader } from '../../src/jobs/storage/state-reader.ts';
 import { type Actor, type ActorDefinition, type Context, localRef } from '../../src/runtime/types.ts';
 import type { DayExtensions } from '../../src/schedule/parse.ts';
 import { getNextRun, ScheduleInterner } from '../../src/schedule/schedule.ts';
 import { type ZoneSource, ZonesWithDefault } from '../../src/schedule/zone-table.ts';
+import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
+import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
+import type { ExecutionRecord, JobRecord } from '../../src/state/jobs/records.ts';
+import type { Change } from '../../src/state/machine/changes.ts';
+import type { PruneItem, RewindItem } from '../../src/state/machine/command-results.ts';
+import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
+import { isSeenAhead, mayBeDueAgain } from '../../src/state/schedules/apply-rewind.ts';
+import { type PlannerEffect, type PlannerInput, plannerInput } from '../../src/state/schedules/schedule-changes.ts';
+import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import type { LeadershipEvent, LogCommand } from '../log/protocol.ts';
@@ -35,7 +36,6 @@ import { ClockTrust } from './core/clock-trust.ts';
 import { ClockRewinds, Planner } from './core/planner.ts';
 import { RetentionSchedule } from './core/retention.ts';
 import { DefaultZone } from './default-zone.ts';
-import { PauseEnds } from './pause-ends.ts';
 import { PlannedStarts } from './planned-starts.ts';
 import type { SchedulerCommand } from './protocol.ts';
 import { RuleAdoption } from './rule-adoption.ts';

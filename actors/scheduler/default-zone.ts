@@ -1,11 +1,11 @@
 import { limits } from '../../src/common/limits.ts';
 import type { JobName, MonoMs, WallMs } from '../../src/common/units.ts';
-import type { RewindItem } from '../../src/jobs/commands.ts';
-import type { DefaultTimezone, JobRecord } from '../../src/jobs/records.ts';
-import type { StateReader } from '../../src/jobs/storage/state-reader.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
 import type { ScheduleInterner } from '../../src/schedule/schedule.ts';
 import { isNameOfUtc } from '../../src/schedule/zone-table.ts';
+import type { DefaultTimezone, JobRecord } from '../../src/state/jobs/records.ts';
+import type { RewindItem } from '../../src/state/machine/command-results.ts';
+import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import { findCorrection, NextRunCorrections } from './core/next-run-corrections.ts';
 

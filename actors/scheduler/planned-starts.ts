@@ -1,8 +1,8 @@
 import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type WallMs, wallNsOf } from '../../src/common/units.ts';
-import type { MaintenanceCommand } from '../../src/jobs/commands.ts';
-import { plannedPrefix } from '../../src/jobs/planned-runs.ts';
-import type { StateReader } from '../../src/jobs/storage/state-reader.ts';
+import type { MaintenanceCommand } from '../../src/state/machine/command-results.ts';
+import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import { plannedPrefix } from '../../src/state/runs/planned-runs.ts';
 
 /** Maximum interval between two reads, so that newly planned runs are found in time. */
 const READ_INTERVAL_MS = 1_000;

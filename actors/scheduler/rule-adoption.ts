@@ -1,8 +1,8 @@
 import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type WallMs } from '../../src/common/units.ts';
-import { commandLevel } from '../../src/jobs/command-levels.ts';
-import type { MaintenanceCommand } from '../../src/jobs/commands.ts';
-import type { StateReader } from '../../src/jobs/storage/state-reader.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
+import type { MaintenanceCommand } from '../../src/state/machine/command-results.ts';
+import type { StateReader } from '../../src/state/machine/state-reader.ts';
 
 /**
  * Intervals at which the leader checks whether the cluster has adopted the rules, which may take long during an upgrade,

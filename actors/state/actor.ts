@@ -2,16 +2,16 @@ import { assert, assertNever } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
 import { jobName, type LogIndex, monoMs, type NodeName } from '../../src/common/units.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
-import type { Change } from '../../src/jobs/changes.ts';
-import { applyCommand } from '../../src/jobs/state-machine/apply.ts';
-import { Ledger } from '../../src/jobs/state-machine/ledger.ts';
-import { decodeEntry, type Entry } from '../../src/jobs/state-machine/log-entries.ts';
-import { singleKey } from '../../src/jobs/storage/keys.ts';
-import { missingRecordHashes, recordHashesIndex } from '../../src/jobs/storage/record-hashes.ts';
-import { StateReader } from '../../src/jobs/storage/state-reader.ts';
-import { stateWrites } from '../../src/jobs/storage/state-writes.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
+import { applyCommand } from '../../src/state/machine/apply.ts';
+import type { Change } from '../../src/state/machine/changes.ts';
+import { singleKey } from '../../src/state/machine/keys.ts';
+import { Ledger } from '../../src/state/machine/ledger.ts';
+import { decodeEntry, type Entry } from '../../src/state/machine/log-entries.ts';
+import { missingRecordHashes, recordHashesIndex } from '../../src/state/machine/record-hashes.ts';
+import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { stateWrites } from '../../src/state/machine/state-writes.ts';
 import {
   isStoreDamage,
   type Store,

@@ -1,15 +1,16 @@
 import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, monoMs, type NodeName } from '../../src/common/units.ts';
-import type { Command } from '../../src/jobs/commands.ts';
-import { encodeEntry } from '../../src/jobs/state-machine/log-entries.ts';
-import { hashedRanges, isHashedKey, singleKey } from '../../src/jobs/storage/keys.ts';
+import { type Context, localRef } from '../../src/runtime/types.ts';
+import type { Command } from '../../src/state/machine/command-results.ts';
+import { hashedRanges, isHashedKey, singleKey } from '../../src/state/machine/keys.ts';
+import { encodeEntry } from '../../src/state/machine/log-entries.ts';
 import {
   hasRecordHashes,
   isStoredHash,
   jobOfRecord,
   recordHashesIndex,
   recordHashKey,
-} from '../../src/jobs/storage/record-hashes.ts';
+} from '../../src/state/machine/record-hashes.ts';
 import {
   hashText,
   latestRecordHash,
@@ -18,9 +19,8 @@ import {
   type StateHash,
   type StateMark,
   sameHash,
-} from '../../src/jobs/storage/state-hash.ts';
-import { decodeStateCheck, encodeStateCheck } from '../../src/jobs/storage/state-records.ts';
-import { type Context, localRef } from '../../src/runtime/types.ts';
+} from '../../src/state/machine/state-hash.ts';
+import { decodeStateCheck, encodeStateCheck } from '../../src/state/machine/state-records.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import type { StateCommand } from './protocol.ts';

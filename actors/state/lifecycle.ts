@@ -1,8 +1,8 @@
 import { limits } from '../../src/common/limits.ts';
 import type { LogIndex } from '../../src/common/units.ts';
-import { isPositionKey } from '../../src/jobs/storage/keys.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import type { Actor, Context, ReplyToken } from '../../src/runtime/types.ts';
+import { isPositionKey } from '../../src/state/machine/keys.ts';
 import { type Store, type StoreDirectory, StoreFull, type StoreWrite } from '../../src/store/port.ts';
 import type { SnapshotPosition } from '../log/core/io.ts';
 import type { AppliedCommand, StateCommand } from './protocol.ts';

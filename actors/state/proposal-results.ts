@@ -1,5 +1,5 @@
 import type { LogIndex, NodeName } from '../../src/common/units.ts';
-import type { CommandResult, Origin } from '../../src/jobs/commands.ts';
+import type { CommandResult, Origin } from '../../src/state/machine/command-results.ts';
 import type { ProposalApplied } from './protocol.ts';
 
 /** The result of a command, for the actor that proposed it. */

@@ -1,8 +1,8 @@
 import type { LogIndex } from '../../src/common/units.ts';
-import type { EncodedChanges } from '../../src/jobs/change-messages.ts';
-import type { Change } from '../../src/jobs/changes.ts';
-import type { CommandResult } from '../../src/jobs/commands.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
+import type { EncodedChanges } from '../../src/state/machine/change-messages.ts';
+import type { Change } from '../../src/state/machine/changes.ts';
+import type { CommandResult } from '../../src/state/machine/command-results.ts';
 import type { SnapshotPosition } from '../log/core/io.ts';
 import type { LeadershipEvent, LogEvent, LogRefusal } from '../log/protocol.ts';
 

@@ -1,7 +1,7 @@
 import { limits } from '../../src/common/limits.ts';
 import { monoMs } from '../../src/common/units.ts';
-import { isIndexComplete, missingEntries } from '../../src/jobs/storage/runs-by-time.ts';
 import type { Context } from '../../src/runtime/types.ts';
+import { isIndexComplete, missingEntries } from '../../src/state/runs/history/runs-by-time.ts';
 import { type Store, StoreFull, type StoreWrite } from '../../src/store/port.ts';
 
 /** How long to wait for space on the disk. */

@@ -1,8 +1,8 @@
 import type { JobName, LogIndex } from '../../src/common/units.ts';
-import { type EntryEnd, encodeChanges } from '../../src/jobs/change-messages.ts';
-import { type Change, isRunChange, isTroubleChange, isWorkChange } from '../../src/jobs/changes.ts';
-import { isScheduleChange } from '../../src/jobs/schedule-changes.ts';
 import type { Context, ReplyToken } from '../../src/runtime/types.ts';
+import { type EntryEnd, encodeChanges } from '../../src/state/machine/change-messages.ts';
+import { type Change, isRunChange, isTroubleChange, isWorkChange } from '../../src/state/machine/changes.ts';
+import { isScheduleChange } from '../../src/state/schedules/schedule-changes.ts';
 import type { StateChanged, StateFollowing, StateTextsChanged, WatchState } from './protocol.ts';
 
 export interface VisibleBatch extends Pick<StateChanged, 'appliedIndex' | 'changes'> {

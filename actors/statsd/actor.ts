@@ -1,8 +1,8 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { monoMs, type NodeName } from '../../src/common/units.ts';
 import type { Dialect, StatsdServer } from '../../src/config/telemetry.ts';
-import type { Change } from '../../src/jobs/changes.ts';
 import type { Actor, ActorDefinition, Context } from '../../src/runtime/types.ts';
+import type { Change } from '../../src/state/machine/changes.ts';
 import { subscribeToRuns } from '../state/client.ts';
 import type { StatsdCommand } from './protocol.ts';
 

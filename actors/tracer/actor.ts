@@ -1,8 +1,8 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
 import { type ExecutionId, monoMs, type NodeName } from '../../src/common/units.ts';
-import type { Change, ExecutionStart } from '../../src/jobs/changes.ts';
 import type { Actor, ActorDefinition, Context } from '../../src/runtime/types.ts';
+import type { Change, ExecutionStart } from '../../src/state/machine/changes.ts';
 import { subscribeToRuns } from '../state/client.ts';
 import { type Span, spanIdOf, traceIdOf } from './otlp.ts';
 import type { ProcessorRun, TracerCommand } from './protocol.ts';

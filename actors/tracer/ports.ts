@@ -2,7 +2,7 @@ import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders }
 import { limits } from '../../src/common/limits.ts';
 import { version } from '../../src/common/version.ts';
 import type { TraceServer } from '../../src/config/telemetry.ts';
-import { SendLater, SendRefused } from '../../src/delivery/outbox.ts';
+import { SendLater, SendRefused } from '../../src/notifications/outbox.ts';
 import type { TracerConfig, TracerPorts } from './actor.ts';
 import {
   type Rejection,
@@ -163,7 +163,7 @@ function overHttp({ url, headers }: TraceServer, resource: Resource): Transport 
   const sent = new Map(Object.entries({ 'Content-Type': 'application/json', ...headers }));
   return {
     send: async (spans) => {
-      const { sendHttp } = await import('../../src/delivery/http.ts');
+      const { sendHttp } = await import('../../src/notifications/http.ts');
       const body = spansJson(resource, spans);
       return rejectionInJson(await sendHttp({ method: 'POST', url, headers: sent, body, ignoresProxy: true }));
     },

@@ -1,16 +1,6 @@
 import type { Server } from '../../src/common/servers.ts';
 import type { Epoch, ExecutionId, NodeName, Stamp, WallNs } from '../../src/common/units.ts';
 import {
-  type KnownLine,
-  type LineRef,
-  lineStates,
-  type MovedLines,
-  type ReportedLine,
-  requestedJobs,
-  schedulers,
-} from '../../src/crontabs/reported-lines.ts';
-import type { Run } from '../../src/delivery/notifications.ts';
-import {
   amount,
   bytes,
   count,
@@ -28,11 +18,21 @@ import {
   text,
   variants,
 } from '../../src/encoding/shapes.ts';
-import type { Requester } from '../../src/jobs/access.ts';
-import type { Origin } from '../../src/jobs/commands.ts';
-import { measurements, resultDetails } from '../../src/jobs/execution-result.ts';
-import { causes, startedBy } from '../../src/jobs/records.ts';
-import { seriesSoFar } from '../../src/jobs/run-series.ts';
+import {
+  type KnownLine,
+  type LineRef,
+  lineStates,
+  type MovedLines,
+  type ReportedLine,
+  requestedJobs,
+  schedulers,
+} from '../../src/importers/crontab/reported-lines.ts';
+import type { Run } from '../../src/notifications/notifications.ts';
+import type { Requester } from '../../src/state/access/access.ts';
+import { causes, startedBy } from '../../src/state/jobs/records.ts';
+import type { Origin } from '../../src/state/machine/command-results.ts';
+import { seriesSoFar } from '../../src/state/reruns/run-series.ts';
+import { measurements, resultDetails } from '../../src/state/runs/execution-result.ts';
 import type { ApiCommand, SharedSecretKeys } from '../api/protocol.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/protocol.ts';
 import type { BusyExecution, DispatcherCommand, RefusingNode } from '../dispatcher/protocol.ts';

@@ -19,7 +19,7 @@ interface Bundling {
 }
 
 /**
- * Bundles the bare server that loads a node's packages, in the same way as `bin/ensure.mjs` bundles a node: as a script
+ * Bundles the bare server that loads a node's packages, in the same way as `src/packaging/build/ensure.mjs` bundles a node: as a script
  * with a code cache. Otherwise, the comparison of start times would be unfair. If Node.js is too old for this, nodes
  * aren't bundled either.
  */

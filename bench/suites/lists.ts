@@ -1,7 +1,7 @@
 import type { Pool } from 'undici';
 import { assert } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
-import { jobSortFields } from '../../src/jobs/reads.ts';
+import { jobSortFields } from '../../src/state/machine/reads.ts';
 import type { Effort } from '../frame/effort.ts';
 import { atMost, type Findings } from '../frame/reading.ts';
 import { median } from '../frame/statistics.ts';

@@ -29,7 +29,7 @@ export interface Server {
    */
   readonly votes: boolean;
   /**
-   * The newest command level (see `src/jobs/command-levels.ts`) that this server supports. Undefined if it isn't
+   * The newest command level (see `src/state/machine/command-levels.ts`) that this server supports. Undefined if it isn't
    * recorded yet.
    */
   readonly level?: number;

@@ -1,5 +1,5 @@
 /**
- * The version in package.json (checked by a test). For builds between releases, `bin/version.mjs` adds the number of
+ * The version in package.json (checked by a test). For builds between releases, `src/packaging/build/version.mjs` adds the number of
  * commits since then to its last part.
  */
 export const version = '0.6.0';
@@ -12,7 +12,7 @@ export const commit = 'unknown';
 export const oldestCompatibleRelease = '0.6.0';
 /**
  * The oldest release whose nodes can belong to the same cluster as nodes of this one: the release before the previous
- * one. Nodes of older releases are refused. `oldestLevel` in `src/jobs/command-levels.ts` is its command level.
+ * one. Nodes of older releases are refused. `oldestLevel` in `src/state/machine/command-levels.ts` is its command level.
  */
 export const oldestClusterRelease = '0.4.0';
 /** Code name of this release line, shown by `carillon version`. */

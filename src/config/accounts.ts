@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { jobName, nodeName, stamp, wallNs } from '../common/units.ts';
-import type { FluentServer } from '../delivery/fluent.ts';
-import { templateData } from '../delivery/notifications.ts';
+import type { FluentServer } from '../notifications/fluent.ts';
+import { templateData } from '../notifications/notifications.ts';
 import {
   type ElasticCluster,
   headersOf,
@@ -10,8 +10,8 @@ import {
   type S3Account,
   type SlackTeam,
   type Webhook,
-} from '../delivery/settings.ts';
-import { compileTemplate, TemplateError } from '../delivery/template.ts';
+} from '../notifications/settings.ts';
+import { compileTemplate, TemplateError } from '../notifications/template.ts';
 import { type ConfigFile, configPlaces, FileSyntaxError, formatReaders } from './file.ts';
 import type { FlagNameOf } from './flag-table.ts';
 import type { ConfigHost } from './host.ts';

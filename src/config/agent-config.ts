@@ -1,11 +1,11 @@
 import type { NodeName } from '../common/units.ts';
-import type { NotificationSettings } from '../delivery/settings.ts';
-import type { StringMap, UntaggedRule } from '../jobs/records.ts';
-import type { PluginTable } from '../plugins/types.ts';
+import type { PluginTable } from '../executors/plugins/types.ts';
+import type { NotificationSettings } from '../notifications/settings.ts';
 import type { LogLevel } from '../runtime/types.ts';
 import type { JoinToken } from '../security/join-token.ts';
 import type { SecretKeySource } from '../security/secret-keys.ts';
 import type { KeyPairPaths } from '../security/tls-files.ts';
+import type { StringMap, UntaggedRule } from '../state/jobs/records.ts';
 import type { Accounts } from './accounts.ts';
 import type { Address } from './addresses.ts';
 import type { LoginConfig } from './login.ts';

@@ -1,4 +1,4 @@
-import { dkronSubjectPrefix } from '../delivery/settings.ts';
+import { dkronSubjectPrefix } from '../notifications/settings.ts';
 
 /**
  * All settings of `carillon agent`, in the order in which they are documented. Each setting can be given as a flag

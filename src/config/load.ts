@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { limits } from '../common/limits.ts';
 import { isNodeName, NODE_NAME_FILE } from '../common/servers.ts';
 import { nodeName } from '../common/units.ts';
-import { type StringMap, untaggedRules } from '../jobs/records.ts';
-import { isReservedTag } from '../jobs/targets.ts';
 import type { LogLevel } from '../runtime/types.ts';
+import { type StringMap, untaggedRules } from '../state/jobs/records.ts';
+import { isReservedTag } from '../state/nodes/targets.ts';
 import { AccountFiles, readNotifications } from './accounts.ts';
 import {
   type Address,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { originOf } from '../delivery/senders.ts';
-import type { MailAccount, SlackTeam, Webhook } from '../delivery/settings.ts';
+import { originOf } from '../notifications/senders.ts';
+import type { MailAccount, SlackTeam, Webhook } from '../notifications/settings.ts';
 import type { AgentConfig } from './agent-config.ts';
 
 type Compared = Pick<

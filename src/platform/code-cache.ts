@@ -23,7 +23,7 @@ function readCache(filename: string): Buffer | undefined {
 }
 
 /**
- * Makes `require` use code that `bin/compile-code.mjs` has compiled in advance. If it was compiled for a different
+ * Makes `require` use code that `src/packaging/build/compile-code.mjs` has compiled in advance. If it was compiled for a different
  * version of Node.js or with other flags, V8 ignores it and compiles the script again.
  */
 function useCompiledCode(extensions: NodeJS.RequireExtensions): void {

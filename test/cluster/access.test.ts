@@ -4,9 +4,9 @@ import { request } from 'node:http';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { limits } from '../../src/common/limits.ts';
-import { roles } from '../../src/jobs/access.ts';
-import { fewThreads, NodeProcess, withNode } from '../support/node-process.ts';
-import type { DocumentedOperation, OpenApiDocument } from '../support/openapi.ts';
+import { roles } from '../../src/state/access/access.ts';
+import type { DocumentedOperation, OpenApiDocument } from '../support/api/openapi.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { ThreadFaults } from './support/thread-faults.ts';
 

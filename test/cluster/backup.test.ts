@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { executionId } from '../../src/common/units.ts';
-import { jobJson } from '../../src/jobs/definition/job-json.ts';
-import type { ExecutionRecord, JobRecord } from '../../src/jobs/records.ts';
-import { type BackupHeader, decodeFrame, FrameParser } from '../../src/jobs/storage/backup.ts';
-import { fewThreads, type NodeProcess, withNode } from '../support/node-process.ts';
+import { type BackupHeader, decodeFrame, FrameParser } from '../../src/state/backups/backup.ts';
+import { jobJson } from '../../src/state/jobs/definition/job-json.ts';
+import type { ExecutionRecord, JobRecord } from '../../src/state/jobs/records.ts';
+import { fewThreads, type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { repository } from '../support/source-tree.ts';
+import { repository } from '../support/repository/source-tree.ts';
 
 interface BenchEnd {
   readonly code: number | null;

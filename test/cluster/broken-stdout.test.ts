@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { HttpApi } from '../support/http-api.ts';
+import { HttpApi } from '../support/api/http-api.ts';
 import { start } from './support/cli-process.ts';
 
 const program = path.resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');

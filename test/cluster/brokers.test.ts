@@ -3,8 +3,10 @@ import { connect as connectToNats } from '@nats-io/transport-node';
 import { Consumer, stringDeserializers } from '@platformatic/kafka';
 import { connect as connectToRabbit } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createClientExecutors } from '../../actors/executor/clients/executor.ts';
-import type { ExecutionResult } from '../../src/jobs/executors.ts';
+import { createClientExecutors } from '../../src/executors/brokers/executor.ts';
+import type { ExecutionResult } from '../../src/state/jobs/executors.ts';
+import { record } from '../support/api/client-calls.ts';
+import { needs } from '../support/processes/programs.ts';
 import {
   type Broker,
   kafkaFolder,
@@ -13,9 +15,7 @@ import {
   startKafka,
   startNats,
   startRabbit,
-} from '../support/brokers.ts';
-import { record } from '../support/client-calls.ts';
-import { needs } from '../support/programs.ts';
+} from '../support/services/brokers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
 const user = 'ann';
@@ -65,7 +65,7 @@ describe('the nats executor, against nats-server', needs('nats-server'), () => {
     const secured = await startNats(user, password, tls);
     const config = { url: `tls://127.0.0.1:${secured.ports[0]}`, subject: 'bells', userName: user, password };
     expect(await record('nats', config)).toMatch(/^failed: error connecting to NATS\n.*self-signed certificate/);
-    const program = new URL('../../dist/bundle/actors/executor/clients/runner.js', import.meta.url);
+    const program = new URL('../../dist/bundle/src/executors/brokers/runner.js', import.meta.url);
     const executors = createClientExecutors(program, { ...process.env, NODE_EXTRA_CA_CERTS: tls.certificate });
     const result = await new Promise<ExecutionResult>((ended) => {
       const request = { executionId: '1-n0', jobName: 'bell', scheduledAtMs: 0, attempt: 1, outputLimitBytes: 1_000 };

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { AnswerGate } from '../support/answer-gate.ts';
-import { fewThreads, type NodeProcess, withNode } from '../support/node-process.ts';
+import { AnswerGate } from '../support/api/answer-gate.ts';
+import { skipWithoutTerminal } from '../support/cli/terminal-process.ts';
+import { fewThreads, type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
-import { skipWithoutTerminal } from '../support/terminal-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type Ended, run, runOnTerminal } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';

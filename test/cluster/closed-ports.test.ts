@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { withNode } from '../support/node-process.ts';
+import { withNode } from '../support/processes/node-process.ts';
 import { run } from './support/cli-process.ts';
 
 it('a node that listens on all interfaces refuses to start without an encryption key, with new and existing data', {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { withNode } from '../support/node-process.ts';
+import { withNode } from '../support/processes/node-process.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'carillon-test-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -3,8 +3,8 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { type HttpRequest, send } from '../support/http-client.ts';
-import { needs } from '../support/programs.ts';
+import { type HttpRequest, send } from '../support/api/http-client.ts';
+import { needs } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { PrivateNetwork } from './support/fleet/private-network.ts';
@@ -29,7 +29,7 @@ it('docker-compose.yml starts three servers and two agents that run a job', {
   ...needs('ip'),
   timeout: 300_000,
 }, async ({ skip }) => {
-  const services = servicesOf(path.join(root, 'docs/docker-compose.yml'));
+  const services = servicesOf(path.join(root, 'src/packaging/docker-compose.yml'));
   const names = [...services.keys()];
   expect(names).toEqual(['server1', 'server2', 'server3', 'agent1', 'agent2']);
   const network = await PrivateNetwork.make(names);

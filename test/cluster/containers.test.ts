@@ -1,14 +1,14 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { createContainerExecutor } from '../../actors/executor/container/executor.ts';
 import { limits } from '../../src/common/limits.ts';
-import type { ExecutionHandle, ExecutionResult, Executor } from '../../src/jobs/executors.ts';
+import { createContainerExecutor } from '../../src/executors/container/executor.ts';
 import { systemTimers, type Timers } from '../../src/platform/timers.ts';
-import { HeldTimers } from '../support/held-timers.ts';
-import { fewThreads, withNode } from '../support/node-process.ts';
-import { image, Podman, podmanPrograms, registryLogin } from '../support/podman.ts';
-import { needs } from '../support/programs.ts';
+import type { ExecutionHandle, ExecutionResult, Executor } from '../../src/state/jobs/executors.ts';
+import { HeldTimers } from '../support/fakes/held-timers.ts';
+import { fewThreads, withNode } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
+import { image, Podman, podmanPrograms, registryLogin } from '../support/services/podman.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
 

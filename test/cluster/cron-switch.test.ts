@@ -5,7 +5,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { SMTPServer } from 'smtp-server';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { type Ended, run, start } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';

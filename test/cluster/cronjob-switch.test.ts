@@ -1,10 +1,10 @@
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { testMember } from '../support/api-harness.ts';
-import { cli, noTerminal } from '../support/cli.ts';
-import { HttpApi } from '../support/http-api.ts';
-import { KubernetesCluster, kubernetesPrograms } from '../support/kubernetes.ts';
-import { needs } from '../support/programs.ts';
+import { testMember } from '../support/api/api-harness.ts';
+import { HttpApi } from '../support/api/http-api.ts';
+import { cli, noTerminal } from '../support/cli/cli.ts';
+import { needs } from '../support/processes/programs.ts';
+import { KubernetesCluster, kubernetesPrograms } from '../support/services/kubernetes.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const cronJobs = '/apis/batch/v1/namespaces/shop/cronjobs';

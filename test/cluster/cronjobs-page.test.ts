@@ -3,10 +3,10 @@ import { readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
-import { examplesIn } from '../support/document-examples.ts';
-import { KubernetesCluster, kubernetesPrograms } from '../support/kubernetes.ts';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
-import { needs } from '../support/programs.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
+import { examplesIn } from '../support/repository/document-examples.ts';
+import { KubernetesCluster, kubernetesPrograms } from '../support/services/kubernetes.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
 const folder = new TemporaryFolder();

@@ -1,6 +1,6 @@
 import { afterAll, expect, it } from 'vitest';
-import { fewThreads } from '../support/node-process.ts';
-import { needs } from '../support/programs.ts';
+import { fewThreads } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { start } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';

@@ -2,7 +2,7 @@ import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { Prng } from '../../bench/support/prng.ts';
-import { fewThreads, withNode } from '../support/node-process.ts';
+import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { runSeed } from '../support/seed.ts';
 import { copyDamaged, placesIn } from './support/damage/data-directory.ts';
 import { DamageJudge, runCarillon } from './support/damage/judge.ts';

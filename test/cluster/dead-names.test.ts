@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withNode } from '../support/node-process.ts';
+import { withNode } from '../support/processes/node-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 const repository = path.resolve(import.meta.dirname, '../..');

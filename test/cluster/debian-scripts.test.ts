@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
-const settings = path.resolve(import.meta.dirname, '../../bin/debian');
+const settings = path.resolve(import.meta.dirname, '../../src/packaging/debian');
 const canRun = process.getuid?.() === 0 && spawnSync('dpkg-deb', ['--version']).status === 0;
 
 /**

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { needs } from '../support/programs.ts';
+import { needs } from '../support/processes/programs.ts';
 import { StrickenCluster } from './support/disasters/cluster.ts';
 import { disasters } from './support/disasters/disasters.ts';
 import { idleNodes, startedTwice, waysOutIn } from './support/disasters/judge.ts';

@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { EtcdServer } from '../support/etcd.ts';
-import { fewThreads, NodeProcess, withNode } from '../support/node-process.ts';
-import { needs } from '../support/programs.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
+import { EtcdServer } from '../support/services/etcd.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { leaderOf } from './support/fleet/leader.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/common/limits.ts';
+import type { WebSocketClient } from '../support/api/web-socket-client.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import type { WebSocketClient } from '../support/web-socket-client.ts';
 import { engines } from './support/engines.ts';
 import { events, ids, inScene, messagesOf } from './support/event-scene.ts';
 import { SharedNode } from './support/shared-node.ts';

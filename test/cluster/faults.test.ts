@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Prng } from '../../bench/support/prng.ts';
-import { needs } from '../support/programs.ts';
+import { needs } from '../support/processes/programs.ts';
 import { runSeed } from '../support/seed.ts';
 import { cut, freeze, kill } from './support/fleet/faults.ts';
 import { Fleet } from './support/fleet/fleet.ts';

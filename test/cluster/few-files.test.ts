@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { type NodeProcess, withNode } from '../support/node-process.ts';
+import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
 import { endProcesses, processesWith } from './support/marked-processes.ts';

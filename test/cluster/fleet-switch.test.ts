@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { fewThreads, type NodeProcess } from '../support/node-process.ts';
-import { needs } from '../support/programs.ts';
+import { fewThreads, type NodeProcess } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { CronHost, type HostCommand } from './support/cron-host.ts';
 import { Fleet } from './support/fleet/fleet.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { fewThreads, type NodeProcess, withNode } from '../support/node-process.ts';
-import { skipWithoutTerminal } from '../support/terminal-process.ts';
+import { skipWithoutTerminal } from '../support/cli/terminal-process.ts';
+import { fewThreads, type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type Ended, run, runOnTerminal, start } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/common/limits.ts';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
+import { WebSocketClient } from '../support/api/web-socket-client.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { WebSocketClient } from '../support/web-socket-client.ts';
 import { engines } from './support/engines.ts';
 import { SharedNode } from './support/shared-node.ts';
 

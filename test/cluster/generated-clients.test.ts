@@ -4,8 +4,8 @@ import { homedir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { fewThreads } from '../support/node-process.ts';
-import { needs } from '../support/programs.ts';
+import { fewThreads } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { SharedNode } from './support/shared-node.ts';
 

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { examplesIn } from '../support/document-examples.ts';
-import { fewThreads, NodeProcess, withNode } from '../support/node-process.ts';
-import { Podman, podmanPrograms } from '../support/podman.ts';
-import { needs } from '../support/programs.ts';
+import { fixesTimes, isAsShown } from '../support/cli/shown-output.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
+import { examplesIn } from '../support/repository/document-examples.ts';
 import { sampleOf } from '../support/sample.ts';
-import { fixesTimes, isAsShown } from '../support/shown-output.ts';
+import { Podman, podmanPrograms } from '../support/services/podman.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { DocumentRunner, type Ran } from './support/document-runner.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withNode } from '../support/node-process.ts';
+import { withNode } from '../support/processes/node-process.ts';
 import { HeavyCampaign, type HeavyCase, type HeavyOptions } from './support/load/heavy.ts';
 import { areOnTime, type Beats, judgeBeats, onTimeWithinMs } from './support/load/heavy-beats.ts';
 

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { newAuthority, serverPair, writePair } from '../support/certificates.ts';
-import { fewThreads, withNode } from '../support/node-process.ts';
+import { newAuthority, serverPair, writePair } from '../support/cluster/certificates.ts';
+import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';

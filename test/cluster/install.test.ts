@@ -3,7 +3,7 @@ import { cpSync, existsSync, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
-import { withNode } from '../support/node-process.ts';
+import { withNode } from '../support/processes/node-process.ts';
 import { onlyInFull } from '../support/sample.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -56,7 +56,7 @@ describe('the npm package', { timeout: 600_000 }, () => {
     expect(others.sort()).toEqual(['README.md', 'bin/carillon.cjs', 'package.json']);
     expect(names).toEqual(expect.arrayContaining(['dist/bundle/actors/main.js', 'docs/api/jobs.md']));
     // Plugins run in processes that load modules, not the bundle.
-    expect(names).toContain('dist/src/plugins/module-host.js');
+    expect(names).toContain('dist/src/executors/plugins/module-host.js');
   });
 
   it('the npm package works for all users if it is installed globally', onlyInFull, async () => {
@@ -64,7 +64,7 @@ describe('the npm package', { timeout: 600_000 }, () => {
     await expectToWork(path.join(folder.path, 'global/bin/carillon'));
   });
 
-  // Not tested by default, because it installs and compiles everything. `bin/ensure.mjs` does the same in each new
+  // Not tested by default, because it installs and compiles everything. `src/packaging/build/ensure.mjs` does the same in each new
   // clone, so the only difference is that npm starts it.
   it.runIf(process.env.INSTALL === 'git')('npm builds the package if it is installed from a git clone', async () => {
     const clone = path.join(folder.path, 'clone');

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { allValues, kubernetesFolder, renderChart } from '../support/helm-chart.ts';
-import { KubernetesCluster, type KubernetesObject, kubernetesPrograms } from '../support/kubernetes.ts';
-import { needs } from '../support/programs.ts';
+import { needs } from '../support/processes/programs.ts';
+import { allValues, kubernetesFolder, renderChart } from '../support/services/helm-chart.ts';
+import { KubernetesCluster, type KubernetesObject, kubernetesPrograms } from '../support/services/kubernetes.ts';
 
 /** The part of the API that contains the objects of each kind. */
 const groups: Readonly<Record<string, string>> = {

@@ -2,12 +2,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { createKubernetesExecutor, type KubernetesExecutorOptions } from '../../actors/executor/kubernetes/executor.ts';
-import { kubernetesJobName } from '../../actors/executor/kubernetes/job-manifest.ts';
-import type { ExecutionRequest, ExecutionResult, Executor } from '../../src/jobs/executors.ts';
-import { KubernetesCluster, kubernetesPrograms } from '../support/kubernetes.ts';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
-import { needs } from '../support/programs.ts';
+import { createKubernetesExecutor, type KubernetesExecutorOptions } from '../../src/executors/kubernetes/executor.ts';
+import { kubernetesJobName } from '../../src/executors/kubernetes/job-manifest.ts';
+import type { ExecutionRequest, ExecutionResult, Executor } from '../../src/state/jobs/executors.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
+import { KubernetesCluster, kubernetesPrograms } from '../support/services/kubernetes.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
 
@@ -186,7 +186,7 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
 
   it('uses the service account of its agent, which needs only a few permissions', async () => {
     await cluster.createNamespace('batch');
-    const rules = parse(readFileSync('docs/kubernetes/chart/job-role.yaml', 'utf8')).rules;
+    const rules = parse(readFileSync('src/packaging/kubernetes/chart/job-role.yaml', 'utf8')).rules;
     const token = await cluster.createServiceAccount('batch', 'agent', rules);
     cluster.folder.write('account/token', token);
     cluster.folder.write('account/ca.crt', cluster.authority);

@@ -4,9 +4,9 @@ import { chownSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { type HttpAnswer, type HttpRequest, send } from '../support/http-client.ts';
-import { fewThreads } from '../support/node-process.ts';
-import { needs } from '../support/programs.ts';
+import { type HttpAnswer, type HttpRequest, send } from '../support/api/http-client.ts';
+import { fewThreads } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { PrivateNetwork } from './support/fleet/private-network.ts';
@@ -34,7 +34,7 @@ interface Container {
 
 /** Returns the container of the pods that a StatefulSet or DaemonSet creates. */
 function containerOf(kind: string): Container {
-  const text = readFileSync(path.join(root, 'docs/kubernetes/carillon.yaml'), 'utf8');
+  const text = readFileSync(path.join(root, 'src/packaging/kubernetes/carillon.yaml'), 'utf8');
   const all = parseAllDocuments(text).map((document) => document.toJS());
   return all.find((one) => one?.kind === kind).spec.template.spec.containers[0];
 }

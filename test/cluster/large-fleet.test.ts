@@ -3,9 +3,9 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
 import { expect, it } from 'vitest';
-import { freePorts } from '../support/free-ports.ts';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
-import type { HostsWanted, SimulatedHost } from '../support/simulated-hosts.ts';
+import type { HostsWanted, SimulatedHost } from '../support/cluster/simulated-hosts.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { start } from './support/cli-process.ts';
@@ -37,7 +37,11 @@ it(`the crontabs of ${count} hosts are planned, switched, checked and returned`,
   const server = await NodeProcess.start({ name: 's1', flags: isCampaign ? [] : [fewThreads] });
   try {
     const file = join(folder.path, 'hosts.mjs');
-    const bundle = await rolldown({ input: 'test/support/simulated-hosts.ts', platform: 'node', external: ['lmdb'] });
+    const bundle = await rolldown({
+      input: 'test/support/cluster/simulated-hosts.ts',
+      platform: 'node',
+      external: ['lmdb'],
+    });
     await bundle.write({ file, format: 'esm' });
     await bundle.close();
     const ports = await freePorts(count * 2);

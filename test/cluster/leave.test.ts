@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fewThreads, NodeProcess, withNode } from '../support/node-process.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
-import { fewThreads, NodeProcess, withNode } from '../support/node-process.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 interface ShownMember {

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { examplesIn } from '../support/document-examples.ts';
-import { needs } from '../support/programs.ts';
+import { needs } from '../support/processes/programs.ts';
+import { examplesIn } from '../support/repository/document-examples.ts';
 import { CronHost } from './support/cron-host.ts';
 import { PrivateNetwork } from './support/fleet/private-network.ts';
 

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { NodeProcess } from '../support/node-process.ts';
-import { RawSocket } from '../support/raw-socket.ts';
+import { RawSocket } from '../support/api/raw-socket.ts';
+import { NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
-const program = path.join(import.meta.dirname, '../support/fake-node.mjs');
+const program = path.join(import.meta.dirname, '../support/processes/fake-node.mjs');
 const lives = async (node: NodeProcess): Promise<string> =>
   (await node.request({ method: 'GET', path: '/lives' })).text;
 

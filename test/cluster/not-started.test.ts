@@ -1,5 +1,5 @@
 import { afterAll, expect, it } from 'vitest';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';

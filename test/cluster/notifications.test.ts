@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { MessageReceivers } from '../support/message-receivers.ts';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 

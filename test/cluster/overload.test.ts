@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withNode } from '../support/node-process.ts';
+import { withNode } from '../support/processes/node-process.ts';
 import { compareLateness, measureOverload, type OverloadOptions, type Phase } from './support/load/overload.ts';
 import { missingClients } from './support/load/overload-clients.ts';
 

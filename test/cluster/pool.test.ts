@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { limits } from '../../src/common/limits.ts';
-import { freePorts } from '../support/free-ports.ts';
-import { withNode } from '../support/node-process.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
+import { withNode } from '../support/processes/node-process.ts';
 
 it.runIf(process.platform === 'linux')(
   'a node has its full thread pool even if an address in its settings requires a DNS lookup',

@@ -1,8 +1,8 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { MessageReceivers } from '../support/message-receivers.ts';
-import { fewThreads, withNode } from '../support/node-process.ts';
+import { fewThreads, withNode } from '../support/processes/node-process.ts';
+import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { DkronClient } from './support/dkron-client.ts';
 

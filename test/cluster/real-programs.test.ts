@@ -1,8 +1,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
-import { HeldTimers } from '../support/held-timers.ts';
-import { needs } from '../support/programs.ts';
-import { ShellJobs } from '../support/shell-jobs.ts';
+import { HeldTimers } from '../support/fakes/held-timers.ts';
+import { needs } from '../support/processes/programs.ts';
+import { ShellJobs } from '../support/processes/shell-jobs.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 

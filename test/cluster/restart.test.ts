@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { fewThreads, NodeProcess, withNode } from '../support/node-process.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { onlyInFull } from '../support/sample.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { MessageReceivers } from '../support/message-receivers.ts';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
+import { WebSocketClient } from '../support/api/web-socket-client.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { WebSocketClient } from '../support/web-socket-client.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 const VALUE = 'correct horse/battery+staple=Ünicode';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fewThreads, withNode } from '../support/node-process.ts';
+import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 it("jobs without a time zone use the server's time zone, even if TZ is a file path", async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withNode } from '../support/node-process.ts';
+import { withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 it('a node writes its metrics to stderr on SIGUSR1, instead of opening the debugger port of Node.js', async () => {

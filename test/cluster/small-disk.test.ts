@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/common/limits.ts';
-import { type NodeProcess, withNode } from '../support/node-process.ts';
+import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DiskImage } from './support/disk-image.ts';
 import { DkronClient } from './support/dkron-client.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withNode } from '../support/node-process.ts';
+import { withNode } from '../support/processes/node-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 describe.runIf(process.platform === 'linux')('the jobs of a node that has just started', () => {

@@ -1,10 +1,10 @@
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { freePorts } from '../support/free-ports.ts';
-import { type HttpAnswer, send } from '../support/http-client.ts';
+import { type HttpAnswer, send } from '../support/api/http-client.ts';
+import { onTerminal, skipWithoutTerminal, type TerminalProcess } from '../support/cli/terminal-process.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
-import { onTerminal, skipWithoutTerminal, type TerminalProcess } from '../support/terminal-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const program = path.resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { MessageReceivers } from '../support/message-receivers.ts';
-import { type NodeProcess, withNode } from '../support/node-process.ts';
+import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { runEpisode } from './support/kills/episode.ts';
 import { type Fault, ThreadFaults } from './support/thread-faults.ts';

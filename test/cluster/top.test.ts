@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fewThreads } from '../support/node-process.ts';
-import { skipWithoutTerminal, type TerminalProcess } from '../support/terminal-process.ts';
+import { skipWithoutTerminal, type TerminalProcess } from '../support/cli/terminal-process.ts';
+import { fewThreads } from '../support/processes/node-process.ts';
 import { prompt, run, runOnTerminal } from './support/cli-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { SharedNode } from './support/shared-node.ts';

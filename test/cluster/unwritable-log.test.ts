@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../support/free-ports.ts';
-import { type HttpRequest, send } from '../support/http-client.ts';
-import { withNode } from '../support/node-process.ts';
+import { type HttpRequest, send } from '../support/api/http-client.ts';
+import { skipWithoutTerminal, TerminalProcess } from '../support/cli/terminal-process.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
+import { withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
-import { skipWithoutTerminal, TerminalProcess } from '../support/terminal-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 import { endProcesses, processesWith } from './support/marked-processes.ts';

@@ -15,11 +15,11 @@ import { assert } from '../../src/common/assert.ts';
 import type { EtcdConfig } from '../../src/config/agent-config.ts';
 import { Simulation } from '../simulation/host/simulation.ts';
 import { type EtcdCopy, EtcdTwin } from '../simulation/support/etcd-twin.ts';
-import { newAuthority, serverPair, writePair } from '../support/certificates.ts';
-import { EtcdServer } from '../support/etcd.ts';
-import { freePorts } from '../support/free-ports.ts';
-import { isInstalled, needs } from '../support/programs.ts';
+import { newAuthority, serverPair, writePair } from '../support/cluster/certificates.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
+import { isInstalled, needs } from '../support/processes/programs.ts';
 import { onlyInFull } from '../support/sample.ts';
+import { EtcdServer } from '../support/services/etcd.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 

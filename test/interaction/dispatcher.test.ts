@@ -1,5 +1,5 @@
-import { DispatcherScript } from '../support/dispatcher-script.ts';
-import { describeScripts } from '../support/script-files.ts';
+import { DispatcherScript } from '../support/scripts/dispatcher-script.ts';
+import { describeScripts } from '../support/scripts/script-files.ts';
 
 describeScripts(
   'the dispatcher with the nodes of a cluster, as text',

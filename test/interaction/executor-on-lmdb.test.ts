@@ -7,12 +7,12 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { executorActor } from '../../actors/executor/actor.ts';
 import { openAppendFiles } from '../../actors/executor/append-files.ts';
 import { noGuard } from '../../actors/executor/guard.ts';
-import { createHttpExecutor } from '../../actors/executor/http.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../actors/executor/protocol.ts';
 import { type Epoch, executionId, jobName, nodeName, stamp, term, wallMs, wallNs } from '../../src/common/units.ts';
+import { createHttpExecutor } from '../../src/executors/http/executor.ts';
 import { localRef } from '../../src/runtime/types.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
-import { ActorHarness } from '../support/fake-context.ts';
+import { ActorHarness } from '../support/fakes/fake-context.ts';
 
 const node = nodeName('n0');
 const dispatcher = localRef<ExecutorEvent>('dispatcher');

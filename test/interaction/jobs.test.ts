@@ -1,5 +1,5 @@
-import { JobScript } from '../support/job-script.ts';
-import { describeScripts } from '../support/script-files.ts';
+import { JobScript } from '../support/scripts/job-script.ts';
+import { describeScripts } from '../support/scripts/script-files.ts';
 
 describeScripts(
   'interaction with the state of jobs, as text',

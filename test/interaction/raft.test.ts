@@ -1,4 +1,4 @@
-import { RaftScript } from '../support/raft-script.ts';
-import { describeScripts } from '../support/script-files.ts';
+import { RaftScript } from '../support/scripts/raft-script.ts';
+import { describeScripts } from '../support/scripts/script-files.ts';
 
 describeScripts('interaction with Raft, as text', new URL('./raft/', import.meta.url), () => new RaftScript());

@@ -1,5 +1,5 @@
-import { SchedulerScript } from '../support/scheduler-script.ts';
-import { describeScripts } from '../support/script-files.ts';
+import { SchedulerScript } from '../support/scripts/scheduler-script.ts';
+import { describeScripts } from '../support/scripts/script-files.ts';
 
 describeScripts(
   'the scheduler with the state of jobs, as text',

@@ -1,4 +1,4 @@
-import { describeScripts } from '../support/script-files.ts';
-import { StateScript } from '../support/state-script.ts';
+import { describeScripts } from '../support/scripts/script-files.ts';
+import { StateScript } from '../support/scripts/state-script.ts';
 
 describeScripts('the state of a server, as text', new URL('./state/', import.meta.url), () => new StateScript());

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensure } from '../../bin/ensure.mjs';
+import { ensure } from '../../src/packaging/build/ensure.mjs';
 import { inParallel } from './in-parallel.mjs';
 import { failure, isGreen, row, summaryLines } from './results.mjs';
 import { rotation } from './rotation.mjs';
@@ -78,7 +78,7 @@ async function runFile(file) {
 }
 
 async function runMutant(name) {
-  const { status, output } = await runScript('bin/sim-mutants.mjs', '--only', name);
+  const { status, output } = await runScript('test/campaigns/sim-mutants.mjs', '--only', name);
   const title = `mutant ${name}`;
   return { rows: [status === 0 ? row(title, { passed: 1 }) : failure(title, output)], output };
 }

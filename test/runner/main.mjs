@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ensure } from '../../bin/ensure.mjs';
+import { ensure } from '../../src/packaging/build/ensure.mjs';
 import { runChecks } from './checks.mjs';
 import { failure, isGreen, slowestLines, summaryLines } from './results.mjs';
 import { runTests } from './run-vitest.mjs';

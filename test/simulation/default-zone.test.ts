@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { textOf } from '../support/api-harness.ts';
+import { textOf } from '../support/api/api-harness.ts';
 import { Fleet } from './support/fleet.ts';
 import type { OneNode } from './support/one-node.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogCommand } from '../../actors/log/protocol.ts';
 import { jobName } from '../../src/common/units.ts';
 import { localRef } from '../../src/runtime/types.ts';
-import { submitted } from '../support/state-harness.ts';
+import { submitted } from '../support/state/state-harness.ts';
 import { stormOfEtcd } from './support/etcd-storm.ts';
 import { Fleet } from './support/fleet.ts';
 import { type OneNode, onlooker } from './support/one-node.ts';

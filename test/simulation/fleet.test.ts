@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { jobName } from '../../src/common/units.ts';
-import { textOf } from '../support/api-harness.ts';
+import { textOf } from '../support/api/api-harness.ts';
 import { Fleet } from './support/fleet.ts';
 import type { OneNode } from './support/one-node.ts';
 import type { HttpEnd } from './support/simulated-http.ts';

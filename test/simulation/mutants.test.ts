@@ -20,7 +20,7 @@ describe('the mutation patches', () => {
   });
 
   it('the simulation detects the bug of a mutation patch (one example)', { timeout: 240_000 }, () => {
-    const { stdout, stderr } = spawnSync(process.execPath, ['bin/sim-mutants.mjs', '--only', quick], {
+    const { stdout, stderr } = spawnSync(process.execPath, ['test/campaigns/sim-mutants.mjs', '--only', quick], {
       cwd: root,
       encoding: 'utf8',
     });

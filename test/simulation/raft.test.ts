@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftCluster } from '../support/raft-cluster.ts';
+import type { RaftCluster } from '../support/cluster/raft-cluster.ts';
 import { runSeed } from '../support/seed.ts';
 import { stormOfRaft } from './support/raft-storm.ts';
 

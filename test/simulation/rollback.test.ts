@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { jobName } from '../../src/common/units.ts';
-import { resultOfNote } from '../../src/jobs/run-results.ts';
-import { textOf } from '../support/api-harness.ts';
+import { resultOfNote } from '../../src/state/runs/run-results.ts';
+import { textOf } from '../support/api/api-harness.ts';
 import { Fleet } from './support/fleet.ts';
 import type { OneNode } from './support/one-node.ts';
 

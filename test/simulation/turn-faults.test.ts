@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nodeTree } from '../../actors/tree.ts';
 import { loadConfig } from '../../src/config/load.ts';
-import { fakeConfigHost, given } from '../support/config-host.ts';
+import { fakeConfigHost, given } from '../support/fakes/config-host.ts';
 import { FaultyNode } from './support/faulty-node.ts';
 import type { TurnFault } from './support/turn-faults.ts';
 

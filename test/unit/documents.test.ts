@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { allSources, sourcesOf, withReferences } from '../support/references.ts';
-import { listFiles } from '../support/source-tree.ts';
+import { allSources, sourcesOf, withReferences } from '../support/repository/references.ts';
+import { listFiles } from '../support/repository/source-tree.ts';
 
 const documents = listFiles('docs', '.md').map((path) => ({ path, text: readFileSync(path, 'utf8') }));
 

@@ -5,8 +5,8 @@ import { nodeTree } from '../../actors/tree.ts';
 import { limits } from '../../src/common/limits.ts';
 import { loadConfig } from '../../src/config/load.ts';
 import { exitCodes, lastingExitCodes } from '../../src/runtime/exit-codes.ts';
-import { fakeConfigHost, given } from '../support/config-host.ts';
-import { errorStatuses } from '../support/openapi.ts';
+import { errorStatuses } from '../support/api/openapi.ts';
+import { fakeConfigHost, given } from '../support/fakes/config-host.ts';
 
 const read = (name: string): string => readFileSync(path.resolve(import.meta.dirname, '../../docs', name), 'utf8');
 const page = read('operations.md');
@@ -40,7 +40,7 @@ describe('exit codes', () => {
 
   it('exit codes that require a repair prevent a restart of the Debian service, as documented', () => {
     const [last = 0, ...others] = lastingExitCodes.toReversed();
-    const unit = readFileSync('bin/debian/carillon.service', 'utf8');
+    const unit = readFileSync('src/packaging/debian/carillon.service', 'utf8');
     expect(unit).toContain(`\nRestartPreventExitStatus=${lastingExitCodes.join(' ')}\n`);
     expect(page).toContain(`after all codes but ${others.toReversed().join(', ')} and ${last}.`);
   });
@@ -76,7 +76,7 @@ describe('a stopping node', () => {
   });
 
   it('ends within the timeout of its systemd unit', async () => {
-    const unit = readFileSync(new URL('../../bin/debian/carillon.service', import.meta.url), 'utf8');
+    const unit = readFileSync(new URL('../../src/packaging/debian/carillon.service', import.meta.url), 'utf8');
     const [, drainMinutes = ''] = /--drain-timeout=(\d+)m/.exec(unit) ?? [];
     const [, stopMinutes] = /TimeoutStopSec=(\d+)min/.exec(unit) ?? [];
     const { config } = await loadConfig(

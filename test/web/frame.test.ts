@@ -4,7 +4,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { needsBrowser, openBrowser, openPage } from './support/browser.ts';
 
 /**

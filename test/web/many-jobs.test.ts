@@ -1,6 +1,6 @@
 import type { Browser, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { type NodeProcess, withNode } from '../support/node-process.ts';
+import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { needsBrowser, openBrowser, openPage } from './support/browser.ts';
 import { type Interaction, memoryOf, type PageMemory, watchInteractions, workOnce } from './support/interactions.ts';
 

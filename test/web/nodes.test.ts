@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import type { Browser, Locator } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DkronClient } from '../cluster/support/dkron-client.ts';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { isNarrow, needsBrowser, openBrowser, openPage } from './support/browser.ts';

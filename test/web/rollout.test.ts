@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Execution } from '../../dist/api-types.d.ts';
-import { fewThreads, NodeProcess } from '../support/node-process.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';

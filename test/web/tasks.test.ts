@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { HttpAnswer } from '../support/http-client.ts';
+import type { HttpAnswer } from '../support/api/http-client.ts';
 import { onlyInFull } from '../support/sample.ts';
 import { isPhone, needsBrowser, type PageOptions } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';

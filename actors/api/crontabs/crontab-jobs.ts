@@ -1,9 +1,9 @@
 import { type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
-import type { LineRef } from '../../../src/crontabs/reported-lines.ts';
-import { crontabKey, lineKey, onceKey, staysDisabled } from '../../../src/jobs/crontab-switches.ts';
-import { type JobChangeRecord, readVersion } from '../../../src/jobs/job-changes.ts';
-import type { StateReads } from '../../../src/jobs/reads.ts';
-import type { JobIndex } from '../job-index/job-index.ts';
+import type { LineRef } from '../../../src/importers/crontab/reported-lines.ts';
+import { crontabKey, lineKey, onceKey, staysDisabled } from '../../../src/state/crontabs/crontab-switches.ts';
+import { type JobChangeRecord, readVersion } from '../../../src/state/jobs/job-changes.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { JobIndex } from '../jobs/job-index/job-index.ts';
 
 /** Identifies a line of a host, as in the metadata of its job. */
 const lineKeyOf = (crontab: string, id: string): string => `${crontab}\n${id}`;

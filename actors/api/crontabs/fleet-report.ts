@@ -1,5 +1,5 @@
-import { lineStates } from '../../../src/crontabs/reported-lines.ts';
 import { count, flag, listOf, mapOf, objectOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { lineStates } from '../../../src/importers/crontab/reported-lines.ts';
 import type { CrontabsReply } from '../../crontabs/protocol.ts';
 import type { CrontabJob, CrontabJobs } from './crontab-jobs.ts';
 

@@ -1,18 +1,30 @@
 import type { JobName, NodeName, WallMs } from '../../../src/common/units.ts';
 import { wallMs } from '../../../src/common/units.ts';
-import type { KnownLine, LineRef, MovedLines, RequestedJobs, Scheduler } from '../../../src/crontabs/reported-lines.ts';
-import type { Requester } from '../../../src/jobs/access.ts';
-import { type CrontabSwitch, crontabKey, hashKey, lineKey, staysDisabled } from '../../../src/jobs/crontab-switches.ts';
-import type { JobRules } from '../../../src/jobs/definition/job-rules.ts';
-import type { StateReads } from '../../../src/jobs/reads.ts';
-import type { JobRecord } from '../../../src/jobs/records.ts';
-import { crontabsTag } from '../../../src/jobs/targets.ts';
+import type {
+  KnownLine,
+  LineRef,
+  MovedLines,
+  RequestedJobs,
+  Scheduler,
+} from '../../../src/importers/crontab/reported-lines.ts';
 import type { Context, Logger, Ref } from '../../../src/runtime/types.ts';
+import type { Requester } from '../../../src/state/access/access.ts';
+import {
+  type CrontabSwitch,
+  crontabKey,
+  hashKey,
+  lineKey,
+  staysDisabled,
+} from '../../../src/state/crontabs/crontab-switches.ts';
+import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { crontabsTag } from '../../../src/state/nodes/targets.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../../crontabs/protocol.ts';
-import type { Clock } from '../request/clock.ts';
-import type { ClusterMember, ClusterView } from '../request/cluster-view.ts';
-import type { Done } from '../request/outcomes.ts';
-import type { Writes } from '../writes.ts';
+import type { ClusterMember, ClusterView } from '../nodes/cluster-view.ts';
+import type { Clock } from '../server/clock.ts';
+import type { Done } from '../server/outcomes.ts';
+import type { Writes } from '../server/writes.ts';
 
 /** Agents look for the files of all lines, and stop looking after 15 s. */
 const REPORT_MS = 30_000;

@@ -9,10 +9,10 @@ import {
   type WallMs,
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
-import { type JobRecord, type LaunchRef, launchKey } from '../../../src/jobs/records.ts';
-import type { DueLaunch } from '../../../src/jobs/schedule-changes.ts';
-import { msUntil } from '../../../src/jobs/start-delay.ts';
-import { isFirstAttempt } from '../../../src/jobs/state-machine/launch-rules.ts';
+import { type JobRecord, type LaunchRef, launchKey } from '../../../src/state/jobs/records.ts';
+import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { msUntil } from '../../../src/state/runs/start-delay.ts';
+import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { StoredRuns, WaitingWorkInput } from './types.ts';
 import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 

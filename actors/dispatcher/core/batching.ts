@@ -1,5 +1,6 @@
 import { limits } from '../../../src/common/limits.ts';
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
+import type { Target } from '../../../src/state/jobs/records.ts';
 import type {
   AssignItem,
   Command,
@@ -7,8 +8,7 @@ import type {
   LaunchItem,
   MissedItem,
   ReassignItem,
-} from '../../../src/jobs/commands.ts';
-import type { Target } from '../../../src/jobs/records.ts';
+} from '../../../src/state/machine/command-results.ts';
 import type { Effect, Proposal } from './types.ts';
 
 export const RETRY_REFUSED_MS = 500;

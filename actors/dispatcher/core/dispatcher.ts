@@ -15,16 +15,21 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
-import type { Change, ExecutionStart } from '../../../src/jobs/changes.ts';
-import { oldestLevel } from '../../../src/jobs/command-levels.ts';
-import type { FinishItem, MaintenanceCommand, MissedItem, ReassignItem } from '../../../src/jobs/commands.ts';
-import { readableBy } from '../../../src/jobs/execution-result.ts';
-import { runsOutsideNodes } from '../../../src/jobs/executors.ts';
-import type { ExecutionRecord, StringMap } from '../../../src/jobs/records.ts';
-import type { DueLaunch } from '../../../src/jobs/schedule-changes.ts';
-import { getStartDelayMs } from '../../../src/jobs/start-delay.ts';
-import { levelOf } from '../../../src/jobs/state-machine/log-entries.ts';
-import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/jobs/targets.ts';
+import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
+import type { ExecutionRecord, StringMap } from '../../../src/state/jobs/records.ts';
+import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import type {
+  FinishItem,
+  MaintenanceCommand,
+  MissedItem,
+  ReassignItem,
+} from '../../../src/state/machine/command-results.ts';
+import { levelOf } from '../../../src/state/machine/log-entries.ts';
+import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
+import { readableBy } from '../../../src/state/runs/execution-result.ts';
+import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
+import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork, LeaseRenewal, WorkerReport } from '../../executor/core/types.ts';
 import type { RefusingNode } from '../protocol.ts';

@@ -1,6 +1,6 @@
 import type { Epoch, MonoMs, NodeName } from '../../../src/common/units.ts';
 import { monoMs } from '../../../src/common/units.ts';
-import type { StringMap, Target, UntaggedRule } from '../../../src/jobs/records.ts';
+import type { StringMap, Target, UntaggedRule } from '../../../src/state/jobs/records.ts';
 import {
   type Chooser,
   chooseTargets,
@@ -10,7 +10,7 @@ import {
   parseTags,
   UNLIMITED,
   type Worker,
-} from '../../../src/jobs/targets.ts';
+} from '../../../src/state/nodes/targets.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 
 /**

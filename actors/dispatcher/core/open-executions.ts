@@ -10,11 +10,11 @@ import {
   type WallNs,
   wallNsOf,
 } from '../../../src/common/units.ts';
-import type { ExecutionStart } from '../../../src/jobs/changes.ts';
-import { runsOutsideNodes } from '../../../src/jobs/executors.ts';
-import type { Outcome, StopReason } from '../../../src/jobs/records.ts';
-import { getStartDelayMs } from '../../../src/jobs/start-delay.ts';
-import type { Worker } from '../../../src/jobs/targets.ts';
+import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
+import type { Outcome, StopReason } from '../../../src/state/jobs/records.ts';
+import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { Worker } from '../../../src/state/nodes/targets.ts';
+import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
 import type { WorkerReport } from '../../executor/core/types.ts';
 import type { Nodes } from './nodes.ts';
 import type { OpenExecution } from './types.ts';

@@ -1,7 +1,7 @@
 import type { JobName, NodeName } from '../../../src/common/units.ts';
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
-import type { PlacementRule } from '../../../src/jobs/records.ts';
-import type { Worker } from '../../../src/jobs/targets.ts';
+import type { PlacementRule } from '../../../src/state/jobs/records.ts';
+import type { Worker } from '../../../src/state/nodes/targets.ts';
 import type { Nodes } from './nodes.ts';
 
 /**

@@ -10,15 +10,15 @@ import {
   type WallMs,
   wallMs,
 } from '../../../src/common/units.ts';
-import type { Change } from '../../../src/jobs/changes.ts';
-import type { AssignItem, Command, LaunchItem, MissedItem } from '../../../src/jobs/commands.ts';
-import type { FreedPool } from '../../../src/jobs/pools.ts';
-import { hasRun } from '../../../src/jobs/reads.ts';
-import type { StringMap, Target, UnplacedWork, WaitCause } from '../../../src/jobs/records.ts';
-import type { DueLaunch } from '../../../src/jobs/schedule-changes.ts';
-import { msUntil } from '../../../src/jobs/start-delay.ts';
-import { isCapacityWait, isFirstAttempt } from '../../../src/jobs/state-machine/launch-rules.ts';
-import { UNLIMITED, type Worker } from '../../../src/jobs/targets.ts';
+import type { StringMap, Target, UnplacedWork, WaitCause } from '../../../src/state/jobs/records.ts';
+import type { Change } from '../../../src/state/machine/changes.ts';
+import type { AssignItem, Command, LaunchItem, MissedItem } from '../../../src/state/machine/command-results.ts';
+import { hasRun } from '../../../src/state/machine/reads.ts';
+import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
+import type { FreedPool } from '../../../src/state/pools/pools.ts';
+import { isCapacityWait, isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { msUntil } from '../../../src/state/runs/start-delay.ts';
+import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
   assignBytes,

@@ -1,6 +1,6 @@
 import type { ExecutionId, MonoMs, NodeName, Now, Stamp, Term, WallMs } from '../../../src/common/units.ts';
 import { monoMs, stamp, stampOf, term, wallMs, wallMsOf, wallNsOf } from '../../../src/common/units.ts';
-import type { Rollback } from '../../../src/jobs/records.ts';
+import type { Rollback } from '../../../src/state/jobs/records.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { SeenState } from '../../executor/core/seen-state.ts';
 import type { Nodes } from './nodes.ts';

@@ -1,6 +1,4 @@
 import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
-import type { Change, ExecutionStart } from '../../../src/jobs/changes.ts';
-import type { Command, FinishItem, ReassignItem } from '../../../src/jobs/commands.ts';
 import type {
   ExecutionRecord,
   JobRecord,
@@ -8,7 +6,9 @@ import type {
   OpenLaunch,
   PlacementRule,
   StopReason,
-} from '../../../src/jobs/records.ts';
+} from '../../../src/state/jobs/records.ts';
+import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { Command, FinishItem, ReassignItem } from '../../../src/state/machine/command-results.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork } from '../../executor/core/types.ts';
 import type { ManualRun } from '../protocol.ts';

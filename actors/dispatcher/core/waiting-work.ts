@@ -13,9 +13,9 @@ import {
   wallMsOf,
   wallNs,
 } from '../../../src/common/units.ts';
-import type { RetryPauses } from '../../../src/jobs/changes.ts';
-import type { Priority, WaitCause } from '../../../src/jobs/records.ts';
-import type { Chooser } from '../../../src/jobs/targets.ts';
+import type { Priority, WaitCause } from '../../../src/state/jobs/records.ts';
+import type { RetryPauses } from '../../../src/state/machine/changes.ts';
+import type { Chooser } from '../../../src/state/nodes/targets.ts';
 import { RETRY_REFUSED_MS } from './batching.ts';
 import type { WaitingWorkInput } from './types.ts';
 

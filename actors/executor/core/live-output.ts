@@ -1,7 +1,7 @@
 import { limits } from '../../../src/common/limits.ts';
 import { countLines, joinTail } from '../../../src/common/tail-buffer.ts';
 import { type ExecutionId, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
-import { OutputClock } from '../../../src/jobs/outputs.ts';
+import { OutputClock } from '../../../src/state/outputs/outputs.ts';
 
 /**
  * A piece of output for clients that follow an execution. `offset` is the number of bytes that the execution wrote

@@ -1,7 +1,7 @@
 import { limits } from '../../../src/common/limits.ts';
-import { HIDDEN } from '../../../src/jobs/definition/secrets.ts';
-import type { ExecutionEvents, ExecutionHandle, ExecutionResult } from '../../../src/jobs/executors.ts';
-import type { StringMap } from '../../../src/jobs/records.ts';
+import type { ExecutionEvents, ExecutionHandle, ExecutionResult } from '../../../src/state/jobs/executors.ts';
+import type { StringMap } from '../../../src/state/jobs/records.ts';
+import { HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const STARS = encode(HIDDEN);

@@ -1,8 +1,8 @@
 import { assert } from '../../../src/common/assert.ts';
 import { limits } from '../../../src/common/limits.ts';
 import { type ExecutionId, earliestOf, type MonoMs, monoMs, type Now, type WallMs } from '../../../src/common/units.ts';
-import type { ExecutionStart } from '../../../src/jobs/changes.ts';
-import { msUntil } from '../../../src/jobs/start-delay.ts';
+import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import type { StartInput } from './types.ts';
 
 type Queue = Set<ExecutionId>;

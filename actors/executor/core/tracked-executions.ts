@@ -10,11 +10,11 @@ import {
   monoMs,
   type WallNs,
 } from '../../../src/common/units.ts';
-import type { ExecutionStart } from '../../../src/jobs/changes.ts';
-import { detailsOf } from '../../../src/jobs/execution-result.ts';
-import type { ExecutionResult } from '../../../src/jobs/executors.ts';
-import { encodeText, stopLine, sumOfLines } from '../../../src/jobs/outputs.ts';
-import type { StopReason } from '../../../src/jobs/records.ts';
+import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
+import type { StopReason } from '../../../src/state/jobs/records.ts';
+import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
+import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import type { SeenState } from './seen-state.ts';
 import type { JournalEntry, WorkEnd, WorkerEvent, WorkerOptions } from './types.ts';
 

@@ -1,8 +1,8 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { limits } from '../../../src/common/limits.ts';
 import { type ExecutionId, earliestOf, type MonoMs, monoMs, type Now, type Term } from '../../../src/common/units.ts';
-import type { ExecutionStart } from '../../../src/jobs/changes.ts';
-import type { ExecutionResult } from '../../../src/jobs/executors.ts';
+import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
+import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import {
   createNotStartedOutput,
   getRetainedBytes,
@@ -11,7 +11,7 @@ import {
   revokedError,
   stoppedBeforeStart,
   unstartableOutput,
-} from '../../../src/jobs/outputs.ts';
+} from '../../../src/state/outputs/outputs.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { type LeaderClaim, LeaderFence, type RefusedAttach } from './leader-fence.ts';
 import { LiveOutput } from './live-output.ts';

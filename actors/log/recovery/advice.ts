@@ -1,5 +1,5 @@
 import { assertNever } from '../../../src/common/assert.ts';
-import type { Entry } from '../../../src/jobs/state-machine/log-entries.ts';
+import type { Entry } from '../../../src/state/machine/log-entries.ts';
 import type { EntryVerdict, Findings, FoundEntry, StateFindings } from './examine.ts';
 
 const SHOWN_BYTES = 256;

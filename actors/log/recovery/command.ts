@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { CliError, type CliHost, exitCodes, type RecoverOptions } from '../../../src/cli/types.ts';
+import { CliError, type CliHost, exitCodes, type RecoverOptions } from '../../../src/cli/program/types.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
-import { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { DataDirectoryError, hasRunAsAgent } from '../../../src/store/data-directory.ts';
 import { StoreDamaged, withRecoverAdvice } from '../../../src/store/port.ts';
 import { checkStores as checkStoresHere } from '../../../src/store/read-stores.ts';

@@ -1,12 +1,12 @@
 import { limits } from '../../../src/common/limits.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
-import { decodeEntry, type Entry } from '../../../src/jobs/state-machine/log-entries.ts';
-import { hashedRanges, isHashedKey, keyText, singleKey, tableRange } from '../../../src/jobs/storage/keys.ts';
-import { forgetRecordHashes, hasRecordHashes, isJobIntact } from '../../../src/jobs/storage/record-hashes.ts';
-import { hashText, RecordSum, STATE_HASH_FORMAT, sameHash } from '../../../src/jobs/storage/state-hash.ts';
-import { StateReader } from '../../../src/jobs/storage/state-reader.ts';
-import { decodeStateCheck } from '../../../src/jobs/storage/state-records.ts';
+import { hashedRanges, isHashedKey, keyText, singleKey, tableRange } from '../../../src/state/machine/keys.ts';
+import { decodeEntry, type Entry } from '../../../src/state/machine/log-entries.ts';
+import { forgetRecordHashes, hasRecordHashes, isJobIntact } from '../../../src/state/machine/record-hashes.ts';
+import { hashText, RecordSum, STATE_HASH_FORMAT, sameHash } from '../../../src/state/machine/state-hash.ts';
+import { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { decodeStateCheck } from '../../../src/state/machine/state-records.ts';
 import type { Store } from '../../../src/store/port.ts';
 import { readLog } from '../log-store.ts';
 import {

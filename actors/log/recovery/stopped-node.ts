@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { singleKey } from '../../../src/jobs/storage/keys.ts';
+import { singleKey } from '../../../src/state/machine/keys.ts';
 import { takeDataDirectory } from '../../../src/store/data-directory.ts';
 import { lmdbStores } from '../../../src/store/lmdb-store.ts';
 import { type Store, StoreDamaged, type StoreName, type StorePort } from '../../../src/store/port.ts';

@@ -1,9 +1,6 @@
 import { limits } from '../../../src/common/limits.ts';
 import { type Instant, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import { civilDay, daysInMonth, SECONDS_PER_DAY, weekday } from '../../../src/encoding/calendar.ts';
-import type { MissedItem } from '../../../src/jobs/commands.ts';
-import type { CatchupPolicy } from '../../../src/jobs/records.ts';
-import { lateLaunches } from '../../../src/jobs/schedule-changes.ts';
 import {
   bitCount,
   bitsFrom,
@@ -17,6 +14,9 @@ import {
 } from '../../../src/schedule/next-due.ts';
 import { nextDueMs, type Schedule } from '../../../src/schedule/schedule.ts';
 import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
+import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
+import type { MissedItem } from '../../../src/state/machine/command-results.ts';
+import { lateLaunches } from '../../../src/state/schedules/schedule-changes.ts';
 
 /** A schedule with the time from which `@every` intervals are counted. */
 export interface AnchoredSchedule {

@@ -9,10 +9,10 @@ import {
   wallMsOfInstant,
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
-import type { RewindItem } from '../../../src/jobs/commands.ts';
-import type { DefaultTimezone, JobRecord } from '../../../src/jobs/records.ts';
-import { jobSchedule } from '../../../src/jobs/state-machine/apply-job.ts';
 import { type CompileResult, getNextRun } from '../../../src/schedule/schedule.ts';
+import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
+import type { DefaultTimezone, JobRecord } from '../../../src/state/jobs/records.ts';
+import type { RewindItem } from '../../../src/state/machine/command-results.ts';
 
 /** Returns the corrected next run of a job. Null if the stored one is correct in the default time zone. */
 export function findCorrection(

@@ -1,13 +1,13 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
-import type { JobSchedule } from '../../../src/jobs/changes.ts';
-import type { MissedItem } from '../../../src/jobs/commands.ts';
-import type { TimeRange } from '../../../src/jobs/records.ts';
-import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/jobs/schedule-changes.ts';
-import { isSeenAhead } from '../../../src/jobs/state-machine/apply-rewind.ts';
-import { rolledBackReason } from '../../../src/jobs/state-machine/launch-rules.ts';
 import { nextInstant, type Schedule, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
+import type { TimeRange } from '../../../src/state/jobs/records.ts';
+import type { JobSchedule } from '../../../src/state/machine/changes.ts';
+import type { MissedItem } from '../../../src/state/machine/command-results.ts';
+import { rolledBackReason } from '../../../src/state/runs/launch-rules.ts';
+import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
+import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import { type AnchoredSchedule, type DueBounds, firstDueMs, missedReason, planDue } from './due-times.ts';
 import { TimingWheel } from './timing-wheel.ts';
 

@@ -12,11 +12,11 @@ import { readConfigFile, resolvePath } from '../../config/file.ts';
 import type { ConfigHost } from '../../config/host.ts';
 import { configPath, mergeSettings, type Settings } from '../../config/settings.ts';
 import { isJsonObject, type JsonObject, type KeyOf, memberOf, textOf } from '../../encoding/json-object.ts';
-import { OWN_TOKEN_FILE } from '../../jobs/access.ts';
 import { isLoopback } from '../../platform/loopback.ts';
 import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-files.ts';
+import { OWN_TOKEN_FILE } from '../../state/access/access.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { visible } from '../show/table.ts';
-import { CliError, type CliHost, exitCodes } from '../types.ts';
 import type { AnswerTo, ItemIn, ObjectIn } from './answer-types.ts';
 
 export { isJsonObject, type JsonObject, memberOf, textOf };

@@ -1,5 +1,5 @@
 import type { WebSocket } from 'undici';
-import { CliError, type CliHost, exitCodes } from '../types.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import {
   type ApiClient,
   ConnectionFailedError,

@@ -1,6 +1,6 @@
 import { visible } from '../../encoding/visible-text.ts';
-import { formatDuration } from '../../jobs/local-time.ts';
-import type { CliHost } from '../types.ts';
+import { formatDuration } from '../../state/schedules/local-time.ts';
+import type { CliHost } from '../program/types.ts';
 
 export { visible };
 

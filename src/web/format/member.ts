@@ -1,7 +1,7 @@
 import type { Member } from '../../../dist/api-types.d.ts';
 
 /**
- * Tags that nodes set automatically (`ownTags` in src/jobs/targets.ts). They are hidden, because they aren't used to
+ * Tags that nodes set automatically (`ownTags` in src/state/nodes/targets.ts). They are hidden, because they aren't used to
  * select nodes for jobs.
  */
 export const ownTags: ReadonlySet<string> = new Set([

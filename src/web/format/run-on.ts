@@ -18,7 +18,7 @@ export interface RunOn {
   readonly tags: Tags;
 }
 
-/** Parses the tags of a job in the same way as the server (`parseTags` in src/jobs/targets.ts). */
+/** Parses the tags of a job in the same way as the server (`parseTags` in src/state/nodes/targets.ts). */
 export function readRunOn(given: Tags | null | undefined, { untagged, region }: Placement): RunOn {
   const entries = Object.entries(given ?? {});
   if (entries.length === 0) return { count: untagged === 'one' ? 1 : null, tags: {} };

@@ -12,7 +12,7 @@ import { askToStop } from '../components/stop-run.tsx';
 import { locale } from '../format/formats.ts';
 import { jobPath, jobState, whyPath } from '../format/job-state.ts';
 import type { StateName } from '../format/states.ts';
-import { openPauseDialog } from './pause-selection.ts';
+import { openPauseDialog } from '../pages/pauses/pause-selection.ts';
 import { switchTheme } from './theme.ts';
 
 interface Command {

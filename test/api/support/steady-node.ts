@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed } from 'vitest';
-import type { HttpAnswer, HttpRequest, SendOptions } from '../../support/http-client.ts';
-import { NodeProcess } from '../../support/node-process.ts';
-import { RawSocket } from '../../support/raw-socket.ts';
+import type { HttpAnswer, HttpRequest, SendOptions } from '../../support/api/http-client.ts';
+import { RawSocket } from '../../support/api/raw-socket.ts';
+import { NodeProcess } from '../../support/processes/node-process.ts';
 
 /** A node that all tests of a file share. No test may crash it or damage its jobs. */
 export interface SteadyNode {

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
-import type { NodeProcess } from '../../support/node-process.ts';
-import { onTerminal, type TerminalOptions, type TerminalProcess } from '../../support/terminal-process.ts';
+import { onTerminal, type TerminalOptions, type TerminalProcess } from '../../support/cli/terminal-process.ts';
+import type { NodeProcess } from '../../support/processes/node-process.ts';
 
 const program = path.resolve(import.meta.dirname, '../../../dist/bundle/actors/main.js');
 

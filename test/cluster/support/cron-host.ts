@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { findInPath } from '../../../src/shell/programs.ts';
-import { onTerminal, type TerminalProcess } from '../../support/terminal-process.ts';
+import { findInPath } from '../../../src/executors/shell/programs.ts';
+import { onTerminal, type TerminalProcess } from '../../support/cli/terminal-process.ts';
 import type { PrivateNetwork } from './fleet/private-network.ts';
 
 const script = path.join(import.meta.dirname, 'cron-host.sh');

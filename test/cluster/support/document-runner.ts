@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import type { CommandsExample, Example } from '../../support/document-examples.ts';
-import type { NodeProcess } from '../../support/node-process.ts';
-import { fixesTimes, isAsShown } from '../../support/shown-output.ts';
+import { fixesTimes, isAsShown } from '../../support/cli/shown-output.ts';
+import type { NodeProcess } from '../../support/processes/node-process.ts';
+import type { CommandsExample, Example } from '../../support/repository/document-examples.ts';
 import type { TemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 

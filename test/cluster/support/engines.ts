@@ -1,5 +1,5 @@
 import { loadUws } from '../../../actors/api/server/uws-package.ts';
-import type { NodeOptions } from '../../support/node-process.ts';
+import type { NodeOptions } from '../../support/processes/node-process.ts';
 
 type Engine = readonly [engine: string, options: NodeOptions];
 

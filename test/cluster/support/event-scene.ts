@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect } from 'vitest';
-import type { NodeProcess } from '../../support/node-process.ts';
+import { WebSocketClient } from '../../support/api/web-socket-client.ts';
+import type { NodeProcess } from '../../support/processes/node-process.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { WebSocketClient } from '../../support/web-socket-client.ts';
 import type { SharedNode } from './shared-node.ts';
 
 export interface Message {

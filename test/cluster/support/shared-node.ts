@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach } from 'vitest';
-import type { HttpAnswer, HttpRequest } from '../../support/http-client.ts';
-import { type NodeOptions, NodeProcess } from '../../support/node-process.ts';
+import type { HttpAnswer, HttpRequest } from '../../support/api/http-client.ts';
+import { type NodeOptions, NodeProcess } from '../../support/processes/node-process.ts';
 
 /** A node that all tests of a suite share. Each test uses its own jobs. If a test fails, the node's log is printed. */
 export class SharedNode {

@@ -1,7 +1,7 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { NodeOptions, NodeProcess } from '../../support/node-process.ts';
+import type { NodeOptions, NodeProcess } from '../../support/processes/node-process.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 export type Fault = 'throw' | 'exit' | 'memory' | 'loop';

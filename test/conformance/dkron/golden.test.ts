@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { DkronClient } from '../../cluster/support/dkron-client.ts';
 import { SharedNode } from '../../cluster/support/shared-node.ts';
-import { fewThreads } from '../../support/node-process.ts';
+import { fewThreads } from '../../support/processes/node-process.ts';
 import { compare, describeDifferences } from './compare.ts';
 import { divergencesOf, expectedAnswer } from './divergences.ts';
 import { sendOverHttp } from './http-transport.ts';

@@ -1,4 +1,4 @@
-import { send } from '../../support/http-client.ts';
+import { send } from '../../support/api/http-client.ts';
 import type { OutgoingRequest } from './play.ts';
 import type { Answer } from './recording.ts';
 

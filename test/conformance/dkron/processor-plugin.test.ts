@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { PluginRunner } from '../../../src/plugins/types.ts';
-import { callPlugin, closeRunner, dkronRunner } from '../../support/plugin-calls.ts';
-import { needs } from '../../support/programs.ts';
+import type { PluginRunner } from '../../../src/executors/plugins/types.ts';
+import { callPlugin, closeRunner, dkronRunner } from '../../support/processes/plugin-calls.ts';
+import { needs } from '../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../support/temporary-folder.ts';
 
 const folder = new TemporaryFolder();

@@ -1,5 +1,5 @@
 import type { StoreWrite } from '../../../src/store/port.ts';
-import { SortedBytes } from '../../support/sorted-bytes.ts';
+import { SortedBytes } from '../../support/fakes/sorted-bytes.ts';
 
 /** A store on the simulated disk. */
 export class StoreFile {

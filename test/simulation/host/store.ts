@@ -12,7 +12,7 @@ import {
   type StoreSpace,
   type StoreWrite,
 } from '../../../src/store/port.ts';
-import type { SortedBytes } from '../../support/sorted-bytes.ts';
+import type { SortedBytes } from '../../support/fakes/sorted-bytes.ts';
 import { SimulatedFiles } from './append-files.ts';
 import type { Simulation } from './simulation.ts';
 import { StoreFile } from './store-file.ts';

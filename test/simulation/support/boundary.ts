@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
-import type { JobRecord } from '../../../src/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { Simulation } from '../host/simulation.ts';
 import { DueTimes } from './due-times.ts';
 import { checkHash } from './hash-invariant.ts';

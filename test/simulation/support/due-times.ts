@@ -1,5 +1,5 @@
 import type { Instant } from '../../../src/common/units.ts';
-import type { JobRecord } from '../../../src/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { dueTimesByHand } from '../../support/observer/due-times.ts';
 import { zoneAheadByAnHour } from './jobs.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { decodeHardState, logKeys } from '../../../actors/log/records.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { SimulatedDisk } from '../host/store.ts';
 import { onlooker } from './one-node.ts';
 import type { Tally } from './tally.ts';

@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import { Prng } from '../../../bench/support/prng.ts';
-import type { Command } from '../../../src/jobs/commands.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
-import { submitted } from '../../support/state-harness.ts';
+import type { Command } from '../../../src/state/machine/command-results.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { submitted } from '../../support/state/state-harness.ts';
 import { ourFault } from './disk-faults.ts';
 import { Fleet } from './fleet.ts';
 import { drawOne, FleetFaults } from './fleet-faults.ts';

@@ -1,7 +1,7 @@
-import { topicBits } from '../../../actors/api/events/event-texts.ts';
+import { topicBits } from '../../../actors/api/server/events/event-texts.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { compareIds, type EventId, formatId, parseId } from '../../../src/jobs/change-messages.ts';
+import { compareIds, type EventId, formatId, parseId } from '../../../src/state/machine/change-messages.ts';
 import type { OneNode } from './one-node.ts';
 import type { SimulatedSocket } from './simulated-socket.ts';
 import type { Tally } from './tally.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { jobName } from '../../../src/common/units.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Fleet } from './fleet.ts';
 import { drawOne } from './fleet-faults.ts';
 import type { HttpEnd } from './simulated-http.ts';

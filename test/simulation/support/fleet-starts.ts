@@ -1,4 +1,4 @@
-import type { ExecutionRequest } from '../../../src/jobs/executors.ts';
+import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import { exclusiveJobs } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
 import type { Begun } from './simulated-executor.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { ourFault } from './disk-faults.ts';
 import { DueTimes } from './due-times.ts';
 import { Fleet, type FleetShape } from './fleet.ts';

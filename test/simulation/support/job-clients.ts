@@ -1,5 +1,5 @@
 import type { Prng } from '../../../bench/support/prng.ts';
-import { textOf } from '../../support/api-harness.ts';
+import { textOf } from '../../support/api/api-harness.ts';
 import { JobHistory } from '../../support/linearizability/job-history.ts';
 import type { Fleet } from './fleet.ts';
 import { drawOne } from './fleet-faults.ts';

@@ -1,9 +1,9 @@
 import { assert } from '../../../src/common/assert.ts';
 import { limits } from '../../../src/common/limits.ts';
 import type { Instant, WallMs } from '../../../src/common/units.ts';
-import type { AfterRule, RetryPolicy, SubmittedJob } from '../../../src/jobs/records.ts';
 import { getNextRun } from '../../../src/schedule/schedule.ts';
-import { submitted } from '../../support/state-harness.ts';
+import type { AfterRule, RetryPolicy, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { submitted } from '../../support/state/state-harness.ts';
 import { schedules } from './one-node.ts';
 
 /** Stores the whole history of a job. */

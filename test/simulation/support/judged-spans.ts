@@ -1,4 +1,4 @@
-import type { JobRecord } from '../../../src/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 
 interface Span {
   readonly revision: number;

@@ -1,8 +1,8 @@
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
-import type { JobRecord, SubmittedJob } from '../../../src/jobs/records.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { allJobs, changing, lasting, retained } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
 import type { Tally } from './tally.ts';

@@ -1,7 +1,7 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { nodeName } from '../../../src/common/units.ts';
-import { SwimCluster, type SwimNode } from '../../support/swim-cluster.ts';
+import { SwimCluster, type SwimNode } from '../../support/cluster/swim-cluster.ts';
 
 export const count = 6;
 

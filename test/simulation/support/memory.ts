@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { type Stamp, stamp } from '../../../src/common/units.ts';
-import type { JobRecord } from '../../../src/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { DueTimes } from './due-times.ts';
 import type { JobHistory } from './mirror.ts';
 import type { SimulatedMachine } from './simulated-executor.ts';

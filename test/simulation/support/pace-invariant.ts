@@ -1,5 +1,5 @@
 import { assert } from '../../../src/common/assert.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Tally } from './tally.ts';
 
 /** More commands than a restart needs to catch up with everything. */

@@ -1,8 +1,8 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
-import { isPausedReason } from '../../../src/jobs/note-reasons.ts';
-import { textOf } from '../../support/api-harness.ts';
+import { isPausedReason } from '../../../src/state/runs/note-reasons.ts';
+import { textOf } from '../../support/api/api-harness.ts';
 import { Fleet } from './fleet.ts';
 
 /** The wall clock at virtual time 0. */

@@ -2,8 +2,8 @@ import { expect } from 'vitest';
 import { Prng } from '../../../bench/support/prng.ts';
 import type { VoterId } from '../../../src/common/servers.ts';
 import { monoMs } from '../../../src/common/units.ts';
-import { RaftCluster } from '../../support/raft-cluster.ts';
-import { payloadText, type RaftVoter, testConfig, textPayload } from '../../support/raft-voter.ts';
+import { RaftCluster } from '../../support/cluster/raft-cluster.ts';
+import { payloadText, type RaftVoter, testConfig, textPayload } from '../../support/cluster/raft-voter.ts';
 
 const EVENTS_PER_VOTER = 1_000;
 

@@ -1,6 +1,6 @@
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { textOf } from '../../support/api-harness.ts';
+import { textOf } from '../../support/api/api-harness.ts';
 import { Fleet } from './fleet.ts';
 
 interface ShownStep {

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import type { WallMs } from '../../../src/common/units.ts';
-import { findRange, isDueOutcome } from '../../../src/jobs/outcome-ranges.ts';
-import type { ExecutionRecord, JobRecord } from '../../../src/jobs/records.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { ExecutionRecord, JobRecord } from '../../../src/state/jobs/records.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { findRange, isDueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';
 import type { Tally } from './tally.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { jobName } from '../../../src/common/units.ts';
-import type { ExecutionRecord, JobRecord } from '../../../src/jobs/records.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { ExecutionRecord, JobRecord } from '../../../src/state/jobs/records.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { forgetful } from './jobs.ts';
 import { promised } from './promised.ts';
 import type { Begun, SimulatedMachine } from './simulated-executor.ts';

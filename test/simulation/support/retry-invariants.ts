@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { ExecutionRecord, JobRecord } from '../../../src/jobs/records.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { ExecutionRecord, JobRecord } from '../../../src/state/jobs/records.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { lasting, patientPausesMs } from './jobs.ts';
 import type { SimulatedMachine } from './simulated-executor.ts';
 import type { Tally } from './tally.ts';

@@ -1,8 +1,8 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
-import { rolledBackReason } from '../../../src/jobs/state-machine/launch-rules.ts';
-import { textOf } from '../../support/api-harness.ts';
+import { rolledBackReason } from '../../../src/state/runs/launch-rules.ts';
+import { textOf } from '../../support/api/api-harness.ts';
 import type { DiskCopy } from '../host/store.ts';
 import { Fleet } from './fleet.ts';
 import type { OneNode } from './one-node.ts';

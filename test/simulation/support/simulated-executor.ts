@@ -1,4 +1,4 @@
-import { parseSuccessCodes } from '../../../src/jobs/definition/shell-config.ts';
+import { parseSuccessCodes } from '../../../src/state/jobs/definition/shell-config.ts';
 import type {
   ExecutionEvents,
   ExecutionHandle,
@@ -6,7 +6,7 @@ import type {
   ExecutionResult,
   Executor,
   ProcessIdentity,
-} from '../../../src/jobs/executors.ts';
+} from '../../../src/state/jobs/executors.ts';
 
 /** Calls `fire` after `delayMs` of virtual time, unless it is cancelled before. */
 export type VirtualTimer = (delayMs: number, fire: () => void) => { cancel(): void };

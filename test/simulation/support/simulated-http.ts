@@ -8,7 +8,7 @@ import type {
   WebSocketListener,
 } from '../../../actors/api/server/http.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { gatheredStream } from '../../support/gathered-stream.ts';
+import { gatheredStream } from '../../support/cli/gathered-stream.ts';
 import type { SimulatedWorld } from '../host/thread.ts';
 import { SimulatedSocket, type SocketClient } from './simulated-socket.ts';
 

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { limits } from '../../../src/common/limits.ts';
-import type { StateReader } from '../../../src/jobs/storage/state-reader.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { Simulation } from '../host/simulation.ts';
 import { CalmActs } from './calm-acts.ts';
 import { ClockFaults } from './clock-faults.ts';

@@ -1,4 +1,4 @@
-import type { JobRecord } from '../../../src/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { DueTimes } from './due-times.ts';
 import { checkDurable } from './durable-invariant.ts';
 import { Followers } from './followers.ts';

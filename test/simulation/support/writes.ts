@@ -1,10 +1,10 @@
-import { ERROR_HEADER } from '../../../actors/api/request/answers.ts';
+import { ERROR_HEADER } from '../../../actors/api/server/answers.ts';
 import type { HttpAnswer } from '../../../actors/api/server/http.ts';
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { jobName, type WallMs } from '../../../src/common/units.ts';
-import type { Command } from '../../../src/jobs/commands.ts';
-import type { SubmittedJob } from '../../../src/jobs/records.ts';
+import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
+import type { Command } from '../../../src/state/machine/command-results.ts';
 import { bodyOf, plannedOf } from './jobs.ts';
 import type { HttpEnd } from './simulated-http.ts';
 

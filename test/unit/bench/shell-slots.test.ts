@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
 import { ShellSlots } from '../../../bench/baselines/shell-slots.ts';
 import { Scope } from '../../../bench/frame/scope.ts';
-import { needs } from '../../support/programs.ts';
+import { needs } from '../../support/processes/programs.ts';
 
 it('pre-forked shells collect output, errors and the exit code of each job', needs('/bin/bash'), async () => {
   const scope = new Scope(tmpdir());

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
 import { Prng } from '../../../bench/support/prng.ts';
-import { findInPath } from '../../../src/shell/programs.ts';
-import { needs } from '../../support/programs.ts';
+import { findInPath } from '../../../src/executors/shell/programs.ts';
+import { needs } from '../../support/processes/programs.ts';
 import { runSeed } from '../../support/seed.ts';
 
 /** A step that waits in vain fails after this time, which is shorter than the time limit of a test. */

@@ -1,7 +1,7 @@
 import { epoch, instantOfMs, jobName, wallMs, wallNs } from '../../../src/common/units.ts';
-import type { ExecutionRecord, StringMap } from '../../../src/jobs/records.ts';
-import { backupBytes } from '../../support/backups.ts';
-import { NODE, StateHarness } from '../../support/state-harness.ts';
+import type { ExecutionRecord, StringMap } from '../../../src/state/jobs/records.ts';
+import { backupBytes } from '../../support/state/backups.ts';
+import { NODE, StateHarness } from '../../support/state/state-harness.ts';
 
 const second = 1_000;
 const minute = 60 * second;

@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { fewThreads, NodeProcess } from '../../support/node-process.ts';
+import { fewThreads, NodeProcess } from '../../support/processes/node-process.ts';
 import { openBrowser, openPage, type PageOptions, type WatchedPage } from './browser.ts';
 
 interface Interface {

@@ -1,6 +1,6 @@
 import { jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
-import { backupBytes } from '../../support/backups.ts';
-import { StateHarness } from '../../support/state-harness.ts';
+import { backupBytes } from '../../support/state/backups.ts';
+import { StateHarness } from '../../support/state/state-harness.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;

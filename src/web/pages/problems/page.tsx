@@ -8,7 +8,7 @@ import { useRowKeys } from '../../components/use-row-keys.ts';
 import { useTeam } from '../../components/use-team.ts';
 import { useTitle } from '../../components/use-title.ts';
 import { countText, locale } from '../../format/formats.ts';
-import { PauseButton } from '../../layout/pauses.tsx';
+import { PauseButton } from '../pauses/pauses.tsx';
 import { Acknowledged } from './acknowledge.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { countOf, useProblems, useRenewProblems } from './count.tsx';

@@ -5,12 +5,12 @@ import { rerunSteps } from '../../api/server-limits.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { FormLink } from '../../components/form-link.tsx';
-import { askToRerun } from '../../components/rerun-plan.tsx';
 import { State } from '../../components/state.tsx';
 import { askToStop } from '../../components/stop-run.tsx';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { type Problem, timeLimitOf } from '../../format/problem.ts';
+import { askToRerun } from '../reruns/rerun-plan.tsx';
 import { jobsToRerun, jobsWithoutRun, rerunJobs, storedRuns } from './rerun.ts';
 import { type Cause, isAboutCrontab, isNeverDue } from './words.ts';
 

@@ -2,7 +2,7 @@ import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
 import { type FormEvent, type ReactNode, useState } from 'react';
 import { Problem, Select } from '../../components/dialog-parts.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
-import { NewSecret } from './new-secret.tsx';
+import { NewSecret } from '../secrets/new-secret.tsx';
 
 export interface SettingField {
   readonly name: string;

@@ -1,15 +1,15 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { useTitle } from '../../components/use-title.ts';
-import { Calendars } from './calendars.tsx';
-import { LoginGroups } from './login-groups.tsx';
-import { Notifications } from './notifications.tsx';
-import { Pools } from './pools.tsx';
-import { Secrets } from './secrets.tsx';
-import { Summaries } from './summaries.tsx';
-import { Tokens } from './tokens.tsx';
-import { Variables } from './variables.tsx';
-import { Webhooks } from './webhooks.tsx';
+import { LoginGroups } from '../access/login-groups.tsx';
+import { Tokens } from '../access/tokens.tsx';
+import { Calendars } from '../calendars/calendars.tsx';
+import { Notifications } from '../notifications/notifications.tsx';
+import { Summaries } from '../notifications/summaries.tsx';
+import { Webhooks } from '../notifications/webhooks.tsx';
+import { Pools } from '../pools/pools.tsx';
+import { Secrets } from '../secrets/secrets.tsx';
+import { Variables } from '../variables/variables.tsx';
 
 const parts: readonly (readonly [id: string, label: string, part: () => ReactNode])[] = [
   ['tokens', 'Tokens', Tokens],

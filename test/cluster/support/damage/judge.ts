@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
-import type { NodeProcess } from '../../../support/node-process.ts';
+import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { DkronClient } from '../dkron-client.ts';
 

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { fewThreads, type NodeOptions, NodeProcess } from '../../../support/node-process.ts';
 import { Observer } from '../../../support/observer/observer.ts';
+import { fewThreads, type NodeOptions, NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { type Ended, run } from '../cli-process.ts';
 import { DiskImage } from '../disk-image.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Prng } from '../../../../bench/support/prng.ts';
-import type { NodeProcess } from '../../../support/node-process.ts';
+import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import type { Fleet } from './fleet.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, vi } from 'vitest';
-import { type ClusterOptions, type NodeOptions, NodeProcess } from '../../../support/node-process.ts';
 import { Observer } from '../../../support/observer/observer.ts';
+import { type ClusterOptions, type NodeOptions, NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { SmallDisk } from '../small-disk.ts';
 import type { Hit } from './judge.ts';

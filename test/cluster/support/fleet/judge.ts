@@ -1,5 +1,5 @@
-import type { NodeProcess } from '../../../support/node-process.ts';
 import type { Observer } from '../../../support/observer/observer.ts';
+import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 export interface DueTime {

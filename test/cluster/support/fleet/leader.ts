@@ -1,4 +1,4 @@
-import type { NodeProcess } from '../../../support/node-process.ts';
+import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 /** Waits until one of the servers reports that it is the leader, and returns this server. */

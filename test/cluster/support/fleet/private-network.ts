@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import type { NodeOptions } from '../../../support/node-process.ts';
+import type { NodeOptions } from '../../../support/processes/node-process.ts';
 
 const script = path.join(import.meta.dirname, 'private-network.sh');
 /** An unused MAC address. Packets to this address are lost without an error, as if a cable was unplugged. */

@@ -1,8 +1,8 @@
-import type { NodeProcess } from '../../../support/node-process.ts';
 import { check } from '../../../support/observer/checker.ts';
 import { dueTimesByHand } from '../../../support/observer/due-times.ts';
 import type { DueTime, ObservedStart, Recorded } from '../../../support/observer/history.ts';
 import { type Loss, unexplainedLosses } from '../../../support/observer/losses.ts';
+import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import type { Asked, Episode } from './episode.ts';
 import { type FleetJob, isExclusive } from './fleet.ts';
 import { wrongRuns } from './hand-runs.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Prng } from '../../../../bench/support/prng.ts';
-import type { HttpAnswer, HttpRequest } from '../../../support/http-client.ts';
-import type { NodeProcess } from '../../../support/node-process.ts';
+import type { HttpAnswer, HttpRequest } from '../../../support/api/http-client.ts';
+import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import { keptExecutions } from './fleet.ts';
 import type { HandRuns } from './hand-runs.ts';
 

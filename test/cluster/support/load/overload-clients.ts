@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { connectionLimit, openFileLimit } from '../../../../src/platform/open-files.ts';
-import type { NodeProcess } from '../../../support/node-process.ts';
+import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import { Helper } from './helper.ts';
 
 export interface ClientPlan {

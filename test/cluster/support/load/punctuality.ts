@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { NodeProcess } from '../../../support/node-process.ts';
 import type { Observer } from '../../../support/observer/observer.ts';
+import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 /** How late jobs have started, according to the observer's clock. */

@@ -1,0 +1,436 @@
+import { assertNever } from '../../../src/common/assert.ts';
+import { limits } from '../../../src/common/limits.ts';
+import { DECODED_BYTES } from '../../../src/common/time-slices.ts';
+import {
+  compareInstants,
+  EPOCH_INSTANT,
+  type Instant,
+  instantOfMs,
+  wallNsOf,
+  ZERO_INSTANT,
+} from '../../../src/common/units.ts';
+import { decompressGzip, InputError, isGzip, utf8Of } from '../../../src/encoding/input-text.ts';
+import { text } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import type { BackedUpSettings } from '../../../src/state/access/access.ts';
+import {
+  type BackupHeader,
+  BackupInvalid,
+  type BackupRecord,
+  decodeFrame,
+  type Frame,
+  FrameParser,
+  isBackup,
+} from '../../../src/state/backups/backup.ts';
+import type { CalendarRecord } from '../../../src/state/calendars/calendars.ts';
+import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
+import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { ExecutionRecord, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import type { ImportItem, ImportRefusal } from '../../../src/state/machine/command-results.ts';
+import { calendarChange } from '../calendars/calendar-change.ts';
+import { local } from '../server/authentication.ts';
+import { answered, fileContent, writeCodes } from '../server/documentation.ts';
+import type { ApiErrorCode } from '../server/errors.ts';
+import { sendChunks } from '../server/long-answers.ts';
+import type { Failure } from '../server/outcomes.ts';
+import { refuse } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import { reference } from '../server/schemas.ts';
+import type { Services } from '../server/services.ts';
+import type { Writes } from '../server/writes.ts';
+import { importBatches } from './import-batches.ts';
+import { type ListServices, restoreJobList } from './job-list.ts';
+
+/**
+ * The current state is sent in pieces, as fast as the client reads (see `docs/api/backup.md`). Without the last piece,
+ * the backup is invalid. The HTTP client notices that the response is incomplete, and the file itself shows it, too.
+ */
+const backup = route('GET /v1/backup', {
+  id: 'backup',
+  summary: 'Create a backup of all jobs, counters and history (docs/api/backup.md).',
+  access: 'admin',
+  needsLatestState: () => true,
+  responses: answered(200, 'The backup file, streamed.', { 'application/octet-stream': {} }),
+  errors: ['overloaded'],
+  handle(
+    { caller, call },
+    services: Pick<Services, 'running' | 'node' | 'cluster' | 'state' | 'writes' | 'nowMs' | 'after' | 'warn'>,
+  ) {
+    const { running, cluster, state, writes, nowMs, warn } = services;
+    if (running.backups >= limits.maxConcurrentBackups)
+      refuse('overloaded', 'Too many backups are in progress: try again when they are done.');
+    const { name: node, version } = services.node;
+    const createdAtMs = nowMs();
+    const agents = cluster.members().filter(({ status, tags }) => status === 'alive' && tags.server !== 'true');
+    const source = state.backup({
+      ...{ node, version, createdAtMs },
+      clusterId: cluster.id(),
+      defaultUntagged: cluster.defaultUntagged(),
+      agents: agents.map(({ name }) => name),
+    });
+    running.backups += 1;
+    const finished = (cutOff: string | null): void => {
+      running.backups -= 1;
+      source.close();
+      if (cutOff !== null) warn('a backup was interrupted', { reason: cutOff });
+    };
+    const head = { status: 200, headers: headersOf(node, formatInstant(instantOfMs(createdAtMs))) };
+    // A backup contains the commands and outputs of all jobs, so the audit log shows who has received one.
+    const by = { who: caller?.name ?? local.name, from: call.address, atMs: createdAtMs };
+    const signed = writes.onBehalfOf(by, () => undefined);
+    const next = (): Uint8Array | null => {
+      const piece = source.next();
+      if (piece === null) signed.recordAuditEntry('backup_created', node);
+      return piece;
+    };
+    return () => sendChunks(call, services, head, { next, finished });
+  },
+});
+
+const headersOf = (node: string, at: string): readonly (readonly [string, string])[] => [
+  ['Content-Type', 'application/octet-stream'],
+  ['Content-Disposition', `attachment; filename="${node.replace(/[^\w.-]/g, '_')}-${at.replaceAll(':', '')}.backup"`],
+];
+
+const HEADER_END = '\r\n\r\n';
+
+/** The boundary of a multipart form. Null if the content type isn't a form with a boundary. */
+export function boundaryOf(contentType: string): string | null {
+  if (!/^\s*multipart\/form-data\s*;/i.test(contentType)) return null;
+  const [, quoted, bare] = /;\s*boundary=(?:"((?:[^"\\]|\\.)*)"|([^\s;]+))/i.exec(contentType) ?? [];
+  const boundary = quoted?.replace(/\\(.)/g, '$1') ?? bare ?? '';
+  return boundary === '' || boundary.length > 70 ? null : boundary;
+}
+
+/**
+ * Returns the first file in the form field `field` of a multipart/form-data body (RFC 7578), without copying it. Null
+ * if there is none.
+ */
+export function filePart(body: Uint8Array, contentType: string, field: string): Uint8Array | null {
+  const boundary = boundaryOf(contentType);
+  if (boundary === null) return null;
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+  const delimiter = Buffer.from(`\r\n--${boundary}`);
+  // The first delimiter can be at the beginning of the body. In that case, there is no line break before it.
+  let at = bytes.indexOf(delimiter.subarray(2));
+  if (at !== 0) at = bytes.indexOf(delimiter);
+  if (at > 0) at += 2;
+  let found: Uint8Array | null = null;
+  for (let parts = 0; at >= 0 && parts <= limits.formParts; parts += 1) {
+    const start = at + delimiter.length - 2;
+    if (bytes.toString('latin1', start, start + 2) === '--') return found;
+    const end = bytes.indexOf(delimiter, start);
+    if (end < 0) return null;
+    const part = bytes.subarray(start, end);
+    const headersStart = part.indexOf('\r\n');
+    const headersEnd = part.indexOf(HEADER_END);
+    if (headersStart < 0 || headersEnd < 0) return null;
+    const headers = part.toString('utf8', headersStart + 2, headersEnd);
+    if (found === null && isFile(headers, field)) found = part.subarray(headersEnd + HEADER_END.length);
+    at = end + 2;
+  }
+  return null;
+}
+
+/** As in Go, a part without a file name is a normal value and not a file. */
+function isFile(headers: string, field: string): boolean {
+  const disposition = /^content-disposition:\s*form-data\s*(;.*)$/im.exec(headers)?.[1] ?? '';
+  return parameter(disposition, 'name') === field && parameter(disposition, 'filename') !== '';
+}
+
+/** Reads a parameter of a header. Returns an empty string if it is missing. */
+function parameter(disposition: string, name: string): string {
+  const [, quoted, bare] =
+    new RegExp(`;\\s*${name}=(?:"((?:[^"\\\\]|\\\\.)*)"|([^\\s;]+))`, 'i').exec(disposition) ?? [];
+  return quoted?.replace(/\\(.)/g, '$1') ?? bare ?? '';
+}
+
+interface RestoredBackup {
+  readonly jobs: number;
+  readonly executions: number;
+  readonly notes: number;
+  readonly failed: readonly FailedJob[];
+}
+
+export interface FailedJob {
+  readonly job: string;
+  readonly code: ApiErrorCode;
+  readonly message: string;
+}
+
+/** The services that are needed to restore a backup. */
+type RestoreServices = Pick<Services, 'rules' | 'nowMs' | 'after'> & {
+  readonly state: Pick<Services['state'], 'get' | 'job' | 'jobsNaming' | 'access'>;
+  readonly writes: Pick<Writes, 'importRecords' | 'propose'>;
+};
+
+const lostOutput = new TextEncoder().encode(
+  'carillon: this execution was running when the backup was made, so its result is unknown\n',
+);
+
+/** Restores a backup that was made by Carillon. The whole file is checked first, and then it is imported in batches. */
+export class BackupRestore {
+  readonly #services: RestoreServices;
+  readonly #bytes: Uint8Array;
+  readonly #done: (outcome: RestoredBackup | Failure) => void;
+  readonly #failed: FailedJob[] = [];
+  readonly #counts = { jobs: 0, executions: 0, notes: 0 };
+  #isStopped = false;
+
+  /** `done` is called once, unless `stop` is called before. */
+  constructor(services: RestoreServices, bytes: Uint8Array, done: (outcome: RestoredBackup | Failure) => void) {
+    this.#services = services;
+    this.#bytes = bytes;
+    this.#done = done;
+  }
+
+  /** Cancels the import, without removing what was already imported. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  begin(): void {
+    const parser = new FrameParser();
+    const frames = parser.push(this.#bytes);
+    let header: BackupHeader | null = null;
+    const calendars: CalendarRecord[] = [];
+    const check = (): void => {
+      if (this.#isStopped) return;
+      try {
+        const records = readSome(frames);
+        for (const record of records ?? []) {
+          if (header === null && record.type !== 'header')
+            throw new BackupInvalid('the header of the backup is missing');
+          if (record.type === 'header') header ??= record;
+          if (record.type === 'calendar' && this.#affectsJobs(record)) calendars.push(record);
+        }
+        if (records !== null) {
+          this.#services.after(0, check);
+          return;
+        }
+        parser.finish();
+      } catch (error) {
+        if (!(error instanceof BackupInvalid)) throw error;
+        this.#done({ code: 'restore_file_invalid', message: error.message });
+        return;
+      }
+      if (header === null) this.#done({ code: 'restore_file_invalid', message: 'the header of the backup is missing' });
+      else this.#changeCalendars(calendars, header);
+    };
+    check();
+  }
+
+  /** Whether existing jobs would get different due times if this calendar was restored. */
+  #affectsJobs({ name, days }: CalendarRecord): boolean {
+    const { state } = this.#services;
+    const isChanged = JSON.stringify(state.get('calendars', name)?.days) !== JSON.stringify(days);
+    return isChanged && state.jobsNaming('calendarUsers', name).length > 0;
+  }
+
+  /**
+   * Changes the calendars that existing jobs use, and then imports the backup. This is necessary because the import
+   * only replaces the days of a calendar, and doesn't compute the next runs of jobs again. Jobs would then be launched
+   * late for past times that the calendar excluded until now.
+   */
+  #changeCalendars([calendar, ...others]: readonly CalendarRecord[], header: BackupHeader): void {
+    if (calendar === undefined) {
+      this.#import(header);
+      return;
+    }
+    const command = calendarChange(this.#services, calendar.name, calendar.days);
+    this.#services.writes.propose(command, (outcome) => {
+      if (this.#isStopped) return;
+      if (outcome.ok) this.#changeCalendars(others, header);
+      else this.#fail(outcome.failure);
+    });
+  }
+
+  #import(header: BackupHeader): void {
+    importBatches(this.#services, header.lastStamp, this.#batches(header), {
+      isStopped: () => this.#isStopped,
+      imported: (items, refusals) => this.#count(items, refusals),
+      done: (failure) => {
+        if (failure === null) this.#end({ ...this.#counts, failed: this.#failed });
+        else this.#fail(failure);
+      },
+    });
+  }
+
+  #fail(failure: Failure): void {
+    this.#end({ ...failure, message: this.#failureMessage(failure) });
+  }
+
+  #end(outcome: RestoredBackup | Failure): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#done(outcome);
+  }
+
+  *#batches(header: BackupHeader): Generator<readonly ImportItem[]> {
+    let items: ImportItem[] = [];
+    let bytes = 0;
+    for (const frame of new FrameParser().push(this.#bytes)) {
+      const item = this.#itemOf(decodeFrame(frame), header);
+      if (item === null) continue;
+      if (items.length === limits.maxImportItemsPerCommand || bytes + frame.body.length > limits.bytesPerProposal) {
+        yield items;
+        items = [];
+        bytes = 0;
+      }
+      items.push(item);
+      bytes += frame.body.length;
+      if (item.type !== 'settings') continue;
+      yield items;
+      items = [];
+      bytes = 0;
+    }
+    if (items.length > 0) yield items;
+  }
+
+  /** Converts a record of the backup for the import. Returns null if there is nothing to import. */
+  #itemOf(record: BackupRecord, header: BackupHeader): ImportItem | null {
+    switch (record.type) {
+      case 'header':
+        return record.settings === null ? null : this.#settingsItem(record.settings);
+      case 'job':
+        return this.#jobItem(record);
+      case 'execution':
+        return record.record.outcome === 'running' ? lost(record.record, header) : record;
+      case 'note':
+      case 'pool':
+      case 'calendar':
+      case 'secret':
+        return record;
+      default:
+        return assertNever(record);
+    }
+  }
+
+  /** Omits tokens whose names are already in use in this cluster. */
+  #settingsItem(settings: BackedUpSettings): ImportItem {
+    const names = new Set(this.#services.state.access.tokens().map(({ name }) => name));
+    const tokens = settings.tokens.filter(({ name }) => !names.has(name));
+    return { type: 'settings', ...settings, tokens };
+  }
+
+  /**
+   * Converts a job for the import. Returns null if it is invalid in this release. The response then lists it as failed.
+   */
+  #jobItem({ job, ...identity }: Extract<BackupRecord, { readonly type: 'job' }>): ImportItem | null {
+    const message = validateJob(draftOfStored(job), this.#services.rules, 'plain');
+    if (message !== null) {
+      this.#failed.push({ job: job.name, code: 'job_invalid', message });
+      return null;
+    }
+    const { effectiveFromMs, anchorMs, highWaterMs, quarantine } = job;
+    const submitted: SubmittedJob = { ...job, id: '', next: this.#nextOf(job) };
+    return { ...identity, job: submitted, effectiveFromMs, anchorMs, highWaterMs, quarantine };
+  }
+
+  /**
+   * Returns the next run of a restored job. It is computed again if the stored time has already passed, or if the job
+   * had a different schedule in this cluster.
+   */
+  #nextOf(job: JobRecord): Instant {
+    const { rules, state, nowMs } = this.#services;
+    const now = nowMs();
+    const stored = state.job(job.name);
+    const beginsNow = stored !== undefined && stored.schedule !== job.schedule;
+    const isPlanned = compareInstants(job.next, ZERO_INSTANT) !== 0 && compareInstants(job.next, EPOCH_INSTANT) !== 0;
+    const hasPassed = isPlanned && compareInstants(job.next, instantOfMs(now)) <= 0;
+    if (!(hasPassed || beginsNow) || job.disabled || job.parentJob !== '' || job.schedule === '') return job.next;
+    return rules.next(job, beginsNow ? now : job.anchorMs, now) ?? ZERO_INSTANT;
+  }
+
+  #count(items: readonly ImportItem[], refusals: readonly ImportRefusal[]): void {
+    for (const { type } of items) {
+      if (type === 'job') this.#counts.jobs += 1;
+      else if (type === 'execution') this.#counts.executions += 1;
+      else if (type === 'note') this.#counts.notes += 1;
+    }
+    this.#counts.jobs -= refusals.length;
+    this.#failed.push(...refusals);
+  }
+
+  #failureMessage({ message }: Failure): string {
+    const { jobs, executions, notes } = this.#counts;
+    const done = `restored ${jobs} jobs, ${executions} executions and ${notes} records of missed or skipped runs`;
+    return `${done}, but not the rest. Repeat the restore: it only restores what is missing. ${message}`.trim();
+  }
+}
+
+/**
+ * Reads the next records, but only as many as can be handled without delaying other requests. Returns null if there are
+ * no more. Throws `BackupInvalid` if the backup is damaged.
+ */
+function readSome(frames: Generator<Frame>): BackupRecord[] | null {
+  const records: BackupRecord[] = [];
+  for (let bytes = 0; bytes < DECODED_BYTES; ) {
+    const { value: frame, done } = frames.next();
+    if (done === true) return records.length === 0 ? null : records;
+    bytes += frame.body.length;
+    records.push(decodeFrame(frame));
+  }
+  return records;
+}
+
+/**
+ * Converts an execution that was running when the backup was made. This cluster can't find out how it ended, so it
+ * counts as lost.
+ */
+function lost(record: ExecutionRecord, { createdAtMs }: BackupHeader): ImportItem {
+  const finishedAtNs = wallNsOf(createdAtMs);
+  return { type: 'execution', record: { ...record, outcome: 'lost', finishedAtNs, wiped: false }, output: lostOutput };
+}
+
+/**
+ * Accepts a backup made by Carillon, or a list of jobs as Dkron exports it. If a list is invalid, none of its jobs is
+ * saved. Otherwise, parents are saved before their children, and the response has the result of each job. If a parent
+ * can't be saved, its children are skipped.
+ */
+const restore = route('POST /v1/restore', {
+  id: 'restore',
+  summary: 'Restore a backup, or create the jobs in a JSON list.',
+  access: 'admin',
+  bodyBytes: limits.restoreBodyBytes,
+  rawBody: fileContent,
+  answers: {
+    200: [
+      'For a backup made by Carillon: the number of restored records. For a list of jobs: a string that contains a JSON list with the result for each job.',
+      { oneOf: [reference('Restored'), text] },
+    ],
+  },
+  emptyErrors: ['restore_file_missing', 'restore_file_invalid', 'job_too_large', 'servers_too_old', ...writeCodes],
+  handle({ call }, services: ListServices) {
+    const { body, headers } = call.request;
+    const sent =
+      (isBackup(body) || isGzip(body) ? body : filePart(body, headers.contentType, 'file')) ??
+      refuse('restore_file_missing');
+    const file = plain(sent);
+    if (typeof file === 'string') return refuse('restore_file_invalid', `the file ${file}`);
+    if (!isBackup(file)) return restoreJobList(services, file);
+    return ({ answer, refuse }) => {
+      const restoring = new BackupRestore(services, file, (outcome) =>
+        'code' in outcome ? refuse(outcome) : answer(outcome),
+      );
+      call.onAborted(() => restoring.stop());
+      restoring.begin();
+    };
+  },
+});
+
+export const backupRoutes = [backup, restore];
+
+/**
+ * Uncompresses the file. If it is a list of jobs, also converts it to UTF-8. Returns an error message if the file can't
+ * be read.
+ */
+function plain(sent: Uint8Array): Uint8Array | string {
+  try {
+    const file = isGzip(sent) ? decompressGzip(sent, limits.restoreBodyBytes) : sent;
+    return isBackup(file) ? file : utf8Of(file, limits.restoreBodyBytes);
+  } catch (error) {
+    if (error instanceof InputError) return error.message;
+    throw error;
+  }
+}

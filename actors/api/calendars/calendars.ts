@@ -1,0 +1,158 @@
+import { limits } from '../../../src/common/limits.ts';
+import {
+  count,
+  flag,
+  lenient,
+  listOf,
+  named,
+  objectOf,
+  readJson,
+  type Schema,
+  stringMap,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
+import { calendarEndWarning, dayOfDate } from '../../../src/schedule/calendars.ts';
+import type { CalendarRecord } from '../../../src/state/calendars/calendars.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { StringMap } from '../../../src/state/jobs/records.ts';
+import { filePart } from '../backups/backup.ts';
+import { fileContent, writeCodes } from '../server/documentation.ts';
+import { describeError, headerText } from '../server/errors.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { propose, type Reply, route } from '../server/route.ts';
+import { checkCapacity, type Services } from '../server/services.ts';
+import { calendarChange } from './calendar-change.ts';
+
+const calendar = named(
+  'Calendar',
+  objectOf({
+    name: text,
+    days: { ...stringMap, description: 'Names of the days, by date.' },
+    jobs: count,
+  }),
+);
+
+const calendarJson = (
+  { state }: Pick<Services, 'state'>,
+  { name, days }: CalendarRecord,
+): ValueOf<typeof calendar> => ({
+  name,
+  days,
+  jobs: state.jobsNaming('calendarUsers', name).length,
+});
+
+const listCalendars = route('GET /v1/calendars', {
+  id: 'getCalendars',
+  tag: 'settings',
+  summary: 'List calendars: days that jobs skip, or on which they run.',
+  access: 'viewer',
+  answers: { 200: ['The calendars, by name.', listOf(calendar)] },
+  handle: (_, services: Pick<Services, 'state'>) =>
+    services.state.list('calendars').map((each) => calendarJson(services, each)),
+});
+
+/** Reads the days of a calendar in chronological order, as a map from date to name. */
+const givenDays: Schema<StringMap> = {
+  type: 'object',
+  read(given, field) {
+    const form = `${field} must be an object such as {"2026-12-25":"Christmas Day"}, or a list such as ["2026-12-25"]`;
+    if (typeof given !== 'object' || given === null) return reject(field, form);
+    const entries = Array.isArray(given) ? given.map((date) => [date, '']) : Object.entries(given);
+    if (entries.length > limits.calendarDays) reject(field, `${field} can contain at most ${limits.calendarDays} days`);
+    const days: Record<string, string> = {};
+    for (const [date, label] of entries) {
+      if (typeof date !== 'string' || typeof label !== 'string' || label.length > limits.calendarLabelCharacters)
+        return reject(field, form);
+      if (dayOfDate(date) === null) reject(field, `${JSON.stringify(date)} is not a valid date such as "2026-12-25"`);
+      days[date] = label;
+    }
+    return Object.fromEntries(Object.entries(days).sort(([a], [b]) => (a < b ? -1 : 1)));
+  },
+};
+
+const setCalendar = route('PUT /v1/calendars/:calendar', {
+  id: 'setCalendar',
+  tag: 'settings',
+  summary: 'Set the days of a calendar: a list of dates, or an object with a name for each date.',
+  access: 'admin',
+  bodyBytes: limits.calendarBytes,
+  body: { ...lenient(objectOf({ days: givenDays })), example: '{"days":{"2026-12-25":"Christmas Day"}}' },
+  invalid: 'calendar_invalid',
+  answers: { 200: ['The calendar.', calendar] },
+  errors: ['limit_reached', 'servers_too_old', ...writeCodes],
+  handle({ path, body }, services: Changing) {
+    if (!isJobName(path.calendar))
+      reject('name', 'the name of a calendar must consist of lower-case letters, digits, - and _');
+    checkCapacity(services, 'calendars', path.calendar);
+    return changeDays(services, path.calendar, body.days);
+  },
+});
+
+const removeCalendar = route('DELETE /v1/calendars/:calendar', {
+  id: 'deleteCalendar',
+  tag: 'settings',
+  summary: 'Delete a calendar that no job uses.',
+  access: 'admin',
+  answers: { 200: ['The calendar.', calendar] },
+  errors: ['calendar_not_found', 'calendar_in_use', 'servers_too_old', ...writeCodes],
+  handle({ path: { calendar: name } }, services: Changing) {
+    const isThere = isJobName(name) && services.state.get('calendars', name) !== undefined;
+    return isThere ? changeDays(services, name, null) : refuse('calendar_not_found');
+  },
+});
+
+type Changing = Pick<Services, 'state' | 'rules' | 'nowMs' | 'writes'>;
+
+function changeDays(services: Changing, name: string, days: StringMap | null): Reply<ValueOf<typeof calendar>> {
+  const { state, nowMs, writes } = services;
+  return propose(writes, calendarChange(services, name, days), () => ({ answer }) => {
+    const warning = days === null ? null : calendarEndWarning(name, days, nowMs());
+    const stored = calendarJson(services, state.get('calendars', name) ?? { name, days: {} });
+    answer(stored, warning === null ? {} : { headers: [['Carillon-Warning', headerText(warning)]] });
+  });
+}
+
+const fileInvalid = describeError('calendar_file_invalid', 400, 'The calendar file is invalid: see the message.');
+
+const readCalendarFile = route('POST /v1/calendar-files', {
+  id: 'readCalendarFile',
+  tag: 'settings',
+  summary: 'Convert an `.ics` file, or a list of dates, to the days of a calendar. Nothing is saved.',
+  access: 'admin',
+  needsLatestState: () => false,
+  query: {
+    observances: { ...flag, description: "Include observances, which are named days that aren't days off." },
+  },
+  bodyBytes: limits.calendarFileBytes,
+  rawBody: fileContent,
+  invalid: fileInvalid,
+  answers: {
+    200: [
+      'The days.',
+      objectOf({
+        days: { ...stringMap, description: 'The name of each day, by date.' },
+        observances: {
+          ...listOf(text),
+          description: 'Names of days that were left out because they are only observances, not days off.',
+        },
+      }),
+    ],
+  },
+  handle:
+    ({ query, call: { request } }, { readCalendar, nowMs }: Pick<Services, 'readCalendar' | 'nowMs'>) =>
+    ({ reply }) => {
+      const file = filePart(request.body, request.headers.contentType, 'file') ?? request.body;
+      readCalendar({ file, nowMs: nowMs(), observances: query.observances === true }, (outcome) =>
+        reply(() => {
+          if (!outcome.ok) return refuse(fileInvalid, outcome.error);
+          const { days, observances } = outcome.calendar;
+          if (Object.keys(days).length === 0 && observances.length === 0)
+            refuse(fileInvalid, 'the file contains no days');
+          return { days: readJson(givenDays, days, 'days'), observances: observances.slice(0, limits.calendarDays) };
+        }),
+      );
+    },
+});
+
+export const calendarRoutes = [listCalendars, setCalendar, removeCalendar, readCalendarFile];

@@ -1,0 +1,206 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import type { JobName } from '../../../src/common/units.ts';
+import { isJsonObject } from '../../../src/encoding/json-object.ts';
+import {
+  count,
+  InvalidValue,
+  listOf,
+  mapOf,
+  nullable,
+  objectOf,
+  type Schema,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
+import { prefixesFor } from '../../../src/state/access/sessions.ts';
+import type { SettingsEdit } from '../../../src/state/jobs/bulk-changes.ts';
+import { bulkEditor, findPatchError, type JobPatch, settingsIn } from '../../../src/state/jobs/definition/job-patch.ts';
+import { isSameSetting } from '../../../src/state/jobs/job-changes.ts';
+import { definitionFields } from '../../../src/state/jobs/job-fields.ts';
+import { type JobSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
+import { jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
+import type { Call } from '../server/call.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import type { Services } from '../server/services.ts';
+import { settingsJson } from './job-changes.ts';
+
+/** The new settings of a job in a request. */
+export const patchSchema: Schema<JobPatch> = {
+  type: 'object',
+  additionalProperties: true,
+  description:
+    'New values of settings, as a JSON merge patch (RFC 7396): an object such as `tags` only replaces the keys that it contains, and null removes a setting.',
+  example: '{"retries":3,"tags":{"zone":"eu"}}',
+  read(given, field) {
+    if (typeof given !== 'object' || given === null || Array.isArray(given))
+      throw new InvalidValue(field, `${field} must be an object such as {"retries":3}`);
+    const patch = given as JobPatch;
+    const error = findPatchError(patch, field);
+    if (error !== null) throw new InvalidValue(error.field, error.message);
+    return patch;
+  },
+};
+
+/** Different settings for each job. */
+export const eachSchema = {
+  ...mapOf(patchSchema),
+  description:
+    'Different settings for each job, by the name of the job. This replaces `names`, `selector` and `settings`.',
+};
+
+/** Checks that the caller may use everything that the new settings refer to. */
+export function editOf(call: Call, { secrets }: Pick<Services, 'secrets'>, patches: readonly JobPatch[]): SettingsEdit {
+  const { caller } = call;
+  const texts = patches.map((patch) => JSON.stringify(patch));
+  for (const patch of new Map(texts.map((text, at) => [text, patches[at] ?? {}])).values()) {
+    const settings = settingsIn(patch);
+    const parents = [settings.parentJob, ...(settings.after?.jobs ?? [])].filter((name) => name !== '');
+    const forbidden = parents.find((name) => !mayAccessJob(caller, name));
+    if (forbidden !== undefined) refuse('not_allowed', jobNotAllowed(caller ?? local, forbidden));
+    const kept = secrets.keep(settings, undefined);
+    if (!kept.ok) reject(`settings.${kept.key}`, describeLostSecret(kept.key));
+  }
+  const keys = [...new Set(patches.flatMap((patch) => Object.keys(patch)))];
+  return { keys, patches: texts, secrets: prefixesFor(caller, 'operator') };
+}
+
+const examples = {
+  jobs: { ...count, description: 'Number of these jobs.' },
+  names: { ...listOf(text), description: `Their names, at most ${limits.previewedBulkChangeNames}.` },
+};
+
+export const previewSchema = objectOf({
+  jobs: { ...count, description: 'Number of selected jobs.' },
+  changed: { ...count, description: 'Number of jobs that would be changed. The others already have these settings.' },
+  refused: { ...count, description: 'Number of jobs that cannot be changed.' },
+  changes: {
+    ...listOf(
+      objectOf({
+        ...examples,
+        settings: listOf(objectOf({ key: text, before: nullable(text), after: nullable(text) })),
+      }),
+    ),
+    description: `Jobs with the same differences, largest group first. At most ${limits.previewedBulkChanges} groups.`,
+  },
+  problems: {
+    ...listOf(objectOf({ ...examples, problem: text })),
+    description: 'Why jobs cannot be changed.',
+  },
+});
+type Preview = ValueOf<typeof previewSchema>;
+
+const properties = definitionFields.map(({ property }) => property);
+
+/** Number of jobs to read in one slice, which takes a few milliseconds. */
+const JOBS_PER_SLICE = 50;
+
+interface Selected {
+  readonly names: readonly JobName[];
+  readonly selector: JobSelector;
+  readonly edit: SettingsEdit;
+}
+
+/**
+ * Computes what a bulk change would change, without changing anything. For 100,000 jobs, this takes several seconds, so it
+ * stops if the client has disconnected. The web interface does so whenever the user changes the settings.
+ */
+export function previewEdit(
+  services: Pick<Services, 'state' | 'rules' | 'secrets' | 'after' | 'jobPage'>,
+  change: Selected,
+  call: Pick<Call, 'onAborted'>,
+  done: (preview: Preview) => void,
+): void {
+  let isAborted = false;
+  call.onAborted(() => {
+    isAborted = true;
+  });
+  const compare = (names: readonly JobName[]): void =>
+    runInSlices(
+      comparison(services, change, names, () => isAborted),
+      services.after,
+      (preview) => preview !== null && done(preview),
+    );
+  if (change.names.length > 0) {
+    compare(change.names);
+    return;
+  }
+  const { jobs: prefix, owner, tags, metadata } = change.selector;
+  const filter = { search: '', status: null, disabled: null, owner: owner === '' ? null : owner };
+  const pairs = { tags: Object.entries(tags), metadata: Object.entries(metadata) };
+  const order = { sort: 'name', descending: false, start: 0, end: null } as const;
+  services.jobPage({ ...order, ...filter, ...pairs, prefix }, ({ names }) => compare(names));
+}
+
+interface Group<Value> {
+  readonly value: Value;
+  readonly names: JobName[];
+  jobs: number;
+}
+
+/** Counts jobs that have something in common, and stores the names of the first ones. */
+class Groups<Value> {
+  readonly #groups = new Map<string, Group<Value>>();
+
+  add(key: string, job: JobName, value: Value): void {
+    const group = this.#groups.get(key) ?? { value, names: [], jobs: 0 };
+    if (group.jobs === 0) this.#groups.set(key, group);
+    group.jobs += 1;
+    if (group.names.length < limits.previewedBulkChangeNames) group.names.push(job);
+  }
+
+  largest(): readonly Group<Value>[] {
+    return [...this.#groups.values()].sort((a, b) => b.jobs - a.jobs).slice(0, limits.previewedBulkChanges);
+  }
+}
+
+/** Returns the path and both values of each difference. If only one key of a map differs, the others are left out. */
+function differences(path: string, before: unknown, after: unknown): readonly (readonly unknown[])[] {
+  if (isSameSetting(before, after)) return [];
+  const [old, fresh] = [before ?? {}, after ?? {}];
+  if (!isJsonObject(old) || !isJsonObject(fresh)) return [[path, before, after]];
+  const keys = new Set([...Object.keys(old), ...Object.keys(fresh)]);
+  return [...keys].sort().flatMap((key) => differences(`${path}.${key}`, old[key], fresh[key]));
+}
+
+function* comparison(
+  { state, rules, secrets }: Pick<Services, 'state' | 'rules' | 'secrets'>,
+  change: Selected,
+  names: readonly JobName[],
+  isAborted: () => boolean,
+): TimeSliced<Preview | null> {
+  const edited = bulkEditor(change, rules);
+  const changes = new Groups<{ readonly before: JobRecord; readonly after: SubmittedJob }>();
+  const problems = new Groups<string>();
+  const total = { jobs: 0, changed: 0, refused: 0 };
+  for (const [at, name] of names.entries()) {
+    if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+    if (isAborted()) return null;
+    const before = state.job(name);
+    if (before === undefined || (change.names.length === 0 && !selectsJob(change.selector, before))) continue;
+    total.jobs += 1;
+    const result = edited(before);
+    if (result === null) continue;
+    if ('problem' in result) {
+      total.refused += 1;
+      problems.add(result.problem, name, result.problem);
+      continue;
+    }
+    total.changed += 1;
+    const { job: after } = result;
+    const different = properties.flatMap((key) =>
+      before[key] === after[key] ? [] : differences(key, before[key], after[key]),
+    );
+    changes.add(JSON.stringify(different), name, { before, after });
+  }
+  return {
+    ...total,
+    changes: changes.largest().map(({ value: { before, after }, ...group }) => ({
+      ...group,
+      settings: settingsJson(before, after, (job) => secrets.hide(job)).map((json) => JSON.parse(json)),
+    })),
+    problems: problems.largest().map(({ value: problem, ...group }) => ({ ...group, problem })),
+  };
+}

@@ -1,0 +1,155 @@
+import { limits } from '../../../src/common/limits.ts';
+import { executionId, instantOfMs, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
+import { listOf, objectOf, oneOf, optional, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { RunResult } from '../../../src/state/runs/run-results.ts';
+import { groupRuns, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import { route } from '../server/route.ts';
+import { findJob, type Services } from '../server/services.ts';
+import { zoneOfTexts } from '../server/time-zone.ts';
+import { changedKeys, changesOf } from './job-changes.ts';
+
+const actionSchema = objectOf({
+  at: time,
+  by: { ...text, description: 'Name of the user or token. Empty if it is unknown.' },
+  type: oneOf(['run', 'stopped', 'changed', 'acknowledged', 'paused']),
+  text: { ...text, description: 'For example `Rerun of 02:00, failed`.' },
+  execution: optional({ ...text, description: 'ID of the execution that was started or stopped.' }),
+});
+type Action = Omit<ValueOf<typeof actionSchema>, 'at'> & { readonly atMs: WallMs };
+
+type Reads = Pick<Services, 'state' | 'rules' | 'nowMs'>;
+
+/** During an incident, this shows what colleagues have already tried. */
+const listActions = route('GET /v1/jobs/:job/actions', {
+  id: 'getJobActions',
+  summary: 'List what users have done with a job: started, stopped, changed or paused it, or acknowledged its problem.',
+  access: 'viewer of the job',
+  query: {
+    since: { ...time, description: 'Only actions after this time.' },
+    timezone: {
+      ...text,
+      description: 'Time zone for the texts, such as `Europe/Berlin`. Default: the time zone of the job.',
+    },
+  },
+  answers: { 200: ['The latest actions, latest first.', listOf(actionSchema)] },
+  errors: ['query_invalid', 'job_not_found'],
+  handle({ path, query: { since, timezone } }, services: Reads) {
+    const job = findJob(services, path.job);
+    const sinceMs = since === undefined ? 0 : Date.parse(since);
+    const times = new LocalTimes(zoneOfTexts(services.rules, timezone, job), services.nowMs(), 'minute');
+    return [
+      ...runActions(services, job, times),
+      ...changeActions(services, job),
+      ...acknowledgementsOf(services, job, times),
+      ...pausesOf(services, job, times),
+    ]
+      .filter(({ atMs }) => atMs >= sinceMs)
+      .sort((a, b) => b.atMs - a.atMs)
+      .slice(0, limits.listedJobActions)
+      .map(({ atMs, ...action }) => ({ at: formatInstant(instantOfMs(atMs)), ...action }));
+  },
+});
+
+export const jobActionRoutes = [listActions];
+
+const results: Readonly<Record<RunResult, string>> = {
+  succeeded: 'succeeded',
+  failed: 'failed',
+  partially_failed: 'failed on some nodes',
+  lost: 'lost',
+  stopped: 'stopped',
+  replaced: 'replaced by a newer run',
+};
+
+/** The runs that users have started, and those that they have stopped. */
+function runActions({ state }: Reads, { name }: JobRecord, times: LocalTimes): readonly Action[] {
+  return groupRuns(state.latestExecutions(name, limits.listedJobActions)).flatMap((run) => {
+    const { executions, group, startedBy, result } = run;
+    const kind = kindOf(run, times);
+    const [first] = executions;
+    const actions: Action[] = [];
+    if (kind !== null && first !== undefined) {
+      const execution = executionId(first.stamp, first.node);
+      // The success of such a run doesn't solve the problem.
+      const other = isTrialRun(first) ? ' with a different command or environment' : '';
+      const what = `${kind}${other}, ${result === null ? 'running' : results[result]}`;
+      actions.push({
+        atMs: wallMsOf(wallNs(group)),
+        by: nameOf(startedBy?.who ?? ''),
+        type: 'run',
+        text: what,
+        execution,
+      });
+    }
+    for (const { stamp, node, stop, stoppedBy = '', finishedAtNs, outcome } of executions) {
+      if (stop !== 'request' || outcome === 'running') continue;
+      const what = `Stopped the run of ${times.at(run.dueMs)}`;
+      const execution = executionId(stamp, node);
+      actions.push({ atMs: wallMsOf(finishedAtNs), by: nameOf(stoppedBy), type: 'stopped', text: what, execution });
+    }
+    return actions;
+  });
+}
+
+/** Null if no user has started the run. */
+function kindOf({ startedBy, dueMs }: StoredRun, times: LocalTimes): string | null {
+  switch (startedBy?.how) {
+    case 'request':
+      return 'Run';
+    case 'plan':
+      return 'Planned run';
+    case 'rerun':
+      return `Rerun of ${times.at(dueMs)}`;
+    case 'backfill':
+      return `Backfill of ${times.at(dueMs)}`;
+    case 'failed_nodes':
+      return 'Rerun on failed nodes';
+    default:
+      return null;
+  }
+}
+
+const namedSettings = 3;
+
+const changeActions = ({ state }: Reads, { name }: JobRecord): readonly Action[] =>
+  (changesOf(state, name) ?? []).flatMap((change) => {
+    const { by, type, before, after } = change;
+    if (by === null || type === 'not_kept') return [];
+    return [{ atMs: by.atMs, by: nameOf(by.who), type: 'changed' as const, text: textOfChange() }];
+    function textOfChange(): string {
+      if (type === 'created') return 'Created the job';
+      if (before === null || after === null) return 'Changed the job';
+      const keys = changedKeys(change);
+      if (keys.join() === 'disabled') return after.disabled ? 'Disabled the job' : 'Enabled the job';
+      const more = keys.length > namedSettings ? ` and ${keys.length - namedSettings} more settings` : '';
+      return `Changed ${keys.slice(0, namedSettings).join(', ')}${more}`;
+    }
+  });
+
+const acknowledgementsOf = ({ state }: Reads, { name }: JobRecord, times: LocalTimes): readonly Action[] =>
+  (state.single('acknowledged') ?? [])
+    .filter(({ names, jobs }) => jobs > 0 && names?.includes(name) === true)
+    .map(({ atMs, who, note, untilMs }) => {
+      const until = untilMs === null ? '' : ` until ${times.at(untilMs)}`;
+      return { atMs, by: nameOf(who), type: 'acknowledged', text: `Acknowledged the problem${until}${withNote(note)}` };
+    });
+
+const pausesOf = ({ state }: Reads, job: JobRecord, times: LocalTimes): readonly Action[] =>
+  state
+    .list('schedulePauses')
+    .filter(({ selector }) => selectsJob(selector, job))
+    .map(({ fromMs, untilMs, by, reason }) => ({
+      atMs: wallMs(fromMs),
+      by: nameOf(by),
+      type: 'paused',
+      text: `Paused the schedule until ${times.at(untilMs)}${withNote(reason)}`,
+    }));
+
+const withNote = (note: string): string => (note === '' ? '' : `: ${note}`);
+
+/** Without tokens, the user is unknown. */
+const nameOf = (who: string): string => (who === 'local' ? '' : who);

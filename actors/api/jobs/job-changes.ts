@@ -1,0 +1,339 @@
+import { type JobName, jobName } from '../../../src/common/units.ts';
+import { listOf } from '../../../src/encoding/json-schema.ts';
+import { jsonString } from '../../../src/encoding/json-writer.ts';
+import type { AuditReads, Requester } from '../../../src/state/access/access.ts';
+import { draftOfStored, versionJson } from '../../../src/state/jobs/definition/job-json.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { readVersion } from '../../../src/state/jobs/job-changes.ts';
+import { definitionFields, keyOf, namedFields } from '../../../src/state/jobs/job-fields.ts';
+import type { JobDefinition, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import type { JobChange, StateReads } from '../../../src/state/machine/reads.ts';
+import { timeJson } from '../server/answers.ts';
+import type { Caller } from '../server/authentication.ts';
+import { changeId, jobWriteCodes } from '../server/documentation.ts';
+import type { Header } from '../server/http.ts';
+import { type Done, retryWhileChanged } from '../server/outcomes.ts';
+import { refuse } from '../server/refusals.ts';
+import { type Input, type Reply, route } from '../server/route.ts';
+import { reference } from '../server/schemas.ts';
+import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
+import { refuseDraft } from './job-checks.ts';
+
+type Version = Omit<SubmittedJob, 'id'>;
+
+/**
+ * A change of a job, with the settings before and after it. `before` and `after` are null if these settings were not
+ * stored, or if the job did not exist.
+ */
+export interface ShownChange {
+  readonly id: number;
+  readonly type: 'created' | 'changed' | 'deleted' | 'not_kept';
+  readonly by: Requester | null;
+  readonly before: Version | null;
+  readonly after: Version | null;
+}
+
+/**
+ * The changes of a job, most recent first. The last entry shows who created the job. If that is no longer stored, the
+ * entry says so.
+ */
+export function changesOf(state: StateReads, name: string): readonly ShownChange[] | null {
+  if (!isJobName(name)) return null;
+  const job = state.job(jobName(name));
+  if (job === undefined) {
+    const deleted = state.deletedJob(jobName(name));
+    if (deleted === undefined) return null;
+    const { index: id, by, former } = deleted;
+    return [{ id, type: 'deleted', by, before: readVersion(former), after: null }];
+  }
+  const records = state.jobChanges(job.name);
+  const { changes, first } = storedChanges(job, records);
+  const firstName = state.get('firstNames', job.name) ?? job.name;
+  const by = creatorOf(state.access.audit, firstName, creationMs(job, records));
+  return [...changes, { id: 0, type: by === null ? 'not_kept' : 'created', by, before: null, after: first }];
+}
+
+/** Returns the stored changes of a job, and the version of the job before the first of them. */
+function storedChanges(
+  job: JobRecord,
+  records: readonly JobChange[],
+): { readonly changes: readonly ShownChange[]; readonly first: Version | null } {
+  let after: Version | null = job;
+  const changes = records.map(({ index: id, by, former }): ShownChange => {
+    const before = former === null ? null : readVersion(former);
+    const change = { id, type: 'changed', by, before, after } as const;
+    after = before;
+    return change;
+  });
+  return { changes, first: after };
+}
+
+/** Returns when the first version of a job was saved. */
+function creationMs(job: JobRecord, records: readonly JobChange[]): number {
+  const oldest = records.at(-1);
+  return oldest === undefined ? job.effectiveFromMs : Math.min(oldest.formerFromMs, oldest.by.atMs - 1);
+}
+
+/**
+ * Returns what a request in the audit log has changed. Null if it has changed nothing, or if the change is no longer
+ * stored.
+ */
+export function changeOfRequest(state: StateReads, name: JobName, request: Requester): ShownChange | null {
+  const isSame = ({ by }: Pick<ShownChange, 'by'>): boolean => by?.atMs === request.atMs && by.who === request.who;
+  const job = state.job(name);
+  if (job === undefined) return changesOf(state, name)?.find(isSame) ?? null;
+  const records = state.jobChanges(name);
+  const sinceRequestMs = creationMs(job, records) - request.atMs;
+  const isCreation = sinceRequestMs >= 0 && sinceRequestMs <= requestMs;
+  // Programs often save thousands of jobs again without a change. Their versions needn't be read.
+  if (!isCreation && !records.some(isSame)) return null;
+  const { changes, first } = storedChanges(job, records);
+  return changes.find(isSame) ?? { id: 0, type: 'created', by: request, before: null, after: first };
+}
+
+/**
+ * The audit log may contain a slightly earlier time for a change than the job itself. This is the maximum difference in
+ * ms.
+ */
+const requestMs = 2_000;
+const maxScannedEntries = 5_000;
+
+/**
+ * Returns who saved the job at the given time, according to the audit log, which is ordered by time. Returns null if
+ * the entry was already deleted.
+ */
+function creatorOf(audit: AuditReads, job: string, atMs: number): Requester | null {
+  const { first, end } = audit.range();
+  let [low, high] = [first, end];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((audit.record(middle)?.atMs ?? 0) < atMs - requestMs) low = middle + 1;
+    else high = middle;
+  }
+  for (let number = low; number < Math.min(end, low + maxScannedEntries); number += 1) {
+    const record = audit.record(number);
+    if (record === undefined || record.atMs > atMs) return null;
+    if (record.action === 'job_set' && record.about === job) return record;
+  }
+  return null;
+}
+
+const listChanges = route('GET /v1/jobs/:job/changes', {
+  id: 'getJobChanges',
+  summary: 'List who changed the settings of a job, when, and what was changed. Also works for deleted jobs.',
+  access: 'viewer of the job',
+  answers: { 200: ['The stored changes, latest first.', listOf(reference('JobChange'))] },
+  errors: ['job_not_found'],
+  handle({ path, call }, { state, secrets }: Pick<Services, 'state' | 'secrets'>) {
+    const changes = changesOf(state, path.job) ?? refuseJob(path.job);
+    return () => call.list(changes.map((change) => changeJson(change, (job) => secrets.hide(job))));
+  },
+});
+
+function changeJson({ id, type, by, before, after }: ShownChange, hide: (job: Version) => Version): string {
+  const who = by === null ? '"at":null,"who":null,"from":null' : requesterJson(by);
+  const isKept = type === 'deleted' ? before !== null : after !== null;
+  const isCompared = type === 'created' || (type === 'changed' && before !== null && after !== null);
+  const settings = isCompared ? settingsJson(before, after, hide) : [];
+  return `{"id":"${id}","type":"${type}",${who},"restorable":${isKept},"settings":[${settings.join(',')}]}`;
+}
+
+const requesterJson = ({ atMs, who, from }: Requester): string =>
+  `"at":${timeJson(atMs)},"who":${jsonString(who)},"from":${jsonString(from)}`;
+
+/** The settings that differ between two versions. Secrets are compared first and then hidden. */
+export function settingsJson(before: Version | null, after: Version | null, hide: (job: Version) => Version): string[] {
+  const [old, fresh] = [settingsOf(before), settingsOf(after)];
+  const [shownOld, shownNew] = [settingsOf(before && hide(before)), settingsOf(after && hide(after))];
+  const keys = differingKeys(old, fresh);
+  const text = (settings: ReadonlyMap<string, string>, key: string): string => {
+    const value = settings.get(key);
+    return value === undefined ? 'null' : jsonString(value);
+  };
+  return keys.map((key) => `{"key":${jsonString(key)},"before":${text(shownOld, key)},"after":${text(shownNew, key)}}`);
+}
+
+const differingKeys = (old: ReadonlyMap<string, string>, fresh: ReadonlyMap<string, string>): readonly string[] =>
+  [...new Set([...fresh.keys(), ...old.keys()])].filter((key) => old.get(key) !== fresh.get(key));
+
+/** The names of the settings that differ between two versions, such as `executor_config.command`. */
+export const changedKeys = ({ before, after }: Pick<ShownChange, 'before' | 'after'>): readonly string[] =>
+  differingKeys(settingsOf(before), settingsOf(after));
+
+const computedKeys: ReadonlySet<string> = new Set(
+  namedFields.filter(({ isComputed }) => isComputed === true).map(({ key }) => key),
+);
+
+/**
+ * All settings by their path in the job's JSON, such as `executor_config.command`. Settings that are not set are
+ * omitted.
+ */
+function settingsOf(job: Version | null): ReadonlyMap<string, string> {
+  const settings = new Map<string, string>();
+  const add = (path: string, value: unknown): void => {
+    if (value === null || value === '' || value === false) return;
+    if (typeof value !== 'object' || Array.isArray(value)) {
+      settings.set(path, typeof value === 'string' ? value : JSON.stringify(value));
+      return;
+    }
+    const parts = Object.entries(value);
+    // For example, a processor without settings.
+    if (parts.length === 0 && path.includes('.')) settings.set(path, '{}');
+    for (const [key, part] of parts) add(`${path}.${key}`, part);
+  };
+  const values: Readonly<Record<string, unknown>> = job === null ? {} : JSON.parse(versionJson(job));
+  for (const [key, value] of Object.entries(values)) if (!computedKeys.has(key)) add(key, value);
+  return settings;
+}
+
+type Changing = Pick<Services, 'state' | 'rules' | 'secrets' | 'writes' | 'pause' | 'nowMs'>;
+type ChangeInput = Pick<Input<'job' | 'change'>, 'path' | 'caller' | 'call'>;
+
+/** Returns the change that is named in the path, or the latest one. If there is none, the request is refused. */
+function findChange({ state }: Pick<Services, 'state'>, { job, change: wanted }: ChangeInput['path']): ShownChange {
+  const changes = changesOf(state, job) ?? refuseJob(job);
+  const change = wanted === 'latest' ? changes[0] : changes.find(({ id }) => String(id) === wanted);
+  return change ?? refuse('change_not_found');
+}
+
+const changed = {
+  access: 'operator of the job',
+  answers: { 200: ['The job.', reference('Job'), changeId] },
+} as const;
+const changeCodes = ['job_not_found', ...jobWriteCodes] as const;
+
+const restoreChange = route('POST /v1/jobs/:job/changes/:change/restore', {
+  ...changed,
+  id: 'restoreJobChange',
+  summary: 'Restore the settings that a job had after a change. `latest` can replace the id of the latest change.',
+  errors: ['change_not_found', ...changeCodes],
+  handle(input, services: Changing) {
+    const { type, before, after } = findChange(services, input.path);
+    const wanted =
+      (type === 'deleted' ? before : after) ??
+      refuse('change_not_found', 'The settings after this change were too large to be stored.');
+    return applyVersion(input, services, (done) => setVersion(input, services, wanted, done));
+  },
+});
+
+const undoChange = route('POST /v1/jobs/:job/changes/:change/undo', {
+  ...changed,
+  id: 'undoJobChange',
+  summary: 'Undo a single change, including a deletion. Settings that it did not change are not affected.',
+  errors: ['change_not_found', 'change_overwritten', ...changeCodes],
+  handle(input, services: Changing) {
+    const { type, before, after } = findChange(services, input.path);
+    if (type === 'deleted' && before !== null)
+      return applyVersion(input, services, (done) => setVersion(input, services, before, done));
+    if (storedJob(services, input) === undefined || before === null || after === null)
+      return refuse(
+        'change_not_found',
+        type === 'created'
+          ? 'This change created the job: to undo it, delete the job.'
+          : 'The settings before this change are not stored.',
+      );
+    if (before.name !== after.name)
+      return refuse(
+        'change_not_found',
+        `This change renamed the job. To undo it, rename it again: carillon jobs rename ${after.name} ${before.name}`,
+      );
+    return applyVersion(input, services, (done) => undoSettings(input, services, [before, after], done));
+  },
+});
+
+export const jobChangeRoutes = [listChanges, restoreChange, undoChange];
+
+/** `changesOf` has already checked that the name is valid. */
+const storedJob = ({ state }: Pick<Services, 'state'>, { path }: ChangeInput): JobRecord | undefined =>
+  state.job(jobName(path.job));
+
+/**
+ * Restores only the settings that this change has modified. Settings that were modified by later changes are preserved.
+ */
+function undoSettings(
+  input: ChangeInput,
+  services: Changing,
+  [before, after]: readonly [Version, Version],
+  done: Done<null>,
+): void {
+  const job = storedJob(services, input);
+  if (job === undefined) {
+    done({ ok: false, failure: jobNotFound(input.path.job) });
+    return;
+  }
+  const changed = definitionFields.map(({ property }) => property).filter((key) => !isSame(before, after, key));
+  const again = changed.filter((key) => !isSame(job, after, key));
+  const message = `Later changes also modified ${again.map(keyOf).join(', ')}.`;
+  if (again.length === 0) setVersion(input, services, { ...job, ...picked(before, changed) }, done, job);
+  else done({ ok: false, failure: { code: 'change_overwritten', message } });
+}
+
+const isSame = (a: Version, b: Version, key: keyof JobDefinition): boolean =>
+  JSON.stringify(a[key]) === JSON.stringify(b[key]);
+
+const picked = (job: Version, keys: readonly (keyof JobDefinition)[]): Partial<JobDefinition> =>
+  Object.fromEntries(keys.map((key) => [key, job[key]]));
+
+/**
+ * Saves this version as if a client had sent it. The job's counters keep their values. If the job was renamed since, it
+ * keeps its current name.
+ */
+function setVersion(
+  input: ChangeInput,
+  services: Changing,
+  given: Version,
+  done: Done<null>,
+  replaces?: JobRecord,
+): void {
+  const { path, caller } = input;
+  const stored = storedJob(services, input);
+  const version = { ...given, name: stored?.name ?? given.name };
+  const removed = services.state.deletedJob(jobName(path.job));
+  const latest = stored ?? (removed && readVersion(removed.former));
+  const failure = isSameDefinition(latest, version)
+    ? null
+    : refuseDraft(services, caller, draftOfStored(version), path.job);
+  if (failure !== null) {
+    done({ ok: false, failure });
+    return;
+  }
+  const job: SubmittedJob = { ...version, id: '' };
+  const deleted = stored === undefined ? removed : undefined;
+  services.writes.setJob(job, computeNextRun(services, job), done, replaces, deleted?.id || undefined);
+}
+
+/**
+ * Whether the version is the latest definition of the job, except that `disabled` may differ. In that case, somebody
+ * who has disabled or deleted the job can undo that, even without permission to use the job's secrets.
+ */
+const isSameDefinition = (latest: Version | null | undefined, version: Version): boolean =>
+  latest != null &&
+  definitionFields.every(({ property }) => property === 'disabled' || isSame(latest, version, property));
+
+function applyVersion(
+  { path, caller, call }: ChangeInput,
+  services: Changing,
+  apply: (done: Done<null>) => void,
+): Reply<never> {
+  if (services.pause.isPaused) refuse('submissions_paused');
+  return ({ whenDone }) =>
+    retryWhileChanged(
+      apply,
+      whenDone(() => {
+        const stored = findJob(services, path.job);
+        return () => call.json(200, shownJob(services, stored), changeHeader(services, caller, stored.name));
+      }),
+    );
+}
+
+/**
+ * Returns a header with the ID of the change that the caller has just made. Clients need this ID to undo the change.
+ */
+export function changeHeader(
+  { state }: Pick<Services, 'state'>,
+  caller: Caller | null,
+  name: JobName,
+): readonly Header[] {
+  const latest = state.job(name) === undefined ? state.deletedJob(name) : state.jobChanges(name)[0];
+  return latest === undefined || latest.by.who !== caller?.name ? [] : [['Carillon-Change', String(latest.index)]];
+}

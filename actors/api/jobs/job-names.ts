@@ -1,0 +1,88 @@
+import { instantOfMs, jobName } from '../../../src/common/units.ts';
+import { listOf, objectOf, text, time } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { hasRoleFor } from '../../../src/state/access/sessions.ts';
+import { childrenOf } from '../../../src/state/jobs/apply-rename.ts';
+import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
+import { currentName } from '../../../src/state/jobs/former-names.ts';
+import { isListed } from '../server/authentication.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { describeError } from '../server/errors.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { propose, route } from '../server/route.ts';
+import { findJob, type Services } from '../server/services.ts';
+
+const nameInvalid = describeError('job_name_invalid', 400, 'The new name is invalid: see the message.');
+const nameNotFound = describeError(
+  'former_name_not_found',
+  404,
+  'No renamed job had this name: GET /v1/former-names lists all former names.',
+);
+
+const renameJob = route('POST /v1/jobs/:job/rename', {
+  id: 'renameJob',
+  summary:
+    'Rename a job. It keeps its history, and everything that names the job is updated. Its current runs continue.',
+  access: 'operator of the job',
+  body: { ...objectOf({ name: { ...text, description: 'The new name.' } }), example: '{"name":"nightly-backup"}' },
+  invalid: nameInvalid,
+  answers: {
+    200: [
+      'The job was renamed.',
+      objectOf({
+        name: text,
+        former: { ...text, description: 'The former name. It can only be used for a new job after it is released.' },
+        updated: { ...listOf(text), description: 'Jobs that run after this one, and now contain its new name.' },
+      }),
+    ],
+  },
+  errors: ['job_not_found', 'job_exists', 'backfill_running', 'servers_too_old', ...writeCodes],
+  handle({ path, body: { name }, caller }, services: Pick<Services, 'state' | 'writes' | 'nowMs'>) {
+    const job = findJob(services, path.job);
+    const error = nameError(name);
+    if (error !== null) reject('name', error);
+    if (!hasRoleFor(caller, 'operator', name))
+      refuse('not_allowed', `renaming a job requires the role operator for both names, also for ${name}`);
+    const to = jobName(name);
+    const updated = childrenOf(services.state, job).map((child) => child.name);
+    return propose(services.writes, { type: 'renameJob', name: job.name, to, nowMs: services.nowMs() }, () => ({
+      name,
+      former: job.name,
+      updated,
+    }));
+  },
+});
+
+const formerName = objectOf({
+  name: { ...text, description: 'The former name.' },
+  job: { ...text, description: 'The current name of the job.' },
+  at: time,
+  by: { ...text, description: 'Name of the token that renamed the job.' },
+});
+
+const listFormerNames = route('GET /v1/former-names', {
+  id: 'getFormerNames',
+  summary: 'List the former names of renamed jobs. They can only be used for new jobs after they are released.',
+  access: 'viewer of their jobs',
+  answers: { 200: ['The former names.', listOf(formerName)] },
+  handle: ({ caller }, { state }: Pick<Services, 'state'>) =>
+    state.list('formerNames').flatMap(({ name, atMs, by }) => {
+      const job = currentName(state, name);
+      const isShown = isListed(caller, job) && state.job(job) !== undefined;
+      return isShown ? [{ name, job, at: formatInstant(instantOfMs(atMs)), by }] : [];
+    }),
+});
+
+const releaseName = route('DELETE /v1/former-names/:name', {
+  id: 'releaseName',
+  summary: 'Release the former name of a renamed job, so that another job can be created with it.',
+  access: 'operator of the job',
+  answers: { 200: ['The name was released.', objectOf({ name: text })] },
+  errors: [nameNotFound, 'servers_too_old', ...writeCodes],
+  handle({ path: { name } }, { state, writes }: Pick<Services, 'state' | 'writes'>) {
+    if (nameError(name) !== null || state.get('formerNames', name) === undefined) refuse(nameNotFound);
+    return propose(writes, { type: 'releaseName', name: jobName(name) }, () => ({ name }));
+  },
+});
+
+export const jobNameRoutes = [renameJob, listFormerNames, releaseName];

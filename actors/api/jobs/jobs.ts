@@ -1,0 +1,629 @@
+import { limits } from '../../../src/common/limits.ts';
+import { executionId, instantOfMs, type JobName, jobName, wallMs } from '../../../src/common/units.ts';
+import { InputError, utf8Of } from '../../../src/encoding/input-text.ts';
+import {
+  count,
+  flag,
+  instant,
+  integer,
+  listOf,
+  objectOf,
+  oneOf,
+  stringMap,
+  text,
+  unchecked,
+} from '../../../src/encoding/json-schema.ts';
+import { formatInstant, type ZonedInstant } from '../../../src/encoding/json-time.ts';
+import { refuseParent } from '../../../src/state/jobs/apply-job.ts';
+import {
+  decodeJob,
+  draftJson,
+  explain,
+  type JobDraft,
+  jobJson,
+  submittedJob,
+} from '../../../src/state/jobs/definition/job-json.ts';
+import { isJobName, nameError, type Timing } from '../../../src/state/jobs/definition/job-rules.ts';
+import {
+  findMailRecipients,
+  jobWarnings,
+  unknownKeyWarnings,
+} from '../../../src/state/jobs/definition/job-warnings.ts';
+import type { JobRecord, StringMap, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
+import { describeLostSecret, HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
+import { runsMembers } from '../runs/execution-texts.ts';
+import { liveTags } from '../runs/running.ts';
+import { type Caller, mayAccessJob } from '../server/authentication.ts';
+import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
+import { codeOf, headerText } from '../server/errors.ts';
+import type { Header, HttpRequest } from '../server/http.ts';
+import { answerList } from '../server/long-answers.ts';
+import { type Done, type Failure, type Outcome, retryWhileChanged } from '../server/outcomes.ts';
+import { order, page, parseLenientInteger, type Query } from '../server/query.ts';
+import { Refusal, refuse, reject } from '../server/refusals.ts';
+import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
+import { reference } from '../server/schemas.ts';
+import {
+  computeNextRun,
+  findJob,
+  jobNotFound,
+  refuseJob,
+  type Services,
+  shownJob,
+  untaggedRule,
+} from '../server/services.ts';
+import { changeHeader } from './job-changes.ts';
+import { refuseDraft } from './job-checks.ts';
+import type { JobText } from './job-json-cache.ts';
+
+/**
+ * The values that Dkron accepts for the parameter `_sort`. An empty value and the last three, which are meant for
+ * executions, sort jobs by name.
+ */
+const sortFields: ReadonlyMap<string, JobSortField> = new Map([
+  ['id', 'name'],
+  ...jobSortFields.map((field) => [field, field] as const),
+  ['', 'name'],
+  ['started_at', 'name'],
+  ['finished_at', 'name'],
+  ['attempt', 'name'],
+]);
+
+/** Only admins may see secrets. If another caller requests jobs with their secrets, the request is refused. */
+function checkSecretsWanted(caller: Caller | null, wantsSecrets: boolean): void {
+  if (!wantsSecrets || caller?.role === 'admin') return;
+  const who = caller === null ? 'the request has no token' : `${caller.name} has the role ${caller.role}`;
+  refuse('not_allowed', `secrets=shown requires the role admin; ${who}`);
+}
+
+/** The parameters that decide which data of a job is included. */
+const shownData = unchecked({
+  runs: {
+    ...integer(0, limits.runsPerListedJob),
+    description: 'Include this number of latest executions, newest first.',
+  },
+  secrets: {
+    ...oneOf(['shown']),
+    description: 'Include secrets such as passwords, which are hidden by default.',
+  },
+});
+
+const listJobs = route('GET /v1/jobs', {
+  id: 'getJobs',
+  summary: 'List jobs, with filters, sorting and pages.',
+  access: 'viewer of their jobs',
+  query: {
+    ...unchecked({
+      ...order('id', ...jobSortFields),
+      ...page,
+      q: { ...text, description: 'Only jobs whose name or displayname contains this text (case-sensitive).' },
+      search: {
+        ...text,
+        description:
+          'Only jobs that contain all of these words in their name, displayname, owner, tags, metadata or command (case-insensitive).',
+      },
+      status: {
+        ...oneOf(['success', 'failed', 'partially_failed', 'untriggered']),
+        description: 'Only jobs whose last run had this status.',
+      },
+      disabled: { ...flag, description: '`true` lists only disabled jobs, and `false` only enabled ones.' },
+      owner: { ...text, description: 'Only jobs with exactly this owner.' },
+    }),
+    metadata: {
+      ...stringMap,
+      description: 'Only jobs whose metadata contain all of these keys with exactly these values.',
+    },
+    tags: {
+      ...stringMap,
+      description: 'Only jobs with these tags. The number of nodes in a tag such as `web:2` is ignored.',
+    },
+    ...shownData,
+  },
+  answers: {
+    200: [
+      'The jobs of the page.',
+      listOf(reference('ListedJob')),
+      { 'Carillon-Warning': { description: 'Secrets are hidden, so the response is not a backup.', schema: text } },
+    ],
+  },
+  emptyErrors: ['sort_unknown'],
+  handle({ query, caller, call }, services: Listed & Pick<Services, 'jobPage' | 'after'>) {
+    const wantsSecrets = query.secrets === 'shown';
+    checkSecretsWanted(caller, wantsSecrets);
+    const { _sort: sortName = 'id', status = '', owner = '', disabled = '' } = query;
+    const known = [...sortFields.keys()].slice(0, 9).join(', ');
+    const sort =
+      sortFields.get(sortName) ?? refuse('sort_unknown', `cannot sort by "${sortName}"; expected one of ${known}`);
+    if (!['', 'true', 'false'].includes(disabled)) return [];
+    const jobQuery: JobQuery = {
+      sort,
+      descending: query._order === 'DESC',
+      search: query.q ?? '',
+      words: (query.search ?? '')
+        .toLowerCase()
+        .split(/\s+/)
+        .filter((word) => word !== '')
+        .slice(0, maxSearchWords),
+      prefix: caller?.jobs ?? '',
+      metadata: Object.entries(query.metadata ?? {}),
+      tags: Object.entries(query.tags ?? {}),
+      owner: owner === '' ? null : owner,
+      status: status === '' ? null : status === 'untriggered' ? '' : status,
+      disabled: disabled === '' ? null : disabled === 'true',
+      ...slice(query._start, query._end),
+    };
+    const texts = new JobTexts(services, query);
+    // The headers of a long list are sent before all its jobs have been read. In that case, the headers always include
+    // the warning about hidden secrets, because the remaining jobs may contain some.
+    const warnings = (isWhole: boolean): readonly Header[] =>
+      texts.hideSecrets || !(isWhole || wantsSecrets) ? [hiddenSecretsWarning] : [];
+    return () =>
+      services.jobPage(jobQuery, ({ total, names }) => answerList(call, services, total, texts.of(names), warnings));
+  },
+});
+
+/** Scripts that were written for Dkron may save this list as a backup, which would then lack the secrets. */
+const hiddenSecretsWarning: Header = [
+  'Carillon-Warning',
+  `secrets are replaced by ${HIDDEN}. For a backup, use GET /v1/backup, or GET /v1/jobs?secrets=shown as an admin`,
+];
+
+const maxSearchWords = 10;
+
+const listOwners = route('GET /v1/owners', {
+  id: 'getOwners',
+  summary: 'List the owners of jobs, with the number of their jobs.',
+  access: 'viewer of their jobs',
+  answers: { 200: ['The owners, by name.', listOf(objectOf({ owner: text, jobs: count }))] },
+  handle:
+    ({ caller }, { jobIndex }: Pick<Services, 'jobIndex'>) =>
+    ({ answer }) =>
+      jobIndex((index) => {
+        const named = [...index.owners(caller?.jobs ?? '')]
+          .filter(([owner]) => owner !== '')
+          .sort(([a], [b]) => (a < b ? -1 : 1));
+        const shown = named.slice(0, limits.listedOwners).map(([owner, jobs]) => ({ owner, jobs }));
+        answer(shown, { total: named.length });
+      }),
+});
+
+type Listed = Pick<Services, 'state' | 'secrets' | 'jobJsonCache'>;
+
+/** Appends keys and values (`"key":value,…`) to the JSON object of a job. */
+const withMembers = (json: string, members: string): string => `${json.slice(0, -1)},${members}}`;
+
+/** Writes jobs as JSON for one request. */
+class JobTexts {
+  readonly #services: Listed;
+  readonly #wantsSecrets: boolean;
+  readonly #runs: number;
+  #hideSecrets = false;
+
+  constructor(services: Listed, { runs = '', secrets }: QueryValues<typeof shownData>) {
+    this.#services = services;
+    this.#wantsSecrets = secrets === 'shown';
+    this.#runs = Math.min(parseLenientInteger(runs), limits.runsPerListedJob);
+  }
+
+  /** Whether a secret was hidden in one of the jobs that were written so far. */
+  get hideSecrets(): boolean {
+    return this.#hideSecrets;
+  }
+
+  /** Returns the JSON and the ID of a job, or undefined if the job doesn't exist. */
+  one(name: JobName): JobText | undefined {
+    return this.#textOf(name, (text) => this.#services.jobJsonCache.set(name, text));
+  }
+
+  /** Returns the JSON of each of these jobs. Jobs that were deleted in the meantime are left out. */
+  *of(names: readonly JobName[]): Generator<string> {
+    for (const name of names) {
+      // A long list must not remove jobs from the cache, because other clients may request them individually.
+      const text = this.#textOf(name, (read) => this.#services.jobJsonCache.setIfFree(name, read));
+      if (text !== undefined) yield text.json;
+    }
+  }
+
+  #textOf(name: JobName, store: (text: JobText) => void): JobText | undefined {
+    const wantsSecrets = this.#wantsSecrets;
+    const { jobJsonCache, secrets, state } = this.#services;
+    let text = wantsSecrets ? undefined : jobJsonCache.get(name);
+    if (text === undefined) {
+      const job = state.job(name);
+      if (job === undefined) return undefined;
+      text = { json: jobJson(wantsSecrets ? job : secrets.hide(job)), id: state.get('jobIds', name) };
+      // A job of an earlier release gets its ID later, without another change.
+      if (!wantsSecrets && text.id !== undefined) store(text);
+    }
+    this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
+    return this.#runs > 0 ? { ...text, json: withMembers(text.json, runsMembers(state, name, this.#runs)) } : text;
+  }
+
+  /** Whether the job has secrets. Its JSON can also contain `***` for other reasons, so that isn't sufficient. */
+  #hasSecrets(name: JobName): boolean {
+    const { secrets, state } = this.#services;
+    const job = state.job(name);
+    return job !== undefined && secrets.hide(job) !== job;
+  }
+}
+
+/** Reads which part of the list is requested. An invalid range, which makes Dkron panic, results in an empty page. */
+function slice(startText = '', endText?: string): Pick<JobQuery, 'start' | 'end'> {
+  const start = parseLenientInteger(startText);
+  const end = endText === undefined ? null : parseLenientInteger(endText);
+  const isEmpty = start < 0 || (end !== null && end < start);
+  return isEmpty ? { start: 0, end: 0 } : { start, end };
+}
+
+const getJob = route('GET /v1/jobs/:job', {
+  id: 'showJobByName',
+  summary: 'Get a job.',
+  access: 'viewer of the job',
+  query: {
+    ...shownData,
+    consistent: {
+      ...flag,
+      description: 'Wait until the response includes all changes that any server has acknowledged before this request.',
+    },
+  },
+  answers: {
+    200: [
+      'The job.',
+      reference('ListedJob'),
+      { 'Carillon-Job-Id': { description: 'The permanent ID of the job. It never changes.', schema: text } },
+    ],
+  },
+  emptyErrors: ['job_not_found'],
+  handle({ path, query, caller, call }, services: Listed) {
+    checkSecretsWanted(caller, query.secrets === 'shown');
+    const name = jobName(path.job);
+    // Keys of the state have a limited length, so the state must not be searched for an invalid name.
+    const text = (isJobName(name) ? new JobTexts(services, query).one(name) : undefined) ?? refuseJob(name);
+    return () => call.json(200, text.json, text.id === undefined ? [] : [['Carillon-Job-Id', text.id]]);
+  },
+});
+
+type Saving = Pick<
+  Services,
+  'state' | 'rules' | 'secrets' | 'writes' | 'cluster' | 'requests' | 'pause' | 'nowMs' | 'warn'
+>;
+
+const warning = {
+  'Carillon-Warning': {
+    description: 'Warning about a setting of the job that has no effect, or an unexpected effect.',
+    schema: text,
+  },
+};
+
+const savingParameters = {
+  ...unchecked({
+    runoncreate: {
+      ...flag,
+      description: 'Also run the job, without waiting for its end. The job runs even if the value is `false`.',
+    },
+  }),
+  check: { ...flag, description: 'Only validate the job, without storing it.' },
+};
+
+interface SavingInput extends Pick<Input<never, QueryValues<typeof savingParameters>>, 'query' | 'caller' | 'call'> {
+  readonly path: { readonly job?: string };
+}
+
+/** Creates a job, or replaces its whole definition. */
+const saving = {
+  query: savingParameters,
+  // Dkron's decoder accepts more than JSON Schema can describe, and its error messages are part of the API.
+  rawBody: jsonOf(reference('SubmittedJob')),
+  needsLatestState: dependsOnStoredState,
+  answers: {
+    200: [
+      'With `check`: the job is valid.',
+      reference('Job'),
+      { ...warning, 'Carillon-Warnings': { description: 'All warnings, as a JSON array.', schema: text } },
+    ],
+    201: ['The job as it was sent.', reference('Job'), { ...location, ...warning }],
+  },
+  handle({ path, query, caller, call }: SavingInput, services: Saving): Reply<never> {
+    if (services.pause.isPaused) refuse('submissions_paused', 'New job submissions are currently paused');
+    const { request } = call;
+    const decoded = decodeBody(request.body);
+    if (!decoded.ok) {
+      const messageOf = (error: string): string => `Unable to parse payload: ${error}.`;
+      const explanation = messageOf(explain(decoded));
+      const { error, field } = decoded;
+      throw new Refusal({ code: 'payload_unreadable', message: messageOf(error), explanation, field });
+    }
+    const { value: draft, unknownKeys } = decoded;
+    checkOutcome(refuseDraft(services, caller, draft, path.job));
+    const whole = withStoredSecrets(services, draft);
+    if (!whole.ok) throw new Refusal(whole.failure);
+    const { job } = whole.value;
+    const save = (hasMailServer?: boolean): Reply<never> => {
+      const warnings = headersOf(findWarnings(services, job, { unknownKeys, hasMailServer }));
+      if (query.check === true) {
+        checkOutcome(namingParent(refuseParent(services.state, job)));
+        return () => call.json(200, draftJson(draft), [...warnings, allWarnings(warnings)]);
+      }
+      return ({ whenDone }) => {
+        const saved = whenDone(() => {
+          if (query.runoncreate !== undefined) runInBackground(services, draft);
+          return () => call.json(201, draftJson(draft), [['Location', `${request.target}/${draft.name}`], ...warnings]);
+        });
+        writeDraft(
+          services,
+          draft,
+          (outcome) => saved(outcome.ok ? outcome : { ok: false, failure: namingParent(outcome.failure) }),
+          whole,
+        );
+      };
+    };
+    if (findMailRecipients(job).length === 0) return save();
+    return ({ reply }) => services.requests.hasMailServer((hasMailServer) => reply(() => save(hasMailServer)));
+  },
+} as const;
+
+const savingErrors = ['payload_unreadable', ...jobWriteCodes] as const;
+
+const creating = {
+  ...saving,
+  access: 'operator of their jobs',
+  summary: 'Create a job, or replace an existing one completely.',
+  sentenceErrors: savingErrors,
+} as const;
+
+const setJob = route('PUT /v1/jobs/:job', {
+  ...saving,
+  id: 'createOrUpdateJobByName',
+  access: 'operator of the job',
+  summary: 'Create a job, or replace an existing one completely. The body must contain the same name as the path.',
+  sentenceErrors: ['job_name_mismatch', ...savingErrors],
+});
+
+/** The state machine refuses parents that don't exist, or that already run after this job. */
+const parentCodes: readonly unknown[] = ['parent_not_found', 'parent_cycle'];
+
+/** Adds the field to an error about the parent of a job. */
+const namingParent = <Given extends Failure | null>(failure: Given): Given =>
+  failure !== null && parentCodes.includes(failure.code) ? { ...failure, field: 'parent_job' } : failure;
+
+function checkOutcome(failure: Failure | null): void {
+  if (failure !== null) throw new Refusal(failure);
+}
+
+/**
+ * Whether this server needs the latest state to save this definition. That is the case if the definition contains
+ * hidden secrets, an interval, or calendars, or if the query parameter `check` is set, which requires looking for the
+ * job's parents. Most new jobs need none of this, so they are saved without asking the leader first. The body is not
+ * decoded here, so this returns true in case of doubt.
+ */
+export function dependsOnStoredState({ body }: Pick<HttpRequest, 'body'>, query: Query): boolean {
+  // False if the body may be compressed or use another encoding, or contains escaped characters. A search for
+  // `storedParts` in the raw bytes could then miss something.
+  const isPlain = body[0] === openingBrace && !body.includes(0) && !has(body, '\\u');
+  return query.isOn('check') || !isPlain || storedParts.some((part) => has(body, part));
+}
+
+const openingBrace = 0x7b;
+const storedParts = [HIDDEN, '@every', '"calendars"'];
+
+const has = (body: Uint8Array, text: string): boolean =>
+  Buffer.from(body.buffer, body.byteOffset, body.byteLength).includes(text);
+
+interface WholeJob {
+  readonly job: SubmittedJob;
+  /** The stored job from which the secrets were copied. */
+  readonly replaces?: JobRecord;
+}
+
+/** If the client sent a job with hidden secrets, replaces the placeholders with the secrets of the stored job. */
+function withStoredSecrets(
+  { secrets, state }: Pick<Services, 'secrets' | 'state'>,
+  draft: JobDraft,
+): Outcome<WholeJob> {
+  if (secrets.keep(draft, undefined).ok) return { ok: true, value: { job: submittedJob(draft) } };
+  const stored = state.job(jobName(draft.name));
+  const kept = secrets.keep(draft, stored);
+  if (kept.ok) return { ok: true, value: { job: submittedJob(kept.job), ...(stored && { replaces: stored }) } };
+  const message = `Job validation failed: ${describeLostSecret(kept.key)}.`;
+  return { ok: false, failure: { code: 'job_invalid', message, field: kept.key } };
+}
+
+/**
+ * Saves a valid definition that a client has sent. If somebody else changes the job at the same time, this is repeated
+ * with the changed job. `prepared`: the result of `withStoredSecrets`, if the caller already has it.
+ */
+export function writeDraft(
+  services: Pick<Services, 'nowMs' | 'rules' | 'secrets' | 'state' | 'writes'>,
+  draft: JobDraft,
+  done: Done<null>,
+  prepared?: Outcome<WholeJob>,
+): void {
+  let firstJob = prepared;
+  retryWhileChanged<null>((attempted) => {
+    const whole = firstJob ?? withStoredSecrets(services, draft);
+    firstJob = undefined;
+    if (!whole.ok) attempted(whole);
+    else {
+      const { job, replaces } = whole.value;
+      services.writes.setJob(job, computeNextRun(services, job), attempted, replaces);
+    }
+  }, done);
+}
+
+export function decodeBody(body: Uint8Array): ReturnType<typeof decodeJob> {
+  try {
+    return decodeJob(utf8Of(body, limits.requestBodyBytes));
+  } catch (error) {
+    if (error instanceof InputError) return { ok: false, error: error.message };
+    throw error;
+  }
+}
+
+/** A header with all warnings as a JSON list. It is needed because browsers combine headers with the same name. */
+const allWarnings = (warnings: readonly Header[]): Header => [
+  'Carillon-Warnings',
+  JSON.stringify(warnings.map(([, warning]) => warning)),
+];
+
+const maxWarnings = 10;
+
+interface SentJob {
+  readonly unknownKeys: readonly string[];
+  readonly hasMailServer?: boolean | undefined;
+}
+
+export const headersOf = (warnings: readonly string[]): readonly Header[] =>
+  warnings.slice(0, maxWarnings).map((warning) => ['Carillon-Warning', headerText(warning)]);
+
+/** Warnings about a job that is probably not what the user wants. As in Dkron, it is saved anyway. */
+export function findWarnings(
+  services: Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'state'>,
+  job: SubmittedJob,
+  { unknownKeys, hasMailServer }: SentJob,
+): readonly string[] {
+  const { cluster, rules, nowMs, state } = services;
+  const live = liveTags(cluster.regionMembers()).all;
+  const nodes = live.length === 0 ? null : live;
+  const hasSize = (pool: string): boolean => typeof state.get('pools', pool)?.size === 'number';
+  const calendarDays = (name: string): StringMap | undefined => state.get('calendars', name)?.days;
+  const hasSecret = (name: string): boolean => isJobName(name) && state.get('secrets', name) !== undefined;
+  const hasWebhook = (name: string): boolean => state.get('webhooks', name) !== undefined;
+  const known = { nodes, hasSize, calendarDays, hasSecret, hasWebhook, hasMailServer };
+  return [
+    ...unknownKeyWarnings(unknownKeys, job.executor),
+    ...jobWarnings(job, { rules, nowMs: nowMs(), untagged: () => untaggedRule(services), ...known }),
+  ];
+}
+
+/** Runs a job after its creation (`runoncreate`). The client already has its response, so a failure is only logged. */
+function runInBackground(services: Pick<Services, 'writes' | 'warn'>, draft: JobDraft): void {
+  const job = submittedJob(draft);
+  services.writes.run(job, false, (outcome) => {
+    if (outcome.ok) return;
+    services.warn('runoncreate could not run the job', { job: job.name, error: codeOf(outcome.failure.code) });
+  });
+}
+
+const deleteJob = route('DELETE /v1/jobs/:job', {
+  id: 'deleteJob',
+  summary: 'Delete a job and its executions.',
+  access: 'operator of the job',
+  query: { stop: { ...flag, description: 'Also stop its running executions.' } },
+  answers: { 200: ['The job.', reference('Job'), { ...warning, ...changeId }] },
+  emptyErrors: ['job_not_found', 'has_dependents', ...writeCodes],
+  handle({ path, query, caller, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
+    const { name } = findJob(services, path.job);
+    const stops = query.stop === true;
+    return ({ whenDone }) =>
+      services.writes.deleteJob(
+        name,
+        stops,
+        whenDone((job) => {
+          const running = stops ? [] : stillRunning(services.state, name);
+          const headers = [...running, ...changeHeader(services, caller, name)];
+          return () => call.json(200, shownJob(services, job), headers);
+        }),
+      );
+  },
+});
+
+const namedExecutions = 5;
+
+function stillRunning(state: StateReads, job: JobName): readonly Header[] {
+  const running = state.openExecutions(job);
+  if (running.length === 0) return [];
+  const ids = running.slice(0, namedExecutions).map(({ stamp, node }) => executionId(stamp, node));
+  const more = running.length > ids.length ? ` and ${running.length - ids.length} more` : '';
+  return [
+    [
+      'Carillon-Warning',
+      headerText(`still running: ${ids.join(', ')}${more}. To stop them: carillon executions stop --all ${job}`),
+    ],
+  ];
+}
+
+const toggleJob = route('POST /v1/jobs/:job/toggle', {
+  id: 'toggleJob',
+  summary: 'Enable a disabled job, or disable an enabled one.',
+  access: 'operator of the job',
+  answers: { 200: ['The job.', reference('Job'), { ...location, ...changeId }] },
+  emptyErrors: ['job_not_found', ...writeCodes],
+  handle({ path, caller, call }, services: Pick<Services, 'state' | 'rules' | 'writes' | 'secrets' | 'nowMs'>) {
+    const { state, rules, writes, nowMs } = services;
+    const { name } = findJob(services, path.job);
+    const toggle = (done: Done<JobRecord>): void => {
+      const job = state.job(name);
+      // The command contains the new value, so that executing it twice doesn't undo the change.
+      if (job !== undefined) writes.setDisabled(job, !job.disabled, rules.next(job, job.anchorMs, nowMs()), done);
+      else done({ ok: false, failure: jobNotFound(name) });
+    };
+    return ({ whenDone }) =>
+      retryWhileChanged(
+        toggle,
+        whenDone((job) => () => {
+          const headers: readonly Header[] = [
+            ['Location', call.request.target],
+            ...changeHeader(services, caller, name),
+          ];
+          call.json(200, shownJob(services, job), headers);
+        }),
+      );
+  },
+});
+
+const listed = (names = ''): readonly string[] => names.split(',').filter((name) => name !== '');
+
+const previewSchedule = route('GET /v1/schedule/preview', {
+  id: 'previewSchedule',
+  summary: 'Preview the next due times of a schedule or job, including skipped times.',
+  access: 'viewer',
+  isQueryStrict: true,
+  query: {
+    spec: {
+      ...text,
+      description: 'A schedule, in the same format as in a job. Default: the schedule of the job in `name`.',
+    },
+    tz: { ...text, description: "The job's timezone." },
+    n: { ...integer(1, limits.previewedDueTimes), default: 5, description: 'Number of due times.' },
+    from: { ...instant, description: 'Only due times after this time. Default: now.' },
+    name: { ...text, description: "The job's name, which affects ~ and H in schedules." },
+    clock_change: { ...oneOf(['once']), description: "The job's clock_change." },
+    except: { ...text, description: 'Calendars whose days are skipped, separated by commas.' },
+    only: { ...text, description: 'Calendars on whose days the job runs, separated by commas.' },
+    starts_at: { ...instant, description: "The job's starts_at." },
+    expires_at: { ...instant, description: "The job's expires_at." },
+  },
+  answers: { 200: ['The due times. Fewer than `n` if the schedule has no more.', reference('Preview')] },
+  errors: ['query_invalid', 'schedule_invalid'],
+  handle({ query, caller }, { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
+    const { spec: schedule = '', name = '', tz: timezone = '', n: count } = query;
+    const badName = name === '' ? null : nameError(name);
+    if (badName !== null) reject('name', badName);
+    const badZone = rules.timezoneError(timezone);
+    if (badZone !== null) reject('tz', `tz: ${badZone}`);
+    const after = query.from ?? instantOfMs(nowMs());
+    const stored = name !== '' && mayAccessJob(caller, name) ? state.job(jobName(name)) : undefined;
+    const timing: Timing = (schedule === '' ? stored : undefined) ?? {
+      ...{ name, schedule, timezone },
+      startsAt: query.starts_at ?? null,
+      clockChange: query.clock_change ?? null,
+      calendars: { except: listed(query.except), only: listed(query.only) },
+    };
+    const expiresAt = timing === stored ? stored.expiresAt : (query.expires_at ?? null);
+    // The first interval of `@every` begins at the stored start, if the stored job has the same schedule.
+    const anchorMs = stored?.schedule === timing.schedule ? stored.anchorMs : wallMs(after[0] * 1_000);
+    const preview = rules.preview(timing, anchorMs, { after, count, expiresAt });
+    if (!preview.ok) throw new Refusal({ code: 'schedule_invalid', message: preview.error, field: 'spec' });
+    const timeOf = (time: ZonedInstant): string => formatInstant(time.instant, time.offsetSeconds);
+    const leftOut = preview.leftOut.map((time) => ({ time: timeOf(time), why: time.why }));
+    return { next: preview.dueTimes.map(timeOf), ...(leftOut.length === 0 ? {} : { left_out: leftOut }) };
+  },
+});
+
+export const jobRoutes = [
+  listJobs,
+  route('POST /v1/jobs', { id: 'createOrUpdateJob', ...creating }),
+  route('PATCH /v1/jobs', { id: 'createOrUpdateJobPatch', ...creating }),
+  ...[setJob, getJob, deleteJob, toggleJob, listOwners, previewSchedule],
+];

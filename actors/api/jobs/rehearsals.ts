@@ -1,0 +1,167 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { type WallMs, wallMs } from '../../../src/common/units.ts';
+import { count, flag, listOf, nullable, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { explain, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
+import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import {
+  describeRehearsal,
+  needsConfirmation,
+  type RehearsedRuns,
+  rehearse,
+  rehearsedDays,
+} from '../../../src/state/jobs/rehearsal.ts';
+import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
+import { startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
+import { jsonOf } from '../server/documentation.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import { reference } from '../server/schemas.ts';
+import type { Services } from '../server/services.ts';
+import { decodeBody } from './jobs.ts';
+
+const DAY_MS = 86_400_000;
+
+const runsSchema = objectOf({
+  runs_per_day: { ...count, description: 'Number of due times on the busiest day.' },
+  runs_per_week: count,
+  overlaps: { ...count, description: 'Number of due times at which an earlier run is still active.' },
+  skipped: { ...count, description: "Number of due times that are skipped, because of the job's concurrency." },
+  replaced: { ...count, description: 'Number of runs that are stopped because the next run replaces them.' },
+  delayed: { ...count, description: 'Number of runs that wait for an earlier one to end.' },
+  longest_delay_ms: count,
+  concurrent: { ...count, description: 'Maximum number of concurrent runs.' },
+  missed_deadlines: { ...count, description: 'Number of days on which the job is not done by `notify.done_by`.' },
+});
+
+const rehearsalSchema = objectOf({
+  job: text,
+  days: count,
+  before: {
+    ...nullable(runsSchema),
+    description: 'The runs with the stored definition. Null for a new job.',
+  },
+  after: runsSchema,
+  known_durations: {
+    ...count,
+    description: 'Number of recent runs whose durations were used to find overlaps. If 0, overlaps are unknown.',
+  },
+  needs_confirmation: {
+    ...flag,
+    description: 'Whether the job would run at least 10 times as often as now, and more than 100 times a day.',
+  },
+  effects: { ...listOf(text), description: 'The effects of the change, as sentences.' },
+});
+
+/** Nothing is changed, so this also works without a leader. */
+const rehearseChange = route('POST /v1/rehearsals', {
+  id: 'rehearseChange',
+  summary:
+    'Simulate one week with a job definition, without changing anything. Shows how often the job would run and whether runs would overlap, based on the durations of its recent runs. The result is compared with the stored job of the same name.',
+  access: 'viewer of their jobs',
+  needsLatestState: () => false,
+  rawBody: jsonOf(reference('SubmittedJob')),
+  answers: { 200: ['The runs in one week, before and after the change.', rehearsalSchema] },
+  invalid: 'schedule_invalid',
+  errors: ['payload_unreadable'],
+  handle({ caller, call }, services: Pick<Services, 'nowMs' | 'after' | 'rules' | 'state'>) {
+    const decoded = decodeBody(call.request.body);
+    if (!decoded.ok) return refuse('payload_unreadable', `Unable to parse payload: ${explain(decoded)}.`);
+    const job = submittedJob(decoded.value);
+    // If a new job has no name yet, there is no stored job to compare it with.
+    if (job.name !== '' && !mayAccessJob(caller, job.name))
+      refuse('not_allowed', jobNotAllowed(caller ?? local, job.name));
+    checkTiming(services, job);
+    return ({ answer }) => runInSlices(rehearseBoth(services, job), services.after, answer);
+  },
+});
+
+export const rehearsalRoutes = [rehearseChange];
+
+/** The job may still be incomplete, so only the fields that determine its due times are checked. */
+function checkTiming({ rules }: Pick<Services, 'rules'>, job: SubmittedJob): void {
+  const badName = job.name === '' ? null : nameError(job.name);
+  if (badName !== null) reject('name', badName);
+  if (!hasSchedule(job)) return;
+  const badSchedule = rules.scheduleError(job, 'plain');
+  if (badSchedule !== null) reject('schedule', badSchedule);
+  const badZone = job.timezone === '' ? null : rules.timezoneError(job.timezone);
+  if (badZone !== null) reject('timezone', badZone);
+}
+
+const hasSchedule = ({ schedule, parentJob, after }: Pick<SubmittedJob, 'schedule' | 'parentJob' | 'after'>): boolean =>
+  schedule !== '' && parentJob === '' && after === null;
+
+function* rehearseBoth(
+  services: Pick<Services, 'nowMs' | 'rules' | 'state'>,
+  job: SubmittedJob,
+): TimeSliced<ValueOf<typeof rehearsalSchema>> {
+  const { state, nowMs } = services;
+  const stored = job.name === '' ? undefined : state.job(job.name);
+  const durationsMs = stored === undefined ? [] : recentDurations(services, stored);
+  const anchorMs = stored?.schedule === job.schedule ? stored.anchorMs : nowMs();
+  const before = stored === undefined ? null : yield* rehearseOne(services, stored, stored.anchorMs, durationsMs);
+  const after = yield* rehearseOne(services, job, anchorMs, durationsMs);
+  const poolSize = job.pool === null ? null : (state.get('pools', job.pool)?.size ?? null);
+  return {
+    job: job.name,
+    days: rehearsedDays,
+    before: before && runsJson(before),
+    after: runsJson(after),
+    known_durations: durationsMs.length,
+    needs_confirmation: needsConfirmation(before, after),
+    effects: [...describeRehearsal({ before, after, job, poolSize })],
+  };
+}
+
+function* rehearseOne(
+  { rules, nowMs }: Pick<Services, 'rules' | 'nowMs'>,
+  job: Omit<SubmittedJob, 'id'>,
+  anchorMs: WallMs,
+  durationsMs: readonly number[],
+): TimeSliced<RehearsedRuns> {
+  const zone = zoneOfJob(rules, job);
+  const dueFrom = (fromMs: WallMs): Iterable<WallMs> =>
+    job.disabled || !hasSchedule(job) ? [] : rules.dueTimes(job, anchorMs, wallMs(fromMs - 1));
+  const lastWeekMs = startOfDay(zone, nowMs() - rehearsedDays * DAY_MS);
+  const [firstMs = lastWeekMs] = dueFrom(lastWeekMs);
+  // If the job was not due last week, for example because it runs monthly, the simulation begins on the day of its next
+  // due time.
+  const fromMs = firstMs < lastWeekMs + rehearsedDays * DAY_MS ? lastWeekMs : startOfDay(zone, firstMs);
+  return yield* rehearse(
+    { ...job, doneBy: job.notify?.doneBy ?? null, dueTimes: dueFrom(fromMs) },
+    { fromMs, durationsMs },
+  );
+}
+
+/**
+ * The durations of the latest executions in ms, oldest first. If no executions are stored, the only value is the
+ * average duration in the last week.
+ */
+function recentDurations({ state, nowMs }: Pick<Services, 'state' | 'nowMs'>, job: JobRecord): readonly number[] {
+  const ended = state
+    .latestExecutions(job.name, limits.rehearsedDurations)
+    .filter(({ outcome }) => outcome === 'success' || outcome === 'failed');
+  if (ended.length > 0) {
+    return ended.map((one) => Math.max(0, Number((one.finishedAtNs - one.startedAtNs) / 1_000_000n))).reverse();
+  }
+  const minute = minuteOf(nowMs());
+  const stats = state.minutesBetween(job.name, minute - limits.statMinutes, minute + 1);
+  const count = stats.reduce((sum, { duration }) => sum + duration.count, 0);
+  const sumMs = stats.reduce((sum, { duration }) => sum + duration.sumMs, 0);
+  return count === 0 ? [] : [Math.round(sumMs / count)];
+}
+
+const runsJson = (runs: RehearsedRuns): ValueOf<typeof runsSchema> => ({
+  runs_per_day: runs.perDay,
+  runs_per_week: runs.due,
+  overlaps: runs.overlaps,
+  skipped: runs.skipped,
+  replaced: runs.replaced,
+  delayed: runs.delayed,
+  longest_delay_ms: runs.longestDelayMs,
+  concurrent: runs.concurrent,
+  missed_deadlines: runs.missedDeadlines,
+});

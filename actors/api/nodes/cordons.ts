@@ -1,0 +1,39 @@
+import { objectOf, text } from '../../../src/encoding/json-schema.ts';
+import type { Cordon } from '../../../src/state/nodes/cordons.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { propose, route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import { findMember } from './cluster.ts';
+import { cordonJson, cordonSchema } from './cordon-json.ts';
+
+type Changing = Pick<Services, 'cluster' | 'writes' | 'nowMs'>;
+
+const cordonNode = route('POST /v1/members/:node/cordon', {
+  id: 'cordonMember',
+  tag: 'members',
+  summary:
+    'Start no new jobs on a node, until this is undone. Running jobs continue, and the node stays in the cluster.',
+  access: 'operator of all jobs',
+  answers: { 200: ['The node is cordoned.', cordonSchema] },
+  errors: ['node_not_found', 'limit_reached', 'servers_too_old', ...writeCodes],
+  handle({ path, caller }, { cluster, writes, nowMs }: Changing) {
+    const { name: node, cordon: existing } = findMember({ cluster }, path.node);
+    const value: Cordon = existing ?? { node, by: caller?.name ?? '', sinceMs: nowMs() };
+    return propose(writes, { type: 'setCordon', node, value }, () => cordonJson(value));
+  },
+});
+
+const uncordonNode = route('DELETE /v1/members/:node/cordon', {
+  id: 'uncordonMember',
+  tag: 'members',
+  summary: 'Start new jobs on a cordoned node again.',
+  access: 'operator of all jobs',
+  answers: { 200: ['The node starts new jobs.', objectOf({ node: text })] },
+  errors: ['node_not_found', 'servers_too_old', ...writeCodes],
+  handle({ path }, { cluster, writes }: Changing) {
+    const { name: node } = findMember({ cluster }, path.node);
+    return propose(writes, { type: 'setCordon', node, value: null }, () => ({ node }));
+  },
+});
+
+export const cordonRoutes = [cordonNode, uncordonNode];

@@ -1,0 +1,96 @@
+import { executionId, type JobName, type WallMs, wallMsOf } from '../../../src/common/units.ts';
+import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
+import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import type { Period } from '../runs/report/due-times.ts';
+import type { GroupedJob, JobGroup } from '../runs/report/groups.ts';
+import type { StepTotals } from '../runs/report/report.ts';
+import type { GroupedReport } from '../runs/report/reports.ts';
+import type { HeldLaunch } from '../runs/running.ts';
+
+export interface SummaryFacts extends Period {
+  readonly owner: string;
+  readonly report: Pick<GroupedReport, 'groups' | 'jobs' | 'steps'>;
+  /** The runs that are running now, longest first. */
+  readonly running: readonly ExecutionRecord[];
+  /** The runs that are due but have not started. */
+  readonly held: readonly HeldLaunch[];
+  readonly nowMs: WallMs;
+  readonly times: LocalTimes;
+}
+
+type Line = RunSummaryMessage['lines'][number];
+
+/** Maximum number of jobs in each part of the message. */
+const LISTED_JOBS = 50;
+
+const counted = (count: number, one: string, many = `${one}s`): string =>
+  `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
+
+const pageOf = (job: JobName, execution: string | null): string =>
+  `ui/jobs/${encodeURIComponent(job)}${execution === null ? '' : `/runs/${execution}`}`;
+
+/** Writes the message. What needs attention comes first, because chats only show the beginning. */
+export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
+  const { fromMs, toMs, owner, report, running, held, nowMs, times } = facts;
+  const sum = (kind: keyof StepTotals): number => report.steps.reduce((total, step) => total + step[kind], 0);
+  const countJobs = (status: JobGroup['status']): number => report.jobs.filter((job) => job.status === status).length;
+  const [failed, missed, succeeded] = [countJobs('failed'), countJobs('missed'), sum('succeeded')];
+  const hasProblems = failed + missed + held.length > 0;
+  const problems = [
+    ...(failed === 0 ? [] : [`${counted(failed, 'job')} failed`]),
+    ...(missed === 0 ? [] : [`${counted(missed, 'job')} did not run`]),
+    ...(held.length === 0 ? [] : [`${counted(held.length, 'run')} late`]),
+    ...(running.length === 0 ? [] : [`${counted(running.length, 'run')} still running`]),
+  ];
+  const successes =
+    succeeded === 0
+      ? []
+      : [`${hasProblems ? '' : 'all '}${counted(succeeded, 'run')} succeeded`.replace('all 1 ', '1 ')];
+  const result = [...problems, ...successes].join(', ') || 'no runs';
+  const jobLine = (error: string | null, { job, lastMs, recoveredMs, runs, execution }: GroupedJob): Line => {
+    const count = runs === 1 ? '' : `${counted(runs, 'run')}, last `;
+    const end = recoveredMs === null ? '' : `, succeeded at ${times.at(recoveredMs)}`;
+    const reason = error === null || error === 'Failed' ? '' : `: ${error}`;
+    return { text: `- ${job} (${count}due at ${times.at(lastMs)}${end})${reason}`, page: pageOf(job, execution) };
+  };
+  const part = (title: string, lines: readonly Line[], total = lines.length): readonly Line[] => {
+    const rest = total - Math.min(lines.length, LISTED_JOBS);
+    const more = rest === 0 ? [] : [{ text: `- and ${rest.toLocaleString('en')} more`, page: '' }];
+    return total === 0 ? [] : [{ text: `\n${title}:`, page: '' }, ...lines.slice(0, LISTED_JOBS), ...more];
+  };
+  const jobsWith = (status: JobGroup['status']): readonly Line[] =>
+    report.groups
+      .filter((group) => group.status === status)
+      .flatMap(({ error, jobs }) => jobs.map((job) => jobLine(error, job)));
+  const parts = [
+    part('Failed', jobsWith('failed'), failed),
+    part('Did not run', jobsWith('missed'), missed),
+    part(
+      'Late',
+      held.map(({ job, dueAtMs, reason }) => ({
+        text: `- ${job} (due at ${times.at(dueAtMs)}): ${reason}`,
+        page: pageOf(job, null),
+      })),
+    ),
+    part(
+      'Still running',
+      running.map(({ job, stamp, node, startedAtNs }) => ({
+        text: `- ${job} on ${node} (for ${formatDuration(nowMs - wallMsOf(startedAtNs))})`,
+        page: pageOf(job, executionId(stamp, node)),
+      })),
+    ),
+    part('Failed, but succeeded later', jobsWith('recovered'), countJobs('recovered')),
+  ];
+  const skipped = sum('skipped');
+  const period = `Runs from ${times.at(fromMs)} to ${times.at(toMs)} (${times.zone.name})${owner === '' ? '' : ` of ${owner}`}`;
+  const others = skipped === 0 ? '' : `. ${counted(skipped, 'run was', 'runs were')} skipped on purpose`;
+  const range = [fromMs, toMs].map((atMs) => new Date(atMs).toISOString()).join('/');
+  return {
+    title: `${owner === '' ? 'Carillon' : owner}:`,
+    headline: result,
+    hasProblems,
+    lines: [{ text: `${period}${others}`, page: '' }, ...parts.flat()],
+    page: `ui/runs?${new URLSearchParams({ range, owner })}`,
+  };
+}

@@ -1,0 +1,139 @@
+import { limits } from '../../../src/common/limits.ts';
+import { lenient, listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { hideWebhookSecrets, secretsIn } from '../../../src/notifications/named-webhooks.ts';
+import { findWebhookProblem } from '../../../src/notifications/notifications.ts';
+import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
+import { hasRoleFor } from '../../../src/state/access/sessions.ts';
+import type { NamedWebhook } from '../../../src/state/notifications/named-webhooks.ts';
+import { isWebhookName } from '../../../src/state/notifications/recipients.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { describeError } from '../server/errors.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { propose, route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+
+const templates = {
+  url: {
+    ...text,
+    description: `Template for the URL. \`\${secret.NAME}\` inserts a secret, and also works in the headers and in the body.`,
+  },
+  headers: { ...listOf(text), description: 'Templates for headers, such as `Name: value`.' },
+  body: { ...text, description: 'Template for the body of the POST request. Empty for the default JSON.' },
+  accepted: {
+    ...text,
+    description:
+      'Text that the response must contain, for services that always respond with status 200. If empty, only the HTTP status is checked.',
+  },
+} as const;
+const schema = objectOf({ name: text, ...templates });
+
+const webhookInvalid = describeError('webhook_invalid', 400, 'The webhook is invalid: see the message.');
+const webhookNotFound = describeError(
+  'webhook_not_found',
+  404,
+  'The webhook does not exist: GET /v1/webhooks lists all webhooks.',
+);
+
+const listWebhooks = route('GET /v1/webhooks', {
+  id: 'getWebhooks',
+  summary: 'List the webhooks that jobs can use by name.',
+  access: 'viewer',
+  answers: {
+    200: [
+      'The webhooks, by name. If the caller is not an admin, `***` replaces everything that can contain a secret.',
+      listOf(schema),
+    ],
+  },
+  handle({ caller }, { state }: Pick<Services, 'state'>) {
+    const webhooks = state.list('webhooks');
+    return hasRoleFor(caller, 'admin', '') ? webhooks : webhooks.map(hideWebhookSecrets);
+  },
+});
+
+const listRecipients = route('GET /v1/recipients', {
+  id: 'getRecipients',
+  summary: 'List the recipients that jobs can notify by name, such as `webhook:ops-chat`.',
+  access: 'viewer of their jobs',
+  answers: { 200: ['Values for `notify.to`.', listOf(text)] },
+  handle: (_, { state }: Pick<Services, 'state'>) => state.list('webhooks').map(({ name }) => `webhook:${name}`),
+});
+
+const setWebhook = route('PUT /v1/webhooks/:webhook', {
+  id: 'setWebhook',
+  summary: 'Create or replace a webhook.',
+  access: 'admin',
+  bodyBytes: 2 * limits.webhookBytes,
+  body: lenient(
+    objectOf({
+      url: templates.url,
+      headers: optional(templates.headers),
+      body: { ...templates.body, default: '' },
+      accepted: { ...templates.accepted, default: '' },
+    }),
+  ),
+  invalid: webhookInvalid,
+  answers: { 200: ['The webhook.', schema] },
+  errors: ['servers_too_old', ...writeCodes],
+  handle({ path, body: { url, headers = [], body, accepted } }, services: Pick<Services, 'state' | 'node' | 'writes'>) {
+    const webhook: NamedWebhook = { name: path.webhook, url, headers, body, accepted };
+    if (!isWebhookName(webhook.name))
+      reject(
+        'name',
+        'the name of a webhook must consist of lower-case letters, digits, - and _, and have at most 64 characters',
+      );
+    const problem = problemOf(webhook, services);
+    if (problem !== null) refuse(webhookInvalid, problem);
+    return propose(services.writes, { type: 'setWebhook', webhook }, () => webhook);
+  },
+});
+
+const removeWebhook = route('DELETE /v1/webhooks/:webhook', {
+  id: 'deleteWebhook',
+  summary: 'Delete a webhook.',
+  access: 'admin',
+  answers: { 200: ['The deleted webhook.', schema] },
+  errors: [webhookNotFound, 'servers_too_old', ...writeCodes],
+  handle({ path: { webhook: name } }, { state, writes }: Pick<Services, 'state' | 'writes'>) {
+    const webhook = (isWebhookName(name) ? state.get('webhooks', name) : undefined) ?? refuse(webhookNotFound);
+    return propose(writes, { type: 'deleteWebhook', name }, () => webhook);
+  },
+});
+
+const listWebhookRecipes = route('GET /v1/webhook-recipes', {
+  id: 'getWebhookRecipes',
+  summary: 'List templates for webhooks of common services.',
+  access: 'viewer',
+  needsCurrentState: false,
+  answers: {
+    200: [
+      'The templates.',
+      listOf(
+        objectOf({
+          service: text,
+          secret: {
+            ...text,
+            description: `Label of the value that replaces \`\${secret}\`. Store that value as a secret.`,
+          },
+          hint: { ...text, description: 'Where to find the value for `secret`.' },
+          target: { ...text, description: `Label of the value that replaces \`\${target}\`. Empty if there is none.` },
+          ...templates,
+        }),
+      ),
+    ],
+  },
+  handle: () => webhookRecipes,
+});
+
+export const webhookRoutes = [listWebhooks, listRecipients, setWebhook, removeWebhook, listWebhookRecipes];
+
+function problemOf(webhook: NamedWebhook, { state, node }: Pick<Services, 'state' | 'node'>): string | null {
+  if (Buffer.byteLength(JSON.stringify(webhook)) > limits.webhookBytes)
+    return `a webhook can have at most ${limits.webhookBytes} bytes`;
+  const stored = state.list('webhooks');
+  if (stored.length >= limits.webhooks && stored.every(({ name }) => name !== webhook.name))
+    return `there can be at most ${limits.webhooks} webhooks`;
+  const missing = secretsIn(webhook).find((name) => state.get('secrets', name) === undefined);
+  if (missing !== undefined)
+    return `the secret ${missing} does not exist. To create it: carillon secrets set ${missing}`;
+  return findWebhookProblem(webhook, node.name);
+}

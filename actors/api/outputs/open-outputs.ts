@@ -1,0 +1,140 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices } from '../../../src/common/time-slices.ts';
+import { type ExecutionId, executionId, type JobName, type WallMs } from '../../../src/common/units.ts';
+import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { type OutputEnd, OutputLines } from '../../../src/state/outputs/output-lines.ts';
+import { encodeText, unpackMarks } from '../../../src/state/outputs/outputs.ts';
+import type { Clock } from '../server/clock.ts';
+import { errorBytesOf, storedOutput } from '../server/subscriptions.ts';
+import type { OutputSnapshots } from './output-snapshots.ts';
+
+/**
+ * Minimum time between two requests to a node for the output of the same running execution. The time is longer if the
+ * output is long.
+ */
+const SNAPSHOT_PAUSE_MS = 250;
+const SNAPSHOT_BYTES_PER_MS = 4 << 10;
+
+interface Sources extends Clock {
+  readonly state: StateReads;
+  readonly snapshots: Pick<OutputSnapshots, 'read'>;
+}
+
+/** Adds the start lines and headers of an HTTP job's request and response in front of the response body. */
+function behindExchange(exchange: string, output: OutputEnd): OutputEnd {
+  if (exchange === '') return output;
+  const head = encodeText(exchange);
+  const [first] = output.marks;
+  const shifted = output.marks.map(({ offset, atMs }) => ({ offset: offset + head.length, atMs }));
+  return {
+    ...output,
+    bytes: Buffer.concat([head, output.bytes]),
+    marks: first === undefined ? [] : [{ offset: 0, atMs: first.atMs }, ...shifted],
+  };
+}
+
+interface Opened {
+  readonly lines: OutputLines;
+  readonly isStored: boolean;
+  readonly readAtMs: WallMs;
+}
+
+interface Reader {
+  readonly isEnough: (lines: OutputLines) => boolean;
+  /** Receives the lines of the output, or null if the execution is running and its node doesn't respond. */
+  readonly done: (lines: OutputLines | null) => void;
+}
+
+/**
+ * Returns the stored output, without the line in which Carillon gives the reason for a failure. Null if the execution
+ * is running.
+ */
+export function storedEnd(state: StateReads, job: JobName, id: ExecutionId): OutputEnd | null {
+  const stored = storedOutput(state, job, id);
+  if (stored === null) return null;
+  const { droppedBytes, output, marks } = stored;
+  const execution = state.execution(job, id);
+  const droppedLines = execution?.droppedLines ?? null;
+  const bytes = output.subarray(errorBytesOf(stored));
+  // If the start of the response body was dropped, the headers of the HTTP request and its response are left out too.
+  if (droppedBytes > 0) return { bytes, droppedBytes, droppedLines, marks };
+  return behindExchange(execution?.measured?.exchange ?? '', { bytes, droppedBytes, droppedLines: 0, marks });
+}
+
+/** Caches outputs that clients page through, so that their lines are counted only once. */
+export class OpenOutputs {
+  readonly #sources: Sources;
+  /** The cached outputs. The most recently used one is last. */
+  readonly #opened = new Map<ExecutionId, Opened>();
+  readonly #waiting = new Map<ExecutionId, Reader[]>();
+  #cancelClosing = (): void => undefined;
+
+  constructor(sources: Sources) {
+    this.#sources = sources;
+  }
+
+  /**
+   * Passes the lines of an output to `done`. The lines that are already in memory are used if `isEnough` returns true
+   * for them, even if a running execution has written more in the meantime.
+   */
+  open(execution: ExecutionRecord, isEnough: Reader['isEnough'], done: Reader['done']): void {
+    const id = executionId(execution.stamp, execution.node);
+    const known = this.#opened.get(id);
+    const isStored = execution.outcome !== 'running';
+    if (known !== undefined && known.isStored === isStored && (isStored || isEnough(known.lines))) {
+      this.#keep(id, known);
+      done(known.lines);
+      return;
+    }
+    const waiting = this.#waiting.get(id);
+    this.#waiting.set(id, [...(waiting ?? []), { isEnough, done }]);
+    if (waiting !== undefined) return;
+    const { nowMs, after } = this.#sources;
+    const pauseMs = Math.max(SNAPSHOT_PAUSE_MS, (known?.lines.output.bytes.length ?? 0) / SNAPSHOT_BYTES_PER_MS);
+    const waitMs = isStored || known === undefined ? 0 : known.readAtMs + pauseMs - nowMs();
+    if (waitMs <= 0) this.#read(execution, id);
+    else after(waitMs, () => this.#read(execution, id));
+  }
+
+  #read(execution: ExecutionRecord, id: ExecutionId): void {
+    const { state, snapshots, after, nowMs } = this.#sources;
+    const count = (output: OutputEnd, isStored: boolean): void =>
+      runInSlices(OutputLines.read(output), after, (lines) => {
+        this.#keep(id, { lines, isStored, readAtMs: nowMs() });
+        this.#answer(id, lines);
+      });
+    const stored = storedEnd(state, execution.job, id);
+    if (stored !== null) {
+      count(stored, true);
+      return;
+    }
+    snapshots.read(id, (output) => {
+      if (output === null) {
+        this.#answer(id, null);
+        return;
+      }
+      const { chunk, offset, linesBefore, times } = output;
+      const droppedLines = offset === 0 ? 0 : (linesBefore ?? null);
+      const marks = times === undefined ? [] : unpackMarks(times);
+      count({ bytes: chunk, droppedBytes: offset, droppedLines, marks }, false);
+    });
+  }
+
+  #answer(id: ExecutionId, lines: OutputLines | null): void {
+    const waiting = this.#waiting.get(id) ?? [];
+    this.#waiting.delete(id);
+    for (const { done } of waiting) done(lines);
+  }
+
+  #keep(id: ExecutionId, opened: Opened): void {
+    this.#opened.delete(id);
+    this.#opened.set(id, opened);
+    for (const oldest of this.#opened.keys()) {
+      if (this.#opened.size <= limits.openOutputs) break;
+      this.#opened.delete(oldest);
+    }
+    this.#cancelClosing();
+    this.#cancelClosing = this.#sources.after(limits.openOutputMs, () => this.#opened.clear());
+  }
+}

@@ -1,0 +1,144 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices } from '../../../src/common/time-slices.ts';
+import { executionId, wallMs } from '../../../src/common/units.ts';
+import { count, flag, integer, type Schema, text } from '../../../src/encoding/json-schema.ts';
+import { jsonBytes, jsonString } from '../../../src/encoding/json-writer.ts';
+import { toPlainText } from '../../../src/encoding/plain-text.ts';
+import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import {
+  failurePattern,
+  findMatches,
+  type OutputLine,
+  type OutputLines,
+  type Step,
+  textPattern,
+} from '../../../src/state/outputs/output-lines.ts';
+import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
+import { isFailureLine } from '../../../src/state/problems/failure-line.ts';
+import { findExecution } from '../runs/executions.ts';
+import { timeJson } from '../server/answers.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { type Reply, route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import { linesSchema, matchesSchema, searchedText } from './output-schemas.ts';
+
+const pageSizes = { bytes: limits.linePageBytes, lineBytes: limits.shownLineBytes };
+
+const getLines = route('GET /v1/jobs/:job/executions/:execution/lines', {
+  id: 'getOutputLines',
+  tag: 'executions',
+  summary:
+    'Get numbered lines of an output, by default the last ones. Also works while the execution is running. For HTTP jobs, the headers of the request and of the response come first.',
+  access: 'viewer of the job',
+  isQueryStrict: true,
+  query: {
+    from: { ...count, description: 'Number of the first line to return.' },
+    before: { ...count, description: 'Return the lines directly before the line with this number.' },
+    limit: { ...integer(1, limits.linesPerPage), default: 200, description: 'Maximum number of lines.' },
+  },
+  answers: { 200: ['The lines.', linesSchema] },
+  errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid'],
+  handle({ path, query: { from, before, limit: lines }, call }, services: Reads) {
+    const execution = findExecution(services, path);
+    // `known` contains the lines that are already in memory. Its last line may be incomplete, so `known` is only
+    // sufficient if the requested lines end before that line.
+    const end = from === undefined ? before : from + lines;
+    const isEnough = (known: OutputLines): boolean => end !== undefined && end < known.end;
+    return readLines<never>(services, execution, isEnough, (output) => {
+      const sizes = { ...pageSizes, lines };
+      const page = from === undefined ? output.before(before ?? output.end, sizes) : output.from(from, sizes);
+      const { droppedBytes, droppedLines, bytes } = output.output;
+      const processors = services.state.job(execution.job)?.processors ?? null;
+      const id = executionId(execution.stamp, execution.node);
+      const longer = droppedBytes === 0 ? '' : describeLongerOutput(processors, id);
+      const where = longer === '' ? '' : `,"longer_output":${jsonString(longer)}`;
+      return () =>
+        call.json(
+          200,
+          `{"first_line":${output.first},"last_line":${output.end - 1},"dropped_lines":${droppedLines}` +
+            `,"written_bytes":${droppedBytes + bytes.length},"stored_bytes":${bytes.length}${where}` +
+            `,"lines":[${page.map(lineJson).join(',')}]}`,
+        );
+    });
+  },
+});
+
+function lineJson({ number, bytes, omittedBytes, atMs }: OutputLine): string {
+  const omitted = omittedBytes === 0 ? '' : `,"omitted_bytes":${omittedBytes}`;
+  const error = isFailureLine(toPlainText(Buffer.from(bytes).toString()).trim()) ? ',"is_error":true' : '';
+  const at = timeJson(atMs === null ? null : wallMs(atMs));
+  return `{"line":${number},"text":${jsonBytes(bytes)},"at":${at}${omitted}${error}}`;
+}
+
+/**
+ * A position: a line number such as `1234`, or a match in that line. Matches are counted from 0, so `1234.2` is the third
+ * one.
+ */
+const step = (direction: Step['direction']): Schema<Step> => ({
+  ...text,
+  read(given) {
+    const [, line, place = direction === 'after' ? Number.MAX_SAFE_INTEGER - 1 : 0] =
+      /^(\d{1,15})(?:\.(\d{1,9}))?$/.exec(String(given)) ?? [];
+    return line === undefined
+      ? reject(direction, `${direction} must be a line number, such as 1234, or a match in a line, such as 1234.0`)
+      : { from: { line: Number(line), place: Number(place) }, direction };
+  },
+});
+
+const findInOutput = route('GET /v1/jobs/:job/executions/:execution/matches', {
+  id: 'searchOutput',
+  tag: 'executions',
+  summary: 'Search the whole output of an execution. Also works while the execution is running.',
+  access: 'viewer of the job',
+  isQueryStrict: true,
+  query: {
+    ...searchedText,
+    errors: { ...flag, description: 'Search for lines that report an error, instead of for `text`.' },
+    after: {
+      ...step('after'),
+      description:
+        'Return the next match after this line, or after this match in a line: `1234.0` is the first match in line 1234. After the last match, the search continues with the first one.',
+    },
+    before: { ...step('before'), description: 'Like `after`, but returns the previous match.' },
+  },
+  answers: { 200: ['The number of matches, and the requested match.', matchesSchema] },
+  errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid'],
+  handle({ path, query }, services: Reads & Pick<Services, 'after'>) {
+    const { text, errors = false, match_case: matchCase = false, after, before } = query;
+    if ((text !== undefined) === errors) reject('text', 'either `text` or `errors` is required');
+    const pattern = text === undefined ? failurePattern : textPattern(text, matchCase);
+    const step = after ?? before ?? null;
+    return readLines(
+      services,
+      findExecution(services, path),
+      () => step !== null,
+      (output) =>
+        ({ answer }) =>
+          runInSlices(findMatches(output, pattern, step), services.after, answer),
+    );
+  },
+});
+
+export const outputLineRoutes = [getLines, findInOutput];
+
+type Reads = Pick<Services, 'state' | 'openOutputs'>;
+
+/** Reads the lines of an output, and then sends the reply that `make` returns. */
+const readLines =
+  <Body>(
+    { openOutputs }: Reads,
+    execution: ExecutionRecord,
+    isEnough: (lines: OutputLines) => boolean,
+    make: (lines: OutputLines) => Reply<Body>,
+  ): Reply<Body> =>
+  ({ reply }) =>
+    openOutputs.open(execution, isEnough, (lines) =>
+      reply(() =>
+        lines === null
+          ? refuse(
+              'output_not_stored',
+              `Node ${execution.node} has not sent the output of the running execution yet: try again.`,
+            )
+          : make(lines),
+      ),
+    );

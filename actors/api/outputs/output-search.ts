@@ -1,0 +1,133 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices } from '../../../src/common/time-slices.ts';
+import {
+  executionId,
+  type Instant,
+  instantOfMs,
+  instantOfNs,
+  type JobName,
+  type Stamp,
+  stamp,
+  type WallMs,
+  wallMs,
+  wallNs,
+} from '../../../src/common/units.ts';
+import { instant, integer, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { textPattern } from '../../../src/state/outputs/output-lines.ts';
+import type { JobIndex } from '../jobs/job-index/job-index.ts';
+import { stateOf } from '../runs/execution-texts.ts';
+import { type Caller, isListed } from '../server/authentication.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { type QueryValues, route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import { foundOutputs, searchedText } from './output-schemas.ts';
+import { type FoundOutputs, type OutputQuery, searchOutputs } from './search.ts';
+
+const DAY_SECONDS = 86_400;
+const LAUNCHED_AHEAD_MS = 1_000;
+
+const parameters = {
+  ...searchedText,
+  from: {
+    ...instant,
+    description: 'Only executions that were launched at this time or later. Default: 24 hours before `before`.',
+  },
+  before: { ...instant, description: 'Only executions that were launched before this time. Default: now.' },
+  owner: { ...text, description: 'Only jobs of this owner.' },
+  limit: {
+    ...integer(1, limits.executionsPerPage),
+    default: limits.executionsPerPage,
+    description: 'The search ends after this number of matching executions.',
+  },
+};
+
+interface SearchQuery extends Omit<OutputQuery, 'jobs' | 'isOver' | 'isCancelled'> {
+  /** Only jobs of this owner. Empty for all. */
+  readonly owner: string;
+}
+
+function searchQuery(query: QueryValues<typeof parameters>, nowMs: WallMs): SearchQuery {
+  const { text, match_case: matchCase = false, owner = '', limit: most } = query;
+  if (text === undefined) return reject('text', '`text` is required');
+  // By default, includes launches that are due within the next second, because they may have been committed already.
+  const before = query.before ?? instantOfMs(wallMs(nowMs + LAUNCHED_AHEAD_MS));
+  const from = query.from ?? ([before[0] - DAY_SECONDS, before[1]] as const);
+  const [since, end] = [stampAt(from), stampAt(before)];
+  if (since >= end) reject('from', '`from` must be before `before`');
+  return { pattern: textPattern(text, matchCase), since, before: end, owner, most };
+}
+
+const findInOutputs = route('GET /v1/executions/matches', {
+  id: 'searchOutputs',
+  tag: 'executions',
+  summary: `Search the stored outputs of all executions, newest first. The search ends after ${limits.outputSearchMs / 1_000} seconds.`,
+  access: 'viewer of their jobs',
+  isQueryStrict: true,
+  query: parameters,
+  answers: { 200: ['The executions whose output contains the text.', foundOutputs] },
+  errors: ['query_invalid', 'not_ready', 'overloaded'],
+  handle(
+    { query, caller, call },
+    { running, state, after, nowMs, jobIndex }: Pick<Services, 'running' | 'state' | 'after' | 'nowMs' | 'jobIndex'>,
+  ) {
+    const asked = searchQuery(query, nowMs());
+    if (!state.hasRunIndex())
+      refuse(
+        'not_ready',
+        'After an upgrade, the server needs some minutes to index all executions: try again later, or use another server.',
+      );
+    if (running.searches >= limits.maxOutputSearches)
+      refuse('overloaded', 'Too many searches are in progress: try again in a few seconds.');
+    running.searches += 1;
+    let isAborted = false;
+    call.onAborted(() => {
+      isAborted = true;
+    });
+    const isCancelled = (): boolean => isAborted;
+    let endMs = 0;
+    const isOver = (): boolean => {
+      endMs ||= nowMs() + limits.outputSearchMs;
+      return nowMs() >= endMs;
+    };
+    return ({ answer }) =>
+      jobIndex((jobs) => {
+        const own = isListed(caller, '') && asked.owner === '' ? null : ownJobs(jobs, asked, caller);
+        runInSlices(searchOutputs(state, { ...asked, jobs: own, isOver, isCancelled }), after, (outputs) => {
+          running.searches -= 1;
+          if (!isAborted) answer(outputsJson(outputs, (name) => jobs.find(name)?.owner ?? ''));
+        });
+      });
+  },
+});
+
+/** Returns the jobs of the caller and the requested team that have run since the start of the period. */
+const ownJobs = (jobs: JobIndex, { owner, since }: SearchQuery, caller: Caller | null): readonly JobName[] =>
+  jobs
+    .latestEnded('last_run', Number.MAX_SAFE_INTEGER, (name) => isListed(caller, name))
+    .filter(({ name, at }) => at >= instantOfNs(wallNs(since))[0] && (owner === '' || jobs.find(name)?.owner === owner))
+    .map(({ name }) => name);
+
+export const outputSearchRoutes = [findInOutputs];
+
+const stampAt = ([seconds, nanos]: Instant): Stamp => stamp(BigInt(seconds) * 1_000_000_000n + BigInt(nanos));
+
+const timeOf = (at: bigint): string => formatInstant(instantOfNs(wallNs(at)));
+
+const outputsJson = (
+  { found, searched, reached }: FoundOutputs,
+  ownerOf: (job: string) => string,
+): ValueOf<typeof foundOutputs> => ({
+  matches: found.map(({ execution, lines, line, text }) => ({
+    job: execution.job,
+    owner: ownerOf(execution.job),
+    execution: executionId(execution.stamp, execution.node),
+    started_at: timeOf(execution.startedAtNs),
+    state: stateOf(execution),
+    lines,
+    line,
+    text,
+  })),
+  searched,
+  reached: reached === null ? null : timeOf(reached),
+});

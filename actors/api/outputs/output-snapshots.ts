@@ -1,0 +1,54 @@
+import { limits } from '../../../src/common/limits.ts';
+import type { ExecutionId } from '../../../src/common/units.ts';
+import type { OutputPart } from '../../executor/core/live-output.ts';
+import type { Clock } from '../server/clock.ts';
+
+/**
+ * The current output of a running execution. If the output is long, only its last part is included, because the node
+ * doesn't store the rest.
+ */
+export type OutputSoFar = Pick<OutputPart, 'offset' | 'chunk' | 'times' | 'linesBefore'>;
+
+type Done = (output: OutputSoFar | null) => void;
+
+/** Requests the current output of running executions from the nodes on which they run. */
+export class OutputSnapshots {
+  readonly #wanted: (id: ExecutionId, isWanted: boolean) => void;
+  readonly #after: Clock['after'];
+  readonly #waiting = new Map<ExecutionId, Done>();
+
+  constructor(wanted: (id: ExecutionId, isWanted: boolean) => void, after: Clock['after']) {
+    this.#wanted = wanted;
+    this.#after = after;
+  }
+
+  /**
+   * Passes the current output of a running execution to `done`, or null if the execution has just ended or its node
+   * doesn't respond in time. Until then, this must not be called again for the same execution.
+   */
+  read(id: ExecutionId, done: Done): void {
+    const cancel = this.#after(limits.outputSnapshotMs, () => this.#end(id, null));
+    this.#waiting.set(id, (output) => {
+      cancel();
+      done(output);
+    });
+    this.#wanted(id, true);
+  }
+
+  isWaitingFor(id: ExecutionId): boolean {
+    return this.#waiting.has(id);
+  }
+
+  arrived({ id, part, offset, chunk, times, linesBefore }: Omit<OutputPart, 'type'>): void {
+    if (part === 'live' || !this.#waiting.has(id)) return;
+    const more = { ...(times === undefined ? {} : { times }), ...(linesBefore === undefined ? {} : { linesBefore }) };
+    this.#end(id, part === 'last' ? null : { offset, chunk, ...more });
+  }
+
+  #end(id: ExecutionId, output: OutputSoFar | null): void {
+    const done = this.#waiting.get(id);
+    if (!this.#waiting.delete(id)) return;
+    this.#wanted(id, false);
+    done?.(output);
+  }
+}

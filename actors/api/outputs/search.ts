@@ -1,0 +1,163 @@
+import { limits } from '../../../src/common/limits.ts';
+import type { TimeSliced } from '../../../src/common/time-slices.ts';
+import { executionId, type JobName, type Stamp, stamp } from '../../../src/common/units.ts';
+import { type ExecutionRecord, executionKey } from '../../../src/state/jobs/records.ts';
+import { type RunEntry, type StateReads, timeOfEntry } from '../../../src/state/machine/reads.ts';
+import { type LinePattern, OutputLines } from '../../../src/state/outputs/output-lines.ts';
+import { storedEnd } from './open-outputs.ts';
+
+export interface OutputQuery {
+  readonly pattern: LinePattern;
+  /** Only executions that were launched from `since` (inclusive) to `before` (exclusive) are searched. */
+  readonly since: Stamp;
+  readonly before: Stamp;
+  /** Only executions of these jobs are searched. Null for all jobs. */
+  readonly jobs: readonly JobName[] | null;
+  /** The search ends after this number of matching outputs, but never between two executions of the same launch. */
+  readonly most: number;
+  /** Whether the search has taken too long. The time is measured from the first output that was searched. */
+  readonly isOver: () => boolean;
+  /** Whether the client has disconnected, so that the search can end early. */
+  readonly isCancelled: () => boolean;
+}
+
+/** An output that contains the text. */
+export interface FoundOutput {
+  readonly execution: ExecutionRecord;
+  /** Number of lines that match. */
+  readonly lines: number;
+  /** The number and the text of the first matching line. */
+  readonly line: number;
+  readonly text: string;
+}
+
+export interface FoundOutputs {
+  /** The matching outputs, latest first. */
+  readonly found: readonly FoundOutput[];
+  /** Number of outputs that were searched. */
+  readonly searched: number;
+  /**
+   * The launch at which the search ended, so that it can be continued from there. Null if there is nothing left to
+   * search.
+   */
+  readonly reached: Stamp | null;
+}
+
+/**
+ * Maximum number of executions to read, and of output bytes to search, in one slice. The slice then takes a few
+ * milliseconds.
+ */
+const EXECUTIONS_PER_SLICE = 50;
+const BYTES_PER_SLICE = 64 << 10;
+
+/** Number of entries to read at a time from the index of runs by time. */
+const ENTRIES_PER_PART = 1_000;
+
+/**
+ * If more jobs than this are searched, their executions are found in the index of runs by time. For a few jobs, most
+ * entries of this index belong to others, so the executions of each job are read.
+ */
+const FEW_JOBS = 1_000;
+
+/** Some of the executions to search, those of the latest launch first. */
+interface Part {
+  /** The keys of the executions. */
+  readonly keys: readonly string[];
+  /** The earliest launch that was considered for this part. Null if there are no further parts. */
+  readonly end: Stamp | null;
+}
+
+/** Yields the executions in parts. Before the first part, it yields null to end a slice. */
+function* partsOf(state: StateReads, { since, before, jobs }: OutputQuery): Generator<Part | null, void> {
+  if (jobs !== null && jobs.length <= FEW_JOBS) {
+    const executions: Pick<ExecutionRecord, 'job' | 'group' | 'stamp' | 'node'>[] = [];
+    for (const name of jobs) {
+      for (const { job, group, stamp, node } of state.latestExecutions(name, limits.maxRetentionCount))
+        if (group >= since && group < before) executions.push({ job, group, stamp, node });
+      yield null;
+    }
+    executions.sort((a, b) => (a.group > b.group ? -1 : Number(a.group < b.group)));
+    yield { keys: executions.map(({ job, stamp, node }) => executionKey(job, stamp, node)), end: null };
+    return;
+  }
+  const wanted = jobs === null ? null : new Set(jobs);
+  for (let last: RunEntry | undefined; ; ) {
+    const query = { from: since, to: before, before: last, limit: ENTRIES_PER_PART };
+    const entries = state.latestEntries('started', query);
+    last = entries.at(-1);
+    const own = wanted === null ? entries : entries.filter(({ job }) => wanted.has(job));
+    const end = entries.length < ENTRIES_PER_PART || last === undefined ? null : stamp(timeOfEntry(last));
+    yield { keys: own.map(({ record }) => record), end };
+    if (end === null) return;
+  }
+}
+
+/** Searches the outputs of many executions. */
+export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSliced<FoundOutputs> {
+  const { pattern, most, isOver, isCancelled } = query;
+  const found: FoundOutput[] = [];
+  let searched = 0;
+  let reached: Stamp | null = null;
+  let [executions, bytes] = [0, 0];
+  for (const part of partsOf(state, query)) {
+    if (isCancelled()) break;
+    for (const key of part?.keys ?? []) {
+      const execution = state.get('executions', key);
+      if (execution === undefined) continue;
+      if (isCancelled()) return { found, searched, reached };
+      // The search can only be continued after the last execution of a launch.
+      if (execution.group !== reached && reached !== null && (found.length >= most || isOver()))
+        return { found, searched, reached };
+      reached = execution.group;
+      executions += 1;
+      if (executions >= EXECUTIONS_PER_SLICE || bytes >= BYTES_PER_SLICE) {
+        yield;
+        [executions, bytes] = [0, 0];
+      }
+      if (execution.outcome === 'running' || execution.wiped || !hasOutput(execution)) continue;
+      searched += 1;
+      bytes += execution.outputBytes;
+      const match = yield* searchOutput(state, execution, pattern);
+      if (match !== null) found.push(match);
+    }
+    // If all further executions of this part belong to other jobs, the search is continued with the last one of them.
+    const end = part?.end ?? null;
+    if (end !== null && end !== reached && isOver()) return { found, searched, reached: stamp(end + 1n) };
+    yield;
+  }
+  return { found, searched, reached: null };
+}
+
+/** The headers of an HTTP request and its response are shown as part of the output, so they are searched too. */
+const hasOutput = ({ outputBytes, measured }: ExecutionRecord): boolean =>
+  outputBytes > 0 || (measured?.exchange ?? '') !== '';
+
+function* searchOutput(
+  state: StateReads,
+  execution: ExecutionRecord,
+  pattern: LinePattern,
+): TimeSliced<FoundOutput | null> {
+  const output = storedEnd(state, execution.job, executionId(execution.stamp, execution.node));
+  if (output === null) return null;
+  const lines = yield* OutputLines.read(output);
+  const matching = new Set<number>();
+  let first: Pick<FoundOutput, 'line' | 'text'> | null = null;
+  yield* lines.search(pattern, ({ number, text }) => {
+    first ??= { line: number, text: excerptOf(text(), pattern) };
+    matching.add(number);
+  });
+  return first === null ? null : { execution, lines: matching.size, ...(first as Pick<FoundOutput, 'line' | 'text'>) };
+}
+
+/** Number of characters to show before the match in a long line. */
+const CONTEXT = 50;
+
+/** Shortens a long line to the part with the match. */
+function excerptOf(line: string, pattern: LinePattern): string {
+  const most = limits.excerptCharacters;
+  if (line.length <= most) return line;
+  const at = pattern.next(pattern.fold(line), 0);
+  const start = Math.max(0, Math.min(at - CONTEXT, line.length - most));
+  const end = start + most;
+  return `${start > 0 ? '…' : ''}${line.slice(start, end)}${end < line.length ? '…' : ''}`;
+}

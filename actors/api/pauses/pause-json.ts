@@ -1,0 +1,49 @@
+import { limits } from '../../../src/common/limits.ts';
+import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
+import { flag, objectOf, oneOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { describeSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
+import { resumeRules, type SchedulePause } from '../../../src/state/pauses/schedule-pauses.ts';
+import { selectorJson } from '../jobs/job-selection.ts';
+
+export const pauseReason = { ...text, maxLength: limits.pauseReasonCharacters };
+export const resumeRule = {
+  ...oneOf(resumeRules),
+  description:
+    '`run-once`: each job that was due during the pause runs once when the pause ends. `skip`: these jobs wait for their next due time.',
+};
+
+export const pauseSchema = objectOf({
+  id: text,
+  jobs: { ...text, description: 'Description of the selected jobs, such as `all jobs` or `jobs of billing`.' },
+  selector: selectorSchema,
+  from: time,
+  until: time,
+  reason: pauseReason,
+  by: { ...text, description: 'Name of the token that created the pause.' },
+  on_resume: resumeRule,
+  ended: { ...flag, description: 'True if the pause has ended, and its jobs are just being resumed.' },
+});
+
+/** Formats a pause for the API. With `rules`, times are in the default time zone, otherwise in UTC. */
+export function pauseJson(
+  { id, selector, fromMs, untilMs, reason, by, onResume, isEnded }: SchedulePause,
+  rules?: Pick<JobRules, 'defaultTimezone' | 'offsetSeconds'>,
+): ValueOf<typeof pauseSchema> {
+  const timeOf = (atMs: WallMs): string => {
+    const at = instantOfMs(atMs);
+    return formatInstant(at, rules?.offsetSeconds(rules.defaultTimezone(), at));
+  };
+  return {
+    id,
+    jobs: describeSelector(selector),
+    selector: selectorJson(selector),
+    from: timeOf(fromMs),
+    until: timeOf(untilMs),
+    reason,
+    by,
+    on_resume: onResume,
+    ended: isEnded,
+  };
+}

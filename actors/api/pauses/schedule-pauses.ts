@@ -1,0 +1,149 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
+import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import type { SchedulePause } from '../../../src/state/pauses/schedule-pauses.ts';
+import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { canSelect, limitSelector, maySelect, withVisibleNames } from '../jobs/job-selection.ts';
+import { mayAccessJob } from '../server/authentication.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { describeError } from '../server/errors.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { propose, route } from '../server/route.ts';
+import { findJob, type Services } from '../server/services.ts';
+import { pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
+
+const pauseInvalid = describeError('pause_invalid', 400, 'The pause is invalid: see the message.');
+
+const listSchedulePauses = route('GET /v1/schedule-pauses', {
+  id: 'getSchedulePauses',
+  summary: 'List schedule pauses.',
+  access: 'viewer of their jobs',
+  answers: { 200: ['The pauses, oldest first.', listOf(pauseSchema)] },
+  handle({ caller }, { state, rules }: Pick<Services, 'state' | 'rules'>) {
+    const prefixes = prefixesFor(caller, 'viewer');
+    return state
+      .list('schedulePauses')
+      .filter(({ selector }) => prefixes.some((prefix) => canSelect(selector, prefix)))
+      .toSorted((a, b) => a.fromMs - b.fromMs)
+      .map((pause) => {
+        const selector = withVisibleNames(pause.selector, (job) => hasRoleFor(caller, 'viewer', job));
+        return pauseJson({ ...pause, selector }, rules);
+      });
+  },
+});
+
+const listPausedJobs = route('GET /v1/schedule-pauses/:pause/jobs', {
+  id: 'getPausedJobs',
+  summary: 'List the jobs that run once when a pause ends, because they were due during the pause.',
+  access: 'viewer of their jobs',
+  answers: { 200: [`Names of up to ${limits.listedDueJobs} jobs.`, listOf(text)] },
+  errors: ['pause_not_found'],
+  handle({ path, caller }, services: Pick<Services, 'state' | 'nowMs' | 'after'>) {
+    const pause =
+      services.state.list('schedulePauses').find(({ id }) => id === path.pause) ?? refuse('pause_not_found');
+    return ({ answer }) =>
+      runInSlices(readOwedJobs(services, pause), services.after, (names) => {
+        const theirs = names.filter((name) => mayAccessJob(caller, name));
+        answer(theirs.slice(0, limits.listedDueJobs), { total: theirs.length });
+      });
+  },
+});
+
+/** Reading this many jobs takes a few milliseconds. */
+const JOBS_PER_SLICE = 200;
+
+/** Returns the jobs that will start when the pause ends. Jobs to which another pause applies continue to wait. */
+function* readOwedJobs(
+  { state, nowMs }: Pick<Services, 'state' | 'nowMs'>,
+  pause: SchedulePause,
+): TimeSliced<readonly string[]> {
+  const others = state.list('schedulePauses').filter(({ id, isEnded }) => id !== pause.id && !isEnded);
+  const names: string[] = [];
+  for (let after = ''; ; ) {
+    const paused = state.pausedJobs(pause.id, after, JOBS_PER_SLICE);
+    for (const { job: name, isOwed } of paused) {
+      const job = isOwed ? state.job(name) : undefined;
+      const isFree = job !== undefined && !job.disabled;
+      if (isFree && !others.some(({ untilMs, selector }) => untilMs > nowMs() && selectsJob(selector, job)))
+        names.push(name);
+    }
+    after = paused.at(-1)?.job ?? '';
+    if (paused.length < JOBS_PER_SLICE) return names;
+    yield;
+  }
+}
+
+const pauseSchedules = route('POST /v1/schedule-pauses', {
+  id: 'pauseSchedules',
+  summary: 'Pause the schedules of some or all jobs. Runs that are due after the response do not start.',
+  access: 'operator of their jobs',
+  body: objectOf({
+    selector: optional(givenSelector),
+    until: {
+      ...text,
+      example: '"06:00"',
+      description:
+        'A time in RFC 3339, a time of day such as `06:00` in the time zone of the cluster, or a duration such as `2h`.',
+    },
+    reason: optional(pauseReason),
+    on_resume: { ...resumeRule, default: 'run-once' },
+  }),
+  invalid: pauseInvalid,
+  answers: { 201: ['The pause.', pauseSchema] },
+  errors: ['limit_reached', 'servers_too_old', ...writeCodes],
+  handle(
+    { body: { selector = everyJob, until, reason = '', on_resume: onResume }, caller },
+    { nowMs, rules, uuid, writes }: Pick<Services, 'nowMs' | 'rules' | 'uuid' | 'writes'>,
+  ) {
+    const fromMs = nowMs();
+    const untilMs =
+      readLocalTime(until, zoneOfJob(rules), fromMs, 'next') ??
+      reject(
+        'until',
+        'until must be a time such as "2026-12-24T06:00:00Z", a time of day such as "06:00", or a duration such as "2h"',
+      );
+    if (untilMs <= fromMs) reject('until', 'until must be in the future');
+    const id = uuid().slice(0, 8);
+    const limited = limitSelector(selector, caller, 'operator');
+    const by = caller?.name ?? '';
+    const pause: SchedulePause = { id, selector: limited, reason, onResume, by, fromMs, untilMs, isEnded: false };
+    return propose(writes, { type: 'pauseSchedules', pause }, () => pauseJson(pause, rules));
+  },
+});
+
+const resumeSchedules = route('DELETE /v1/schedule-pauses/:pause', {
+  id: 'resumeSchedules',
+  summary: 'End a pause early.',
+  access: 'operator of their jobs',
+  answers: { 200: ['The pause.', pauseSchema] },
+  errors: ['pause_not_found', 'not_allowed', 'servers_too_old', ...writeCodes],
+  handle({ path, caller }, { nowMs, rules, state, writes }: Pick<Services, 'nowMs' | 'rules' | 'state' | 'writes'>) {
+    const pause = state.list('schedulePauses').find(({ id }) => id === path.pause) ?? refuse('pause_not_found');
+    if (!maySelect(caller, 'operator', pause.selector)) {
+      const prefixes = prefixesFor(caller, 'operator').join(' or ');
+      const message = `the pause also applies to other jobs, and ${caller?.name} has the role operator only for jobs whose names start with ${prefixes}`;
+      refuse('not_allowed', message);
+    }
+    const untilMs = wallMs(Math.min(pause.untilMs, nowMs()));
+    return propose(writes, { type: 'resumeSchedules', id: pause.id, nowNs: wallNsOf(untilMs), jobs: 0 }, () =>
+      pauseJson({ ...pause, untilMs, isEnded: true }, rules),
+    );
+  },
+});
+
+const resumeJob = route('POST /v1/jobs/:job/resume', {
+  id: 'resumeJob',
+  summary: 'Continue the schedule of a job that was paused because of `pause_after_failures`.',
+  access: 'operator of the job',
+  answers: { 200: ['The schedule continues.', objectOf({ name: text })] },
+  errors: ['job_not_found', 'servers_too_old', ...writeCodes],
+  handle({ path }, services: Pick<Services, 'state' | 'writes'>) {
+    const { name } = findJob(services, path.job);
+    return propose(services.writes, { type: 'resumeJob', name }, () => ({ name }));
+  },
+});
+
+export const schedulePauseRoutes = [resumeJob, listSchedulePauses, listPausedJobs, pauseSchedules, resumeSchedules];

@@ -1,0 +1,87 @@
+import { limits } from '../../../src/common/limits.ts';
+import {
+  count,
+  integer,
+  lenient,
+  listOf,
+  named,
+  nullable,
+  objectOf,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
+import { poolNameError } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { PoolRecord } from '../../../src/state/pools/pools.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { propose, route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+
+const pool = named(
+  'Pool',
+  objectOf({
+    name: text,
+    size: {
+      ...nullable(integer()),
+      description: 'Maximum number of concurrent executions; null: no limit.',
+    },
+    jobs: { ...count, description: 'Number of jobs in the pool.' },
+    running: count,
+    waiting: { ...count, description: 'Number of executions that wait for capacity in the pool or on their node.' },
+  }),
+);
+
+const poolJson = ({ name, size, jobs, running, waitingForNode, waiting }: PoolRecord): ValueOf<typeof pool> => ({
+  name,
+  size,
+  jobs,
+  running,
+  waiting: waiting + waitingForNode,
+});
+
+const listPools = route('GET /v1/pools', {
+  id: 'getPools',
+  tag: 'settings',
+  summary: 'List pools that have a size or are used by a job.',
+  access: 'viewer',
+  answers: { 200: ['The pools, by name.', listOf(pool)] },
+  handle: (_, { state }: Pick<Services, 'state'>) => state.list('pools', '', limits.listedPools).map(poolJson),
+});
+
+const setPool = route('PUT /v1/pools/:pool', {
+  id: 'setPool',
+  tag: 'settings',
+  summary: 'Set the maximum number of concurrent executions in a pool.',
+  access: 'admin',
+  body: { ...lenient(objectOf({ size: integer(1, limits.maxPoolSize) })), example: '{"size":5}' },
+  invalid: 'pool_invalid',
+  answers: { 200: ['The pool.', pool] },
+  errors: ['servers_too_old', ...writeCodes],
+  handle({ path, body }, services: Changing) {
+    const problem = poolNameError(path.pool);
+    if (problem !== null) reject('name', problem);
+    return changeSize(services, path.pool, body.size);
+  },
+});
+
+const removePool = route('DELETE /v1/pools/:pool', {
+  id: 'deletePool',
+  tag: 'settings',
+  summary: 'Remove the limit of a pool.',
+  access: 'admin',
+  answers: { 200: ['The pool.', pool] },
+  errors: ['pool_not_found', 'servers_too_old', ...writeCodes],
+  handle({ path }, services: Changing) {
+    const isThere = poolNameError(path.pool) === null && services.state.get('pools', path.pool) !== undefined;
+    return isThere ? changeSize(services, path.pool, null) : refuse('pool_not_found');
+  },
+});
+
+export const poolRoutes = [listPools, setPool, removePool];
+
+type Changing = Pick<Services, 'state' | 'writes'>;
+
+const empty = { size: null, jobs: 0, running: 0, waitingForNode: 0, waiting: 0 };
+
+const changeSize = ({ state, writes }: Changing, name: string, size: number | null) =>
+  propose(writes, { type: 'setPool', name, size }, () => poolJson(state.get('pools', name) ?? { ...empty, name }));

@@ -1,0 +1,103 @@
+import { limits } from '../../../src/common/limits.ts';
+import { count, flag, listOf, objectOf, optional, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
+import { problemStates } from '../server/query.ts';
+
+const problem = objectOf({
+  job: text,
+  state: { type: 'string', enum: problemStates },
+  at: optional({
+    ...time,
+    description: 'When the problem last occurred: when the job ended, started late, or was due.',
+  }),
+  since: optional({
+    ...time,
+    description: 'Time of the first consecutive failure, or of the first missed or late run.',
+  }),
+  execution: optional(text),
+  node: optional(text),
+  attempt: optional({ type: 'integer', minimum: 1 }),
+  failures: optional({
+    type: 'integer',
+    minimum: 1,
+    description: 'Number of consecutive failed runs. Omitted if there are too many to count.',
+  }),
+  count: optional({ type: 'integer', minimum: 1, description: 'Number of missed runs.' }),
+  duration_ms: optional(count),
+  usual_ms: optional({ type: ['integer', 'null'], description: 'Usual duration of the job.' }),
+  late_ms: optional({
+    ...count,
+    description: 'How late the run started or, without `execution`, for how long it has been due.',
+  }),
+  next: optional({ ...time, description: 'Next due time.' }),
+  error: optional({ type: 'string', description: 'Why the job has this problem.' }),
+  last_line: optional({ type: 'string', description: 'The line of the output that best explains the failure.' }),
+  scheduled_at: optional({ ...time, description: 'Scheduled time of the latest failed, lost or missed run.' }),
+  changed_at: optional({ ...time, description: 'When the job was changed, if that was after its last success.' }),
+  running: optional({ ...flag, description: 'True if the job is running now, or will be started by a rerun.' }),
+});
+
+const cause = objectOf({
+  id: text,
+  state: { type: 'string', enum: problemStates },
+  title: { ...text, description: 'The problem, such as an error that all these jobs have in common.' },
+  since: { type: ['string', 'null'], format: 'date-time' },
+  until: { type: ['string', 'null'], format: 'date-time', description: 'Time at which the problem last occurred.' },
+  jobs: { ...listOf(text), description: `Names of up to ${limits.listedProblems} affected jobs.` },
+  job_count: { ...count, description: 'Number of affected jobs.' },
+  running: { ...count, description: 'Number of affected jobs that are running now, or will be started by a rerun.' },
+  owners: { ...listOf(text), description: 'Owners of the jobs.' },
+  emails: optional({
+    ...listOf(text),
+    description: 'Email addresses of the owners. Only in responses about a single problem.',
+  }),
+  context: { ...listOf(text), description: 'Lines of the output that follow the error.' },
+  latest: { ...problem, description: 'The job in which the problem last occurred.' },
+  late_ms: optional({ ...count, description: 'Longest delay among the late runs.' }),
+  started_late: optional({ ...count, description: 'Number of other jobs that started late because of this outage.' }),
+  next: optional({ ...time, description: "The next due time of jobs that can't run." }),
+  acknowledged: {
+    ...objectOf({
+      who: text,
+      note: text,
+      at: time,
+      until: {
+        type: ['string', 'null'],
+        format: 'date-time',
+        description: 'Null if the problem is silenced until it is resolved or gets worse.',
+      },
+    }),
+    type: ['object', 'null'],
+  },
+});
+
+/** Schemas of `GET /v1/problems`. */
+export const problemSchemas = {
+  Problems: objectOf({
+    no_leader_since: {
+      type: ['string', 'null'],
+      format: 'date-time',
+      description:
+        'When the cluster lost its leader. Null if the cluster has a leader. Without a leader, no jobs start.',
+    },
+    settings: {
+      ...listOf(objectOf({ setting: text, text })),
+      description: 'Settings that must be the same on all servers, but are different.',
+    },
+    counts: objectOf(Object.fromEntries(problemStates.map((state) => [state, count]))),
+    problems: listOf(problem),
+    causes: {
+      ...listOf(cause),
+      description: `The causes of the problems, each listed once. At most ${limits.listedCauses} causes whose problems are not acknowledged are included.`,
+    },
+    open: objectOf({
+      causes: { ...count, description: 'Number of causes whose problems are not acknowledged.' },
+      jobs: { ...count, description: 'Number of affected jobs.' },
+    }),
+    active: {
+      ...objectOf({ running: count, slot: count, retry: count, previous: count }),
+      description:
+        'Number of executions that are running (`running`), wait for capacity (`slot`), wait for a retry (`retry`), or wait for the end of the previous run (`previous`).',
+    },
+  }),
+  Cause: cause,
+} satisfies Readonly<Record<string, Schema>>;

@@ -1,0 +1,270 @@
+import { limits } from '../../../src/common/limits.ts';
+import {
+  compareInstants,
+  instantOfMs,
+  type WallMs,
+  wallMs,
+  wallMsOfInstant,
+  wallNsOf,
+} from '../../../src/common/units.ts';
+import {
+  count,
+  integer,
+  listOf,
+  moment,
+  named,
+  objectOf,
+  oneOf,
+  optional,
+  orNull,
+  readJson,
+  type Schema,
+  time,
+} from '../../../src/encoding/json-schema.ts';
+import { formatInstant, readTime, type ZonedInstant } from '../../../src/encoding/json-time.ts';
+import { everyJob } from '../../../src/state/jobs/job-selector.ts';
+import type { JobRecord, StringMap } from '../../../src/state/jobs/records.ts';
+import { readBackfill } from '../../../src/state/reruns/backfill.ts';
+import { findPastRuns } from '../../../src/state/reruns/past-runs.ts';
+import type { DueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';
+import { StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
+import { isExclusive } from '../../../src/state/runs/launch-rules.ts';
+import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { nextAttempt, repeatedBy } from '../runs/execution-properties.ts';
+import { shownAttempt } from '../runs/next-attempts.ts';
+import { givenParams, inputOf } from '../runs/run-input.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { localTime } from '../server/query.ts';
+import { reject } from '../server/refusals.ts';
+import { propose, route } from '../server/route.ts';
+import { findJob, type Services } from '../server/services.ts';
+import { Repetitions } from './repetitions.ts';
+
+type Reads = Pick<Services, 'state' | 'rules' | 'nowMs'>;
+
+const states = ['running', 'succeeded', 'failed', 'lost', 'stopped', 'missed', 'skipped', 'unknown'] as const;
+type State = (typeof states)[number];
+
+const getBackfill = route('GET /v1/jobs/:job/backfill', {
+  id: 'getBackfill',
+  summary: 'Get past due times of a job with their results, and the progress of its current backfill.',
+  access: 'viewer of the job',
+  isQueryStrict: true,
+  query: {
+    from: { ...localTime, description: "First due time: a time, or a day in the job's time zone." },
+    to: { ...localTime, description: 'Last due time, or last day (inclusive). Default: now.' },
+  },
+  answers: {
+    200: [
+      `Up to ${limits.backfillDueTimes} due times.`,
+      named(
+        'Backfill',
+        objectOf({
+          due_times: listOf(
+            objectOf({
+              time,
+              state: {
+                ...oneOf(states),
+                description: 'Result of the last run for this due time. `unknown`: no record is stored.',
+              },
+              next_attempt: optional(nextAttempt),
+              repeated_by: optional(repeatedBy),
+            }),
+          ),
+          under_way: orNull(
+            objectOf({
+              total: count,
+              left: { ...count, description: 'Number of runs that have not started yet.' },
+              running: count,
+            }),
+          ),
+        }),
+      ),
+    ],
+  },
+  errors: ['query_invalid', 'job_not_found'],
+  handle({ path, query }, services: Reads) {
+    const job = findJob(services, path.job);
+    const dueTimes = dueTimesOf(services, job, rangeIn(query, services, job));
+    const results = statesOf(services, job, dueTimes);
+    const backfill = readBackfill(services.state, job.name);
+    const repetitions = new Repetitions(services, job.name);
+    const waiting = new Map(services.state.waitingWork(job.name).map((work) => [work.scheduledAtMs, work]));
+    return {
+      due_times: dueTimes.map(({ instant, offsetSeconds }) => {
+        const dueMs = wallMsOfInstant(instant);
+        const work = waiting.get(dueMs);
+        return {
+          time: formatInstant(instant, offsetSeconds),
+          state: results.get(dueMs) ?? 'unknown',
+          next_attempt: work === undefined ? undefined : (shownAttempt(services, work) ?? undefined),
+          repeated_by: repetitions.of(dueMs),
+        };
+      }),
+      under_way: backfill ? { total: backfill.total, left: backfill.left.length, running: backfill.running } : null,
+    };
+  },
+});
+
+interface Range {
+  readonly fromMs: WallMs;
+  readonly toMs: WallMs;
+}
+
+const DAY_MS = 86_400_000;
+
+/** Both ends are part of the range. If they are days, it includes these whole days in the job's time zone. */
+function rangeIn(
+  { from, to }: { readonly from: string | undefined; readonly to: string | undefined },
+  { nowMs, rules }: Reads,
+  job: JobRecord,
+): Range {
+  const zone = zoneOfJob(rules, job);
+  const read = (key: string, given: string | undefined, dayMs: number): WallMs => {
+    if (given === undefined) return nowMs();
+    const isDay = /^[0-9]{4}-[0-9]{2}-[0-9]{2}$/.test(given);
+    const read = readTime(isDay ? `${given}T00:00:00Z` : given);
+    if (!read.ok) return reject(key, `${key} must be a day such as 2026-12-01, or a time such as 2026-12-01T06:00:00Z`);
+    const atMs = wallMsOfInstant(read.time.instant);
+    return isDay ? wallMs(fromLocal(zone, atMs + dayMs) - (dayMs > 0 ? 1 : 0)) : atMs;
+  };
+  const [fromMs, toMs] = [read('from', from, 0), read('to', to, DAY_MS)];
+  if (from !== undefined && to !== undefined && fromMs > toMs) reject('from', 'from must not be later than to');
+  // Due times in the future are excluded.
+  return { fromMs, toMs: wallMs(Math.min(toMs, nowMs())) };
+}
+
+/** Returns the due times that no server or no node could start, according to the schedule that was in force then. */
+function missedTimes(
+  { state, rules }: Pick<Services, 'state' | 'rules'>,
+  job: JobRecord,
+  period: Range,
+): readonly WallMs[] {
+  const request = { ...period, causes: ['missed'], selector: everyJob, skipsRecovered: false } as const;
+  const runs = findPastRuns({ state, rules, onUnknownTimes: () => undefined }, job, request);
+  return runs.map(({ scheduledAtMs }) => scheduledAtMs);
+}
+
+/** Computes the due times with the job's current schedule, and adds those that it missed while it had a different one. */
+function dueTimesOf({ state, rules }: Reads, job: JobRecord, { fromMs, toMs }: Range): readonly ZonedInstant[] {
+  if (job.parentJob !== '' || fromMs > toMs) return [];
+  const most = limits.backfillDueTimes;
+  const range = { after: instantOfMs(wallMs(fromMs - 1)), count: most + 1, expiresAt: job.expiresAt };
+  const preview = rules.preview(job, job.anchorMs, range);
+  if (!preview.ok) return reject('', preview.error);
+  const dueTimes = preview.dueTimes.filter(({ instant }) => wallMsOfInstant(instant) <= toMs);
+  const known = new Set(dueTimes.map(({ instant }) => wallMsOfInstant(instant)));
+  const zone = zoneOfJob(rules, job);
+  for (const atMs of missedTimes({ state, rules }, job, { fromMs, toMs })) {
+    if (!known.has(atMs)) dueTimes.push({ instant: instantOfMs(atMs), offsetSeconds: zone.offsetMs(atMs) / 1_000 });
+  }
+  if (dueTimes.length > most)
+    reject('from', `the period contains more than ${most} due times: choose a shorter period`);
+  return dueTimes.sort((a, b) => compareInstants(a.instant, b.instant));
+}
+
+/** Returns the first of the given times (in chronological order) that is not a past due time of the job. */
+function findWrongTime(services: Reads, job: JobRecord, times: readonly WallMs[]): WallMs | undefined {
+  if (job.parentJob !== '') return times[0];
+  const nowMs = services.nowMs();
+  const isScheduled = (atMs: WallMs): boolean => {
+    const range = { after: instantOfMs(wallMs(atMs - 1)), count: 1, expiresAt: job.expiresAt };
+    const preview = services.rules.preview(job, job.anchorMs, range);
+    return preview.ok && preview.dueTimes.some(({ instant }) => wallMsOfInstant(instant) === atMs);
+  };
+  const others = times.filter((atMs) => atMs > nowMs || !isScheduled(atMs));
+  const [fromMs, toMs] = [others[0], others.at(-1)];
+  if (fromMs === undefined || toMs === undefined) return undefined;
+  const missed = new Set(missedTimes(services, job, { fromMs, toMs }));
+  return others.find((atMs) => atMs > nowMs || !missed.has(atMs));
+}
+
+/**
+ * Returns the results of due times, as far as they are still stored. If a job has run several times for the same due
+ * time, the latest run counts.
+ */
+function statesOf(
+  { state, rules }: Reads,
+  { name, openLaunches }: JobRecord,
+  dueTimes: readonly ZonedInstant[],
+): ReadonlyMap<number, State> {
+  const states = new Map<number, State>();
+  if (dueTimes.length === 0) return states;
+  const outcomes = new StoredOutcomes(state, name, rules);
+  for (const { instant } of dueTimes) {
+    const at = wallMsOfInstant(instant);
+    const result = outcomes.isRepeated(at) ? 'succeeded' : outcomes.of(at)?.kind;
+    if (result !== undefined) states.set(at, backfillStates[result]);
+  }
+  const open = openLaunches === 0 ? [] : state.list('launches', `${name}\0`);
+  for (const { scheduledAtMs } of open) states.set(scheduledAtMs, 'running');
+  return states;
+}
+
+/** Runs that failed on some of their nodes count as failed, because a backfill repeats them. */
+const backfillStates: Readonly<Record<DueOutcome, State>> = {
+  ...{ succeeded: 'succeeded', failed: 'failed', partially_failed: 'failed', lost: 'lost' },
+  ...{ stopped: 'stopped', replaced: 'stopped', missed: 'missed', skipped: 'skipped' },
+};
+
+/** A due time, which can have separate parameters. */
+const givenDueTime: Schema<{ readonly time: WallMs; readonly params?: StringMap | undefined }> = {
+  oneOf: [
+    { ...time, read: (given, field) => ({ time: readJson(moment, given, field) }) },
+    objectOf({ time: moment, params: optional(givenParams) }),
+  ],
+};
+
+/** The runs take place in chronological order. */
+const beginBackfill = route('POST /v1/jobs/:job/backfill', {
+  id: 'startBackfill',
+  summary: 'Start a backfill, which runs the job again for past due times, in order.',
+  access: 'runner of the job',
+  body: named('PastDueTimes', {
+    ...objectOf({
+      due_times: listOf(givenDueTime),
+      at_once: { ...integer(1, limits.maxConcurrentBackfillRuns), default: 1 },
+      params: optional({
+        ...givenParams,
+        description: 'Parameters of all runs. Parameters of a single due time take precedence.',
+      }),
+    }),
+    example: '{"due_times":["2026-12-01T06:00:00Z"]}',
+  }),
+  invalid: 'run_invalid',
+  answers: { 202: ['The backfill has started.', objectOf({ total: count })] },
+  errors: ['job_not_found', 'job_disabled', 'backfill_running', 'limit_reached', 'servers_too_old', ...writeCodes],
+  handle({ path, body: { due_times: times, at_once: atOnce, params } }, services: Reads & Pick<Services, 'writes'>) {
+    const job = findJob(services, path.job);
+    if (times.length === 0) reject('due_times', 'due_times must contain at least one due time');
+    if (times.length > limits.backfillDueTimes)
+      reject('due_times', `due_times can contain at most ${limits.backfillDueTimes} due times`);
+    if (atOnce > 1 && isExclusive(job))
+      reject('at_once', `at_once must be 1, because the job has concurrency ${job.concurrency}`);
+    const paramsAt = new Map(times.map((each) => [each.time, inputOf(each.params)?.params ?? {}]));
+    const dueTimes = [...paramsAt.keys()].sort((a, b) => a - b);
+    const nowMs = services.nowMs();
+    const wrong = findWrongTime(services, job, dueTimes);
+    if (wrong !== undefined)
+      reject('due_times', `${formatInstant(instantOfMs(wrong))} is not a past due time of job ${job.name}`);
+    const input = inputOf(params);
+    const ownParams = dueTimes.map((time) => paramsAt.get(time) ?? {});
+    const hasOwn = ownParams.some((own) => Object.keys(own).length > 0);
+    const given = { ...(input === undefined ? {} : { input }), ...(hasOwn ? { ownParams } : {}) };
+    const command = { type: 'backfill', nowNs: wallNsOf(nowMs), name: job.name, dueTimes, atOnce, ...given } as const;
+    return propose(services.writes, command, () => ({ total: dueTimes.length }));
+  },
+});
+
+/** Running executions continue, but no further runs are started. */
+const stopBackfill = route('DELETE /v1/jobs/:job/backfill', {
+  id: 'stopBackfill',
+  summary: 'Cancel a backfill. Its running executions continue.',
+  access: 'runner of the job',
+  answers: { 200: ['Nothing.', objectOf({})] },
+  errors: ['job_not_found', 'backfill_not_found', ...writeCodes],
+  handle: ({ path }, services: Pick<Services, 'state' | 'writes'>) =>
+    propose(services.writes, { type: 'stopBackfill', name: findJob(services, path.job).name }, () => ({})),
+});
+
+export const backfillRoutes = [getBackfill, beginBackfill, stopBackfill];

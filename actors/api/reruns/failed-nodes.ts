@@ -1,0 +1,130 @@
+import type { JobName, NodeName, Stamp } from '../../../src/common/units.ts';
+import type { ExecutionRecord, JobRecord, StringMap } from '../../../src/state/jobs/records.ts';
+import {
+  matchesTags,
+  maxNodesOf,
+  neededTags,
+  parseTags,
+  tagsWithName,
+  UNLIMITED,
+} from '../../../src/state/nodes/targets.ts';
+import { leavesOutNodes } from '../../../src/state/runs/note-reasons.ts';
+import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import type { ClusterMember } from '../nodes/cluster-view.ts';
+import { type Services, untaggedRule } from '../server/services.ts';
+import type { ManualRunRequest } from '../server/writes.ts';
+
+/** The nodes on which a job runs again, and the run that this continues. */
+interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> {
+  readonly nodes: readonly NodeName[];
+  /** The latest run. */
+  readonly group: Stamp;
+  /** Whether the job runs on several nodes. */
+  readonly hasSeveral: boolean;
+}
+
+/**
+ * Returns the nodes on which the latest run of a job has not succeeded. Returns an empty list for earlier runs, and for
+ * jobs that run on a single node.
+ */
+export function failedNodesOf(
+  services: Pick<Services, 'cluster' | 'state'>,
+  name: JobName,
+  group: Stamp,
+): readonly NodeName[] {
+  const job = services.state.job(name);
+  const found = job === undefined ? '' : findFailedNodes(services, job);
+  return typeof found !== 'string' && found.group === group && found.hasSeveral ? found.nodes : [];
+}
+
+/**
+ * Finds the nodes on which the latest run of a job and the reruns of that run have not succeeded. Returns the reason as a
+ * string if the job can't run again on these nodes.
+ */
+export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, job: JobRecord): FailedNodes | string {
+  const { state } = services;
+  const executions = state.executions(job.name);
+  if (executions.length === 0) return 'has not run yet';
+  const most = maxNodesOf(neededTags(job), untaggedRule(services));
+  // If a job normally runs on several nodes, a run on a node that the user has selected is only a trial run. It doesn't
+  // replace the result of the latest normal run.
+  const isTest = ({ input }: ExecutionRecord): boolean => most !== 1 && input?.node !== undefined;
+  const latest = executions.findLast((one) => !isTest(one));
+  if (latest === undefined) return 'has no stored runs, except on selected nodes';
+
+  const stored = state.get('runSeries', job.name);
+  const known = stored?.latest === latest.group ? stored : { first: latest.group, succeeded: [] };
+  const { first } = known;
+  const ofSeries = executions.filter(({ group }) => group >= first);
+  const isWaiting = state.waitingWork(job.name).some(({ group }) => group >= first);
+  if (isWaiting || ofSeries.some(({ outcome }) => outcome === 'running')) return 'is still running';
+
+  const ran = nodesOf(ofSeries.filter((one) => !isTest(one)));
+  const matching = matchingNodes(services.cluster.regionMembers(), neededTags(job));
+  const hasAllResults =
+    (known === stored && job.rollout !== null) ||
+    new Set([...ran, ...known.succeeded]).size >= Math.min(most, matching.length) ||
+    executions.length > ofSeries.length ||
+    executions.length >= job.successCount + job.errorCount;
+  if (!hasAllResults) return 'no longer has the results of its latest run on all nodes: increase its retention';
+
+  // The success of a trial run only counts if it had the same command and parameters, and its node matches the job's
+  // tags. `matching` doesn't contain nodes that are offline, but the job may have run on them before.
+  const isTarget = (node: NodeName): boolean => ran.has(node) || matching.includes(node);
+  const ended = ofSeries.filter((one) => hasSucceeded(one) && workOf(one) === workOf(latest) && isTarget(one.node));
+  const succeeded = new Set([...known.succeeded, ...nodesOf(ended)]);
+  const times = new Set(ofSeries.map(({ scheduledAtMs }) => scheduledAtMs));
+  const wasStopped = state.notes(job.name).some(({ reason, fromMs }) => leavesOutNodes(reason) && times.has(fromMs));
+  const hasRollout = job.rollout !== null || wasStopped;
+  const nodes = nodesToRepeat(services, { most, hasRollout, ran, matching, succeeded });
+  if (nodes.length === 0) return 'has succeeded on all nodes';
+  const { input, group } = latest;
+  const hasSeveral = most !== 1 && new Set([...ran, ...succeeded, ...matching]).size > 1;
+  const series = { first, succeeded: [...succeeded] };
+  return { nodes, series, group, hasSeveral, ...(input === undefined ? {} : { input }) };
+}
+
+const workOf = ({ input }: ExecutionRecord): string =>
+  JSON.stringify([input?.params ?? {}, input?.command, input?.env]);
+
+interface SeriesNodes {
+  /** Maximum number of nodes on which the job runs. */
+  readonly most: number;
+  /** Whether the job may not have started on all nodes. */
+  readonly hasRollout: boolean;
+  readonly ran: ReadonlySet<NodeName>;
+  /** The live nodes that match the job's tags. */
+  readonly matching: readonly NodeName[];
+  readonly succeeded: ReadonlySet<NodeName>;
+}
+
+/**
+ * Returns the nodes on which neither the run nor one of its reruns has succeeded. If the job only runs on some of the
+ * nodes that match its tags, a node that is offline is replaced by another matching node.
+ */
+function nodesToRepeat(
+  { cluster }: Pick<Services, 'cluster'>,
+  { most, hasRollout, ran, matching, succeeded }: SeriesNodes,
+): readonly NodeName[] {
+  const hasNotSucceeded = (node: NodeName): boolean => !succeeded.has(node);
+  const failed = [...ran].filter(hasNotSucceeded);
+  if (most === UNLIMITED && !hasRollout) return failed;
+  const others = matching.filter(hasNotSucceeded);
+  if (most === UNLIMITED) return [...new Set([...failed, ...others])];
+  const live = new Set(matchingNodes(cluster.regionMembers(), null));
+  // If retries ran on different nodes than the first attempts, the job has failed on more nodes than it needs. So the
+  // number of nodes is limited.
+  const wanted = Math.max(0, Math.min(hasRollout ? most : failed.length, most - succeeded.size));
+  return [...new Set([...failed.filter((node) => live.has(node)), ...others, ...failed])].slice(0, wanted);
+}
+
+const nodesOf = (executions: readonly ExecutionRecord[]): ReadonlySet<NodeName> =>
+  new Set(executions.map(({ node }) => node));
+
+/** The names of the live nodes with these tags. */
+function matchingNodes(members: readonly ClusterMember[], tags: StringMap | null): readonly NodeName[] {
+  const wanted = parseTags(tags);
+  return members
+    .filter(({ name, tags: own, status }) => status === 'alive' && matchesTags(wanted, tagsWithName(name, own)))
+    .map(({ name }) => name);
+}

@@ -1,0 +1,49 @@
+import { executionId, instantOfMs, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { describeRepetition, endOrStartOf, findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
+import { groupRuns, runId, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { type TriggerSources, triggerOf } from '../runs/run-members.ts';
+
+/** Describes a run that has repeated another one, in the format of the API. Undefined if there is none. */
+export function shownRepetition(sources: TriggerSources, repetition: StoredRun | null) {
+  const last = repetition?.executions.at(-1);
+  if (repetition === null || last === undefined) return undefined;
+  const { job, dueMs, result, group } = repetition;
+  const times = new LocalTimes(zoneOfJob(sources.rules, sources.state.job(job)), dueMs);
+  return {
+    run: runId(group),
+    trigger: triggerOf(sources, last),
+    state: result ?? ('running' as const),
+    execution: executionId(last.stamp, last.node),
+    at: formatInstant(instantOfMs(endOrStartOf(repetition))),
+    text: describeRepetition(repetition, (atMs) => times.at(atMs)),
+  };
+}
+
+/** Formats the member `repeated_by` of a run, with a comma in front. Empty if no run has repeated it. */
+export function repetitionMember(sources: TriggerSources, repetition: StoredRun | null): string {
+  const shown = shownRepetition(sources, repetition);
+  return shown === undefined ? '' : `,"repeated_by":${JSON.stringify(shown)}`;
+}
+
+/** Finds the runs that have repeated earlier runs of a job. */
+export class Repetitions {
+  readonly #sources: TriggerSources;
+  readonly #runs: readonly StoredRun[];
+
+  constructor(sources: TriggerSources, job: JobName) {
+    this.#sources = sources;
+    this.#runs = groupRuns(sources.state.executions(job).filter(({ wiped }) => !wiped));
+  }
+
+  /** Returns the latest run that has repeated the one for this due time. */
+  of(dueMs: WallMs) {
+    return shownRepetition(this.#sources, findRepetition(this.#runs, dueMs, null));
+  }
+
+  /** Returns the member `repeated_by`. With `after`, only runs that started after that one are considered. */
+  member(dueMs: WallMs, after: Stamp | null = null): string {
+    return repetitionMember(this.#sources, findRepetition(this.#runs, dueMs, after));
+  }
+}

@@ -1,0 +1,288 @@
+import { limits } from '../../../src/common/limits.ts';
+import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
+import {
+  count,
+  flag,
+  integer,
+  listOf,
+  nullable,
+  objectOf,
+  oneOf,
+  optional,
+  stringMap,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { selectorSchema } from '../../../src/state/jobs/job-selector.ts';
+import { launchKey } from '../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { LeftOutRuns, RerunPlan } from '../../../src/state/reruns/plan.ts';
+import {
+  isRerunActive,
+  type PlannedStep,
+  type Rerun,
+  type RerunRequest,
+  type RerunStep,
+  rerunCauses,
+  rerunKinds,
+  stepKey,
+  stepStates,
+  stepsPrefix,
+  stoppedReason,
+} from '../../../src/state/reruns/reruns.ts';
+import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
+import { withVisibleNames } from '../jobs/job-selection.ts';
+
+const outcome = { ...oneOf(rerunCauses), description: 'What happened to the original run.' };
+
+/** The part of a rerun that a request can contain too. */
+export const selection = {
+  from: { ...time, description: 'First scheduled time.' },
+  to: { ...time, description: 'Last scheduled time.' },
+  states: listOf(outcome),
+  selector: selectorSchema,
+  skip_recovered: {
+    ...flag,
+    description:
+      'Whether to leave out jobs that have succeeded since the original run, even if that success was for a different scheduled time.',
+  },
+};
+
+export const atOnce = {
+  ...integer(1, limits.maxConcurrentRerunSteps),
+  description: 'Maximum number of concurrent steps.',
+};
+
+const step = {
+  job: text,
+  scheduled_at: time,
+  outcome: optional({ ...outcome, description: `${outcome.description} Only for the kinds rerun and pause.` }),
+  params: { ...stringMap, description: 'The parameters of the original run.' },
+  command: optional(text),
+  env: optional(text),
+  node: optional(text),
+  after: { ...listOf(count), description: 'Positions of the steps that must end before this one starts.' },
+};
+
+const leftOutRuns = listOf(
+  objectOf({
+    job: text,
+    from: time,
+    to: time,
+    runs: count,
+    reason: { ...text, description: 'Why these runs are not repeated, such as `has succeeded since`.' },
+  }),
+);
+
+export const planSchema = objectOf({
+  id: { ...text, description: 'Pass this id to `POST /v1/reruns` to start the plan.' },
+  ...selection,
+  steps: {
+    ...listOf(
+      objectOf({
+        ...step,
+        triggers: { ...listOf(text), description: 'Jobs that start one after the other when this step has succeeded.' },
+      }),
+    ),
+    description: 'The runs to repeat, in order.',
+  },
+  notes: {
+    ...listOf(objectOf({ job: text, message: text })),
+    description: 'Jobs that were changed after the original run. The repeated runs use the current definitions.',
+  },
+  left_out: leftOutRuns,
+});
+
+const progress = {
+  id: count,
+  kind: {
+    ...oneOf(rerunKinds),
+    description:
+      '`rerun`: repeats runs of several jobs. `backfill`: runs a job again for past due times. `plan`: a run that was planned for a later time. `pause`: runs of jobs that were due during a pause. `failed_nodes`: runs a job again on the nodes where its latest run has not succeeded.',
+  },
+  plan: {
+    ...text,
+    description: 'The `id` of the plan, the planned run or the pause. Empty for the other kinds.',
+  },
+  state: oneOf(['running', 'stopping', 'stopped', 'finished']),
+  started_by: { ...text, description: 'Name of the token that started the rerun.' },
+  started_at: time,
+  ended_at: nullable(time),
+  ...selection,
+  at_once: { ...count, description: atOnce.description },
+  first_job: { ...text, description: 'The job of the first step.' },
+  total: { ...count, description: 'Number of steps.' },
+  waiting: count,
+  running: count,
+  succeeded: count,
+  failed: count,
+  cancelled: count,
+};
+
+const steps = listOf(
+  objectOf({
+    ...step,
+    state: oneOf(stepStates),
+    nodes: optional({
+      ...objectOf({ pending: count, succeeded: count, failed: count }),
+      description:
+        'While the step is running: the number of nodes on which it is pending, has succeeded or has failed.',
+    }),
+    launch: {
+      ...nullable(text),
+      description: 'Id of the launch that the step has started, which is the `group` of its executions.',
+    },
+    ended_at: nullable(time),
+    reason: { ...text, description: 'Why the step was cancelled, or has not started on all nodes.' },
+  }),
+);
+
+/** A rerun without its steps. */
+export const rerunSummary = objectOf(progress);
+export const rerunSchema = objectOf({ ...progress, steps });
+export const startedRerun = objectOf({
+  ...progress,
+  steps,
+  left_out: optional({
+    ...leftOutRuns,
+    description: 'Requested runs that are not repeated. Omitted if the rerun had already started.',
+  }),
+});
+
+export const stepsOf = (state: Pick<StateReads, 'list'>, rerun: Rerun): readonly RerunStep[] =>
+  state.list('rerunSteps', stepsPrefix(rerun));
+
+export const firstStepOf = (state: Pick<StateReads, 'get'>, rerun: Rerun): RerunStep | undefined =>
+  state.get('rerunSteps', stepKey(rerun, 0));
+
+const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
+const timeOrNull = (atMs: WallMs | null): string | null => (atMs === null ? null : timeOf(atMs));
+
+const requestFields = ({ fromMs, toMs, causes, selector, skipsRecovered }: RerunRequest) => ({
+  from: timeOf(fromMs),
+  to: timeOf(toMs),
+  states: causes,
+  selector,
+  skip_recovered: skipsRecovered,
+});
+
+const plannedFields = ({ job, scheduledAtMs, cause, input, after }: PlannedStep) => ({
+  job,
+  scheduled_at: timeOf(scheduledAtMs),
+  ...(cause === null ? {} : { outcome: cause }),
+  ...(input ?? { params: {} }),
+  after,
+});
+
+const leftOutFields = ({ job, fromMs, toMs, count, reason }: LeftOutRuns) => ({
+  job,
+  from: timeOf(fromMs),
+  to: timeOf(toMs),
+  runs: count,
+  reason,
+});
+
+export const planJson = (
+  request: RerunRequest,
+  { id, steps, leftOut, triggered, changed }: RerunPlan,
+  mayAccessJob: (job: string) => boolean,
+): ValueOf<typeof planSchema> => ({
+  id,
+  ...requestFields(request),
+  steps: steps.map((step) => ({
+    ...plannedFields(step),
+    triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
+  })),
+  notes: [...changed].map(([job, message]) => ({ job, message })),
+  left_out: leftOut.map(leftOutFields),
+});
+
+function stateOf({ stoppedAtMs, endedAtMs }: Rerun) {
+  if (endedAtMs === null) return stoppedAtMs === null ? 'running' : 'stopping';
+  return stoppedAtMs === null ? 'finished' : 'stopped';
+}
+
+/** Formats a rerun with its progress. If the rerun was stopped, steps that had not started count as cancelled. */
+export function summaryJson(rerun: Rerun, first: RerunStep | undefined): ValueOf<typeof rerunSummary> {
+  const { id, kind, plan, who, request, atOnce, total, running, succeeded, failed, startedAtMs, endedAtMs } = rerun;
+  const left = total - running - succeeded - failed - rerun.cancelled;
+  const isActive = isRerunActive(rerun);
+  return {
+    id,
+    kind,
+    plan,
+    state: stateOf(rerun),
+    started_by: who,
+    started_at: timeOf(startedAtMs),
+    ended_at: timeOrNull(endedAtMs),
+    ...requestFields(request),
+    at_once: atOnce,
+    first_job: first?.planned.job ?? '',
+    total,
+    waiting: isActive ? left : 0,
+    running,
+    succeeded,
+    failed,
+    cancelled: rerun.cancelled + (isActive ? 0 : left),
+  };
+}
+
+/** Returns the progress of a running step on its nodes. */
+function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, group }: RerunStep) {
+  const run = state === 'running' && group !== null ? reads.get('launches', launchKey(planned.job, group)) : undefined;
+  return run === undefined ? {} : { nodes: { pending: run.pending, succeeded: run.succeeded, failed: run.failed } };
+}
+
+/** `leftOut`: requested runs that the rerun doesn't repeat. */
+export function rerunJson(
+  reads: Pick<StateReads, 'get'>,
+  rerun: Rerun,
+  steps: readonly RerunStep[],
+  leftOut?: readonly LeftOutRuns[],
+): ValueOf<typeof startedRerun> {
+  const isActive = isRerunActive(rerun);
+  return {
+    ...summaryJson(rerun, steps[0]),
+    steps: steps.map((step) => {
+      const { planned, state, group, endedAtMs, reason } = step;
+      const wasStopped = state === 'waiting' && !isActive;
+      return {
+        ...plannedFields(planned),
+        state: wasStopped ? 'cancelled' : state,
+        ...nodesOf(reads, step),
+        launch: group === null ? null : String(group),
+        ended_at: timeOrNull(endedAtMs),
+        reason: wasStopped ? stoppedReason : describeNoteReason(reason),
+      };
+    }),
+    ...(leftOut === undefined ? {} : { left_out: leftOut.map(leftOutFields) }),
+  };
+}
+
+/** Limits a rerun to the jobs that the caller may access. Returns null if there are none. */
+export function limitRerun(
+  rerun: Rerun,
+  all: readonly RerunStep[],
+  mayAccessJob: (job: string) => boolean,
+): { readonly rerun: Rerun; readonly steps: readonly RerunStep[] } | null {
+  const visible = [...all.entries()].filter(([, { planned }]) => mayAccessJob(planned.job));
+  if (visible.length === 0) return null;
+  const positions = new Map(visible.map(([at], position) => [at, position]));
+  const steps = visible.map(([, step]) => {
+    const after = step.planned.after.flatMap((other) => positions.get(other) ?? []);
+    return { ...step, planned: { ...step.planned, after } };
+  });
+  const count = (...states: readonly RerunStep['state'][]): number =>
+    steps.filter(({ state }) => states.includes(state)).length;
+  const counts = {
+    total: steps.length,
+    running: count('running'),
+    succeeded: count('succeeded'),
+    failed: count('failed', 'partially_failed'),
+    cancelled: count('cancelled'),
+  };
+  const request = { ...rerun.request, selector: withVisibleNames(rerun.request.selector, mayAccessJob) };
+  return { rerun: { ...rerun, ...counts, request }, steps };
+}

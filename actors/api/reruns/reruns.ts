@@ -1,0 +1,292 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { type JobName, jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import {
+  allOptional,
+  listOf,
+  moment,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
+import { prefixesFor } from '../../../src/state/access/sessions.ts';
+import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { type Planner, planChosenRuns, planRerun, type RerunPlan } from '../../../src/state/reruns/plan.ts';
+import {
+  isRerunActive,
+  type Rerun,
+  type RerunRequest,
+  type RerunStep,
+  rerunKey,
+  rerunKinds,
+} from '../../../src/state/reruns/reruns.ts';
+import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { refuseOverrides } from '../runs/runs.ts';
+import { type Caller, local, mayAccessJob } from '../server/authentication.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { propose, type Reply, route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import {
+  atOnce,
+  firstStepOf,
+  limitRerun,
+  planJson,
+  planSchema,
+  rerunJson,
+  rerunSchema,
+  rerunSummary,
+  selection,
+  startedRerun,
+  stepsOf,
+  summaryJson,
+} from './rerun-json.ts';
+
+const defaultStates = ['failed', 'lost', 'missed'] as const;
+
+/** Which runs to repeat. */
+const wish = {
+  ...objectOf({
+    ...allOptional(selection),
+    from: optional({
+      ...text,
+      description:
+        'A time in RFC 3339, or a time of day in the time zone of the cluster: `01:00` means the last time it was 01:00.',
+    }),
+    to: optional({ ...text, description: 'Default: now.' }),
+    selector: optional(givenSelector),
+    runs: optional({
+      ...listOf(objectOf({ job: text, scheduled_at: moment })),
+      maxItems: limits.rerunSteps,
+      description: 'List of the runs to repeat, instead of a selection. Jobs that are running are left out.',
+      example: '[{"job":"backup","scheduled_at":"2026-12-24T01:00:00Z"}]',
+    }),
+    plan: optional({ ...text, description: 'The `id` of the plan.' }),
+    at_once: optional(atOnce),
+  }),
+  example: '{"from":"01:00","to":"04:20","states":["failed","lost","missed"],"selector":{"owner":"billing"}}',
+};
+type Wish = ValueOf<typeof wish>;
+
+type Planning = Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>;
+
+const showRerunPlan = route('POST /v1/reruns/plan', {
+  id: 'planRerun',
+  summary: 'List the runs that a rerun would repeat, in order, without starting them.',
+  access: 'viewer of their jobs',
+  body: wish,
+  invalid: 'rerun_invalid',
+  answers: { 200: ['The plan.', planSchema] },
+  handle({ body, caller }, services: Planning) {
+    const request = requestIn(body, services);
+    return planned(services, caller, body, request, (plan) =>
+      planJson(request, plan, (job) => mayAccessJob(caller, job)),
+    );
+  },
+});
+
+const startRerun = route('POST /v1/reruns', {
+  id: 'startRerun',
+  summary: 'Start a rerun, which repeats past runs of several jobs.',
+  access: 'runner of their jobs',
+  body: wish,
+  invalid: 'rerun_invalid',
+  answers: {
+    200: ['The rerun was already started by an earlier request.', startedRerun],
+    201: ['The rerun has started.', startedRerun],
+  },
+  errors: ['plan_changed', 'rerun_overlaps', 'limit_reached', 'servers_too_old', ...writeCodes],
+  /** The body contains the ID of the plan that the user has seen, or exactly the runs to repeat. */
+  handle({ body, caller }, services: Planning & Pick<Services, 'writes'>) {
+    const { state, nowMs, writes } = services;
+    const request = requestIn(body, services);
+    if (body.plan === undefined && body.runs === undefined)
+      reject('plan', 'plan must be the id of a plan from POST /v1/reruns/plan');
+    return planned(services, caller, body, request, ({ id: plan, steps, leftOut }) => {
+      const { plan: shown = plan, at_once: atOnce = limits.concurrentRerunSteps } = body;
+      // A client that has received no response may repeat its request. It then gets the rerun that its first request
+      // has started.
+      const known = rerunsOf(state, 'rerun').find((rerun) => rerun.plan === shown && isRerunActive(rerun));
+      if (known !== undefined && mayAccessAll(caller, services, known))
+        return rerunJson(state, known, stepsOf(state, known));
+      if (plan !== shown) refuse('plan_changed');
+      if (steps.length === 0) {
+        const [left] = leftOut;
+        const why = left === undefined ? '' : `: the run of ${left.job} ${left.reason}`;
+        reject('', `the plan contains no runs${why}`);
+      }
+      const who = caller?.name ?? '';
+      const command = { type: 'startRerun', nowNs: wallNsOf(nowMs()), plan, who, request, atOnce, steps } as const;
+      return propose(writes, command, () => {
+        // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this
+        // plan is the new one.
+        const started = rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');
+        return ({ answer }) => answer(rerunJson(state, started, stepsOf(state, started), leftOut), { status: 201 });
+      });
+    });
+  },
+});
+
+/** Plans the rerun, which can take several turns, and then replies with the result of `make`. */
+const planned =
+  <Body>(
+    { state, rules, nowMs, after }: Planning,
+    caller: Caller | null,
+    { runs }: Wish,
+    request: RerunRequest,
+    make: (plan: RerunPlan) => Reply<Body>,
+  ): Reply<Body> =>
+  ({ reply }) => {
+    const planner: Planner = {
+      prefixes: runnablePrefixes(caller ?? local),
+      mayUseInput: (job, input) => refuseOverrides({ caller }, job, input) === null,
+    };
+    const sources = { state, rules, nowMs: nowMs() };
+    const work =
+      runs === undefined ? planRerun(sources, request, planner) : planChosenRuns(sources, timesOf(runs), planner);
+    runInSlices(work, after, (plan) => reply(() => make(typeof plan === 'string' ? reject('', plan) : plan)));
+  };
+
+/**
+ * Returns the prefixes of job names for which the caller may run jobs. A viewer can't run any job, but may see which
+ * runs a rerun would repeat, so the prefixes for viewers are returned instead. The result doesn't depend on the route,
+ * because the plan must still be the same when the rerun starts.
+ */
+function runnablePrefixes(caller: Caller): readonly string[] {
+  const runnable = prefixesFor(caller, 'runner');
+  return runnable.length > 0 ? runnable : prefixesFor(caller, 'viewer');
+}
+
+const rerunsOf = (state: Pick<StateReads, 'list'>, wanted: Rerun['kind'] | 'all'): readonly Rerun[] =>
+  state.list('reruns').filter(({ kind }) => wanted === 'all' || kind === wanted);
+
+const listReruns = route('GET /v1/reruns', {
+  id: 'getReruns',
+  summary: 'List reruns with their progress.',
+  access: 'viewer of their jobs',
+  query: {
+    kind: {
+      ...oneOf([...rerunKinds, 'all']),
+      default: 'rerun',
+      description: 'Only reruns of this kind, or `all`.',
+    },
+  },
+  answers: { 200: ['The reruns, newest first.', listOf(rerunSummary)] },
+  handle:
+    ({ caller, query: { kind } }, services: Pick<Services, 'state' | 'after'>) =>
+    ({ answer }) => {
+      const list = function* (): TimeSliced<readonly ValueOf<typeof rerunSummary>[]> {
+        const shown: ValueOf<typeof rerunSummary>[] = [];
+        for (const rerun of rerunsOf(services.state, kind).toReversed()) {
+          const visible = visibleTo(caller, services, rerun);
+          if (visible !== null)
+            shown.push(summaryJson(visible.rerun, visible.steps?.[0] ?? firstStepOf(services.state, rerun)));
+          yield;
+        }
+        return shown;
+      };
+      runInSlices(list(), services.after, answer);
+    },
+});
+
+const getRerun = route('GET /v1/reruns/:rerun', {
+  id: 'getRerun',
+  summary: 'Get the progress of a rerun, and the result of each step.',
+  access: 'viewer of their jobs',
+  answers: { 200: ['The rerun.', rerunSchema] },
+  errors: ['rerun_not_found'],
+  handle({ path, caller }, services: Pick<Services, 'state'>) {
+    const { rerun, steps } = findRerun(caller, services, path.rerun);
+    return rerunJson(services.state, rerun, steps ?? stepsOf(services.state, rerun));
+  },
+});
+
+const stopRerun = route('DELETE /v1/reruns/:rerun', {
+  id: 'stopRerun',
+  summary: 'Stop a rerun. Runs that have started continue.',
+  access: 'runner of their jobs',
+  answers: { 200: ['The rerun.', rerunSummary] },
+  errors: ['rerun_not_found', ...writeCodes],
+  /** Running steps continue, but no further ones are started. */
+  handle({ path, caller }, services: Pick<Services, 'state' | 'nowMs' | 'writes'>) {
+    const { rerun } = findRerun(caller, services, path.rerun);
+    if (!mayAccessAll(caller, services, rerun))
+      refuse(
+        'not_allowed',
+        `the rerun also includes other jobs, and the token is limited to jobs whose names start with ${caller?.jobs}`,
+      );
+    const { id } = rerun;
+    return propose(services.writes, { type: 'stopRerun', nowNs: wallNsOf(services.nowMs()), id }, () =>
+      summaryJson(services.state.get('reruns', rerunKey(id)) ?? rerun, firstStepOf(services.state, rerun)),
+    );
+  },
+});
+
+export const rerunRoutes = [showRerunPlan, listReruns, startRerun, getRerun, stopRerun];
+
+/** Returns the rerun with this ID as the caller may see it. */
+function findRerun(caller: Caller | null, services: Pick<Services, 'state'>, id: string): VisibleRerun {
+  const rerun = /^[1-9]\d{0,9}$/.test(id) ? services.state.get('reruns', rerunKey(Number(id))) : undefined;
+  return (rerun === undefined ? null : visibleTo(caller, services, rerun)) ?? refuse('rerun_not_found');
+}
+
+/**
+ * Whether the caller may access all jobs of the rerun. The prefix that their names have in common often decides this.
+ * Otherwise, each job is checked.
+ */
+const mayAccessAll = (caller: Caller | null, { state }: Pick<Services, 'state'>, rerun: Rerun): boolean =>
+  mayAccessJob(caller, rerun.jobsPrefix) ||
+  stepsOf(state, rerun).every(({ planned }) => mayAccessJob(caller, planned.job));
+
+/** A rerun that is limited to the jobs that the caller may access. `steps` is only set if some steps are hidden. */
+interface VisibleRerun {
+  readonly rerun: Rerun;
+  readonly steps?: readonly RerunStep[];
+}
+
+/** Returns null if the caller may access none of the jobs. */
+function visibleTo(caller: Caller | null, { state }: Pick<Services, 'state'>, rerun: Rerun): VisibleRerun | null {
+  if (mayAccessJob(caller, rerun.jobsPrefix)) return { rerun };
+  const { jobs, others = [] } = caller ?? local;
+  if (![jobs, ...others].some((prefix) => prefix.startsWith(rerun.jobsPrefix))) return null;
+  return limitRerun(rerun, stepsOf(state, rerun), (job) => mayAccessJob(caller, job));
+}
+
+function requestIn(body: Wish, { rules, nowMs }: Pick<Services, 'rules' | 'nowMs'>): RerunRequest {
+  const { runs, from, to, states: causes = defaultStates, selector = everyJob } = body;
+  const skipsRecovered = body.skip_recovered ?? false;
+  if (runs !== undefined) {
+    if ([from, to, body.states, body.selector, body.skip_recovered].some((one) => one !== undefined))
+      reject('runs', 'runs can only be combined with plan and at_once');
+    const times = [...timesOf(runs).values()];
+    return { fromMs: wallMs(Math.min(...times)), toMs: wallMs(Math.max(...times)), causes, selector, skipsRecovered };
+  }
+  const now = nowMs();
+  const timeIn = (field: string, given = ''): WallMs =>
+    readLocalTime(given, zoneOfJob(rules), now, 'latest') ??
+    reject(
+      field,
+      `${field} must be a time such as "2026-12-24T01:00:00Z", or a time of day such as "01:00", which means the last time it was 01:00`,
+    );
+  const [fromMs, toMs] = [timeIn('from', from), to === undefined ? now : timeIn('to', to)];
+  if (fromMs > toMs)
+    reject(
+      'from',
+      'from must not be later than to. For a time on an earlier day, add the date, such as "2026-12-24T01:00:00Z"',
+    );
+  if (causes.length === 0) reject('states', `states must contain at least one of ${defaultStates.join(', ')}`);
+  return { fromMs, toMs, causes, selector, skipsRecovered };
+}
+
+/** Returns the scheduled time for each job that the user has chosen. */
+function timesOf(runs: NonNullable<Wish['runs']>): ReadonlyMap<JobName, WallMs> {
+  const times = new Map<JobName, WallMs>();
+  for (const { job, scheduled_at: atMs } of runs) {
+    if (times.has(jobName(job))) reject('runs', `runs contains the job ${job} more than once`);
+    times.set(jobName(job), atMs);
+  }
+  return times.size === 0 ? reject('runs', 'runs must contain at least one run') : times;
+}

@@ -1,0 +1,72 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import type { JobName } from '../../../src/common/units.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { isRerunActive, stepsPrefix } from '../../../src/state/reruns/reruns.ts';
+import type { Services } from '../server/services.ts';
+
+/** The work that is running or waiting at the moment. */
+export interface Activity {
+  /** Jobs that are running, or will be started by a rerun. */
+  readonly jobs: ReadonlySet<JobName>;
+  /**
+   * Number of executions that are running (`running`), wait for capacity (`slot`), wait for a retry (`retry`), or wait
+   * for the end of the previous run (`previous`).
+   */
+  readonly counts: Readonly<Record<'running' | 'slot' | 'retry' | 'previous', number>>;
+}
+
+/** Number of jobs to read in one slice. */
+const JOBS_PER_SLICE = 500;
+
+interface Work {
+  readonly running: readonly ExecutionRecord[];
+  readonly waiting: readonly UnplacedWork[];
+}
+
+/**
+ * Finds out which work is running or waiting at the moment, and passes the result to `done`, immediately or later.
+ * `isCounted` decides which jobs are counted.
+ */
+export function readActivity(
+  { state, activeWork, after }: Pick<Services, 'state' | 'activeWork' | 'after'>,
+  isCounted: (job: JobName) => boolean,
+  done: (activity: Activity) => void,
+): void {
+  activeWork.running(({ executions: running }) =>
+    activeWork.waiting(null, (waiting) => runInSlices(activityOf(state, { running, waiting }, isCounted), after, done)),
+  );
+}
+
+function* activityOf(
+  state: Pick<StateReads, 'jobsWith' | 'list'>,
+  { running, waiting }: Work,
+  isCounted: (job: JobName) => boolean,
+): TimeSliced<Activity> {
+  const jobs = new Set<JobName>();
+  for (let after = ''; ; ) {
+    const names = state.jobsWith('launches', after, JOBS_PER_SLICE);
+    for (const name of names) jobs.add(name);
+    if (names.length < JOBS_PER_SLICE) break;
+    after = names.at(-1) ?? '';
+    yield;
+  }
+  for (const rerun of state.list('reruns').filter(isRerunActive)) {
+    for (const step of state.list('rerunSteps', stepsPrefix(rerun)))
+      if (step.state === 'waiting') jobs.add(step.planned.job);
+    yield;
+  }
+  const counts = { running: 0, slot: 0, retry: 0, previous: 0 };
+  for (const [index, work] of [...running, ...waiting].entries()) {
+    const kind = 'waits' in work ? awaitedBy(work) : 'running';
+    if (kind !== null && isCounted(work.job)) counts[kind] += 1;
+    if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+  }
+  return { jobs, counts };
+}
+
+/** Returns what the waiting execution needs before it can start. Null if it only waits until a node has been chosen. */
+function awaitedBy({ waits, reason }: UnplacedWork): 'slot' | 'retry' | 'previous' | null {
+  if (waits === null) return reason === 'retry' ? 'retry' : null;
+  return waits.for === 'queue' || waits.for === 'replace' ? 'previous' : 'slot';
+}

@@ -1,0 +1,183 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices } from '../../../src/common/time-slices.ts';
+import { executionId, instantOfMs, type WallMs } from '../../../src/common/units.ts';
+import {
+  count,
+  flag,
+  listOf,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { criticalPath, type Delay, findDelays, periodOf } from '../../../src/state/runs/chains/chain-delays.ts';
+import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
+import { groupOfRun, runId } from '../../../src/state/runs/runs.ts';
+import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import { mayAccessJob } from '../server/authentication.ts';
+import { refuse } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import { zoneOfTexts } from '../server/time-zone.ts';
+import { shownAttempt } from './next-attempts.ts';
+import { type Chain, type ChainRun, chainStates, readChain } from './read-chain.ts';
+import { runNotFound } from './run-details.ts';
+
+const chainRun = objectOf({
+  run: optional({ ...text, description: 'Id of the run. Omitted if the job has not run.' }),
+  job: text,
+  state: oneOf(chainStates),
+  reason: optional({ ...text, description: 'Why the job has not run, such as `load failed`, or when it is retried.' }),
+  scheduled_at: time,
+  started_at: optional(time),
+  ended_at: optional(time),
+  execution: optional({ ...text, description: 'Id of the last execution.' }),
+  executions: { ...count, description: 'Number of executions, including retries.' },
+  after: { ...listOf(count), description: 'Positions of the runs in this list that have triggered this one.' },
+  repeats: optional({ ...text, description: 'Id of the run that this one has repeated.' }),
+  usual_ms: optional({ ...count, description: 'The usual duration of the job.' }),
+  late_ms: optional({ ...count, description: 'How much later the run started than usual. Omitted if it was on time.' }),
+  delay: optional({ ...text, description: 'What has delayed the run, such as `load took 48 min instead of 10 min`.' }),
+  critical: {
+    ...flag,
+    description: 'Whether the run is on the critical path. These runs determined when the chain ended.',
+  },
+});
+
+const chainSchema = objectOf({
+  answer: { ...text, description: 'How the chain ended, or where it stopped, in one sentence.' },
+  from: time,
+  to: time,
+  complete: { ...flag, description: `False if the chain has more than ${limits.chainRuns} runs.` },
+  runs: {
+    ...listOf(chainRun),
+    description: 'All runs, in the order in which they were triggered, and then the jobs that have not run.',
+  },
+});
+
+const getChain = route('GET /v1/runs/:run/chain', {
+  id: 'getChain',
+  tag: 'executions',
+  summary:
+    'Get the chain to which a run belongs: all runs that triggered each other, what was late and why, and where the chain stopped.',
+  access: 'viewer of their jobs',
+  isQueryStrict: true,
+  query: {
+    timezone: {
+      ...text,
+      description: 'Time zone for `answer`, such as `Europe/Berlin`. Default: the time zone of the first job.',
+    },
+  },
+  answers: { 200: ['The chain.', chainSchema] },
+  errors: ['query_invalid', runNotFound],
+  handle({ path, query: { timezone }, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>) {
+    const group = groupOfRun(path.run);
+    const job = group === null ? undefined : services.state.jobOfRun(group);
+    if (group === null || job === undefined || !mayAccessJob(caller, job)) return refuse(runNotFound);
+    const reading = readChain(services.state, { job, group }, (name) => mayAccessJob(caller, name));
+    return ({ reply }) =>
+      runInSlices(reading, services.after, (chain) =>
+        reply(() => (chain.runs.length === 0 ? refuse(runNotFound) : chainJson(services, chain, timezone))),
+      );
+  },
+});
+
+export const chainRoutes = [getChain];
+
+const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
+
+function chainJson(
+  services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  { runs, isCut }: Chain,
+  timezone: string | undefined,
+): ValueOf<typeof chainSchema> {
+  const nowMs = services.nowMs();
+  const critical = criticalPath(runs, nowMs);
+  const onPath = new Set(critical);
+  const [fromMs, toMs] = periodOf(runs, nowMs);
+  const last = critical.at(-1) ?? 0;
+  const end = { parents: [last], dueMs: toMs, startMs: toMs, endMs: toMs, usualMs: 0 };
+  const delays = findDelays([...runs, end], nowMs);
+  const [first] = runs;
+  const zone = zoneOfTexts(services.rules, timezone, first && services.state.job(first.job));
+  return {
+    answer: answerFor(runs, delays.at(-1) ?? null, new LocalTimes(zone, nowMs).at(toMs - (toMs % 60_000))),
+    ...{ from: timeOf(fromMs), to: timeOf(toMs), complete: !isCut },
+    runs: runs.map((run, at) => runJson(services, runs, run, delays[at] ?? null, onPath.has(at))),
+  };
+}
+
+function runJson(
+  services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  runs: readonly ChainRun[],
+  run: ChainRun,
+  delay: Delay | null,
+  isCritical: boolean,
+): ValueOf<typeof chainRun> {
+  const { group, job, state, dueMs, startMs, endMs, executions, parents, repeats, usualMs } = run;
+  const last = executions.at(-1);
+  const retry = state === 'waiting' ? services.state.waitingWork(job).find((work) => work.group === group) : undefined;
+  const reason = run.reason || (retry === undefined ? '' : (shownAttempt(services, retry)?.text ?? ''));
+  const shownDelay = group === null ? null : delay;
+  return {
+    run: group === null ? undefined : runId(group),
+    job,
+    state,
+    reason: reason === '' ? undefined : reason,
+    scheduled_at: timeOf(dueMs),
+    started_at: startMs === null ? undefined : timeOf(startMs),
+    ended_at: endMs === null ? undefined : timeOf(endMs),
+    execution: last === undefined ? undefined : executionId(last.stamp, last.node),
+    executions: executions.length,
+    after: parents,
+    repeats: repeats === null ? undefined : runId(repeats),
+    usual_ms: usualMs ?? undefined,
+    late_ms: shownDelay?.lateMs,
+    delay: shownDelay === null ? undefined : describeDelay(runs, shownDelay),
+    critical: isCritical,
+  };
+}
+
+function describeDelay(runs: readonly ChainRun[], { run: at, kind, byMs }: Delay): string {
+  const run = runs[at];
+  if (run === undefined) return '';
+  const { job, startMs, endMs, usualMs, repeats } = run;
+  if (repeats !== null && kind === 'wait') return `${job} was repeated ${formatDuration(byMs)} after it had failed`;
+  if (kind === 'wait') return `${job} waited ${formatDuration(byMs)} before it started`;
+  const tookMs = (usualMs ?? 0) + byMs;
+  const verb = startMs !== null && endMs === null ? 'has been running for' : 'took';
+  return `${job} ${verb} ${formatDuration(tookMs)} instead of ${formatDuration(usualMs ?? 0)}`;
+}
+
+/** Maximum number of jobs that the answer names. */
+const namedJobs = 3;
+
+function answerFor(runs: readonly ChainRun[], delay: Delay | null, endText: string): string {
+  const jobsWith = (...states: readonly ChainRun['state'][]): readonly string[] => [
+    ...new Set(runs.filter(({ state }) => states.includes(state)).map(({ job }) => job)),
+  ];
+  const repeated = new Set(runs.map(({ repeats }) => repeats));
+  const failed = runs.filter(({ group, state }) => isBad(state) && !repeated.has(group));
+  const [idle, active] = [jobsWith('not_started', 'skipped', 'missed'), jobsWith('running')];
+  const waiting = jobsWith('waiting');
+  const sentences = [
+    ...failed.slice(0, namedJobs).map(({ job, state }) => `${job} ${endWords[state as keyof typeof endWords]}`),
+    ...(failed.length > namedJobs ? [`${failed.length - namedJobs} more runs did not succeed`] : []),
+    ...(idle.length === 0 ? [] : [`${listed(idle)} did not run`]),
+    ...(active.length === 0 ? [] : [`${listed(active)} ${active.length === 1 ? 'is' : 'are'} running`]),
+    ...(waiting.length === 0 ? [] : [`${listed(waiting)} ${waiting.length === 1 ? 'is' : 'are'} waiting`]),
+  ];
+  if (sentences.length > 0) return `${sentences.join('. ')}.`;
+  const late =
+    delay === null ? '' : `, ${formatDuration(delay.lateMs)} later than usual, because ${describeDelay(runs, delay)}`;
+  return `Finished at ${endText}${late}.`;
+}
+
+const isBad = (state: ChainRun['state']): boolean =>
+  ['failed', 'partially_failed', 'lost', 'stopped', 'replaced'].includes(state);
+
+const listed = (jobs: readonly string[]): string =>
+  jobs.length > namedJobs ? `${jobs.length} jobs` : jobs.join(', ').replace(/, ([^,]*)$/, ' and $1');

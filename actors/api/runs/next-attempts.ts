@@ -1,0 +1,47 @@
+import { instantOfMs, type JobName } from '../../../src/common/units.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/jobs/records.ts';
+import {
+  describeNextAttempt,
+  isNextAttempt,
+  nextAttemptOf,
+} from '../../../src/state/runs/explanations/next-attempt.ts';
+import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import type { Services } from '../server/services.ts';
+
+type Sources = Pick<Services, 'state' | 'rules' | 'nowMs'>;
+
+/** A retry that is still to come, in the format of the API. */
+interface ShownAttempt {
+  readonly attempt: number;
+  readonly attempts: number;
+  readonly at: string;
+  /** For example `failed, attempt 2 of 3 at 14:16`, in the time zone of the job. */
+  readonly text: string;
+}
+
+/** Returns the retry for which this work waits. Null if it waits for something else. */
+export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWork): ShownAttempt | null {
+  const job = state.job(work.job);
+  const next = nextAttemptOf(work, job, nowMs());
+  if (next === null) return null;
+  const times = new LocalTimes(zoneOfJob(rules, job), nowMs());
+  const text = describeNextAttempt(next, (atMs) => times.at(atMs));
+  return { attempt: next.attempt, attempts: next.attempts, at: formatInstant(instantOfMs(next.atMs)), text };
+}
+
+/**
+ * Returns a function that formats the member `next_attempt` of an execution, with a comma in front. Its result is empty if
+ * the execution isn't retried.
+ */
+export function nextAttemptMembers(sources: Sources): (execution: ExecutionRecord) => string {
+  const waiting = new Map<JobName, readonly UnplacedWork[]>();
+  return (execution) => {
+    if (execution.outcome !== 'failed') return '';
+    const known = waiting.get(execution.job) ?? sources.state.waitingWork(execution.job);
+    waiting.set(execution.job, known);
+    const work = known.find((one) => isNextAttempt(one, execution));
+    const next = work === undefined ? null : shownAttempt(sources, work);
+    return next === null ? '' : `,"next_attempt":${JSON.stringify(next)}`;
+  };
+}

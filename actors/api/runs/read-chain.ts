@@ -1,0 +1,280 @@
+import { limits } from '../../../src/common/limits.ts';
+import type { TimeSliced } from '../../../src/common/time-slices.ts';
+import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
+import {
+  type ExecutionRecord,
+  type JobRecord,
+  type LaunchRef,
+  launchKey,
+  type OpenLaunch,
+  type StartedBy,
+} from '../../../src/state/jobs/records.ts';
+import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
+import { awaitedParents, followsStatus, parentsOf } from '../../../src/state/runs/chains/after.ts';
+import type { ChainTimes } from '../../../src/state/runs/chains/chain-delays.ts';
+import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
+import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
+import { type RunResult, resultOf, resultOfNote, statusOfResult } from '../../../src/state/runs/run-results.ts';
+import { groupRuns, isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { runStates } from '../server/query.ts';
+import { usualDurations } from './execution-texts.ts';
+
+export const chainStates = [...runStates, 'not_started'] as const;
+export type ChainState = (typeof chainStates)[number];
+
+/** A run of a chain, or a job of the chain that hasn't run. */
+export interface ChainRun extends ChainTimes {
+  readonly job: JobName;
+  /** Null if the job hasn't run. */
+  readonly group: Stamp | null;
+  readonly state: ChainState;
+  readonly executions: readonly ExecutionRecord[];
+  /** The earlier run that this one has repeated. Null if it is not a rerun. */
+  readonly repeats: Stamp | null;
+  /** Why the job hasn't run, such as `load failed`. Empty if it has. */
+  readonly reason: string;
+}
+
+export interface Chain {
+  /** The runs in the order in which they were triggered, and then the jobs that haven't run. */
+  readonly runs: readonly ChainRun[];
+  /** Whether there were too many runs to read all of them. */
+  readonly isCut: boolean;
+}
+
+/** Number of runs to read in one slice, which takes a few milliseconds. */
+const RUNS_PER_SLICE = 20;
+
+type Reads = Pick<
+  StateReads,
+  'scan' | 'get' | 'list' | 'job' | 'jobOfRun' | 'notes' | 'executions' | 'latestExecutions'
+>;
+
+interface FoundRun extends LaunchRef {
+  readonly dueMs: WallMs;
+  readonly executions: readonly ExecutionRecord[];
+  readonly result: RunResult | null;
+  /** The runs that have triggered this one, and the run that it has repeated. */
+  readonly before: readonly Stamp[];
+  readonly repeats: Stamp | null;
+}
+
+/** A job that runs after another one, and the run that may have triggered it. */
+interface Follower {
+  readonly child: JobName;
+  readonly after: LaunchRef;
+}
+
+/** Finds all runs that have triggered a run, that it has triggered, and that are otherwise connected to it. */
+class ChainSearch {
+  readonly #state: Reads;
+  readonly #isVisible: (job: JobName) => boolean;
+  /** Runs to read, and jobs whose runs may follow them. */
+  readonly #open: (LaunchRef | Follower)[];
+  readonly #seen: Set<Stamp>;
+  readonly #followers = new Map<JobName, readonly JobName[]>();
+  readonly found = new Map<Stamp, FoundRun>();
+  /** The jobs that one of the runs would have triggered, but that were skipped. */
+  readonly skipped = new Map<JobName, { readonly by: Stamp; readonly state: ChainState; readonly reason: string }>();
+
+  constructor(state: Reads, first: LaunchRef, isVisible: (job: JobName) => boolean) {
+    this.#state = state;
+    this.#isVisible = isVisible;
+    this.#open = [first];
+    this.#seen = new Set([first.group]);
+  }
+
+  /** Returns false if there are too many runs. */
+  *run(): TimeSliced<boolean> {
+    for (let read = 1; this.#open.length > 0; read += 1) {
+      if (this.found.size >= limits.chainRuns) return false;
+      const next = this.#open.shift();
+      if (next !== undefined && 'child' in next) this.#addFollower(next);
+      else if (next !== undefined) this.#read(next);
+      if (read % RUNS_PER_SLICE === 0) yield;
+    }
+    return true;
+  }
+
+  /** Returns the jobs that run after a job. */
+  followersOf(job: JobName): readonly JobName[] {
+    const known = this.#followers.get(job);
+    if (known !== undefined) return known;
+    const followers = (this.#state.job(job)?.dependentJobs ?? []).map(jobName);
+    this.#followers.set(job, followers);
+    return followers;
+  }
+
+  #add(ref: LaunchRef): void {
+    if (this.#seen.has(ref.group) || !this.#isVisible(ref.job)) return;
+    this.#seen.add(ref.group);
+    this.#open.push(ref);
+  }
+
+  #read({ job, group }: LaunchRef): void {
+    const executions = this.#executionsOf(job, group);
+    const launch: OpenLaunch | undefined = this.#state.get('launches', launchKey(job, group));
+    const begun = executions[0] ?? launch;
+    if (begun === undefined) return;
+    const { cause, startedBy, scheduledAtMs: dueMs } = begun;
+    // A failed execution may still be retried.
+    const result = launch === undefined ? resultOf(executions) : null;
+    const parents = startedBy?.parents ?? [];
+    for (const parent of parents) {
+      // The job may have been renamed since then.
+      const name = this.#state.jobOfRun(parent.group);
+      if (name !== undefined) this.#add({ job: name, group: parent.group });
+    }
+    const isRepeating = isRepetition({ job, group, dueMs, cause, startedBy });
+    const repeated = isRepeating ? this.#runsFor(job, dueMs).findLast((run) => run.group < group) : undefined;
+    const isFailed = result !== null && result !== 'succeeded';
+    const repetition = isFailed
+      ? this.#runsFor(job, dueMs).find((run) => run.group > group && isRepetition(run))
+      : undefined;
+    for (const other of [repeated, repetition]) if (other !== undefined) this.#add(other);
+    const repeats = repeated?.group ?? null;
+    const before = [...parents.map((parent) => parent.group), ...(repeats === null ? [] : [repeats])];
+    this.found.set(group, { job, group, dueMs, executions, result, before, repeats });
+    for (const child of this.followersOf(job)) this.#open.push({ child, after: { job, group } });
+  }
+
+  /** Returns all runs of a job for the same due time, oldest first. This includes runs that haven't started yet. */
+  #runsFor(job: JobName, dueMs: WallMs): readonly Omit<StoredRun, 'executions' | 'result'>[] {
+    const stored = groupRuns(this.#state.executions(job).filter(({ wiped }) => !wiped));
+    const waiting = this.#state
+      .list('launches', `${job}\0`)
+      .filter(({ group }) => stored.every((run) => run.group !== group))
+      .map(({ group, scheduledAtMs, cause, startedBy }) => ({ job, group, dueMs: scheduledAtMs, cause, startedBy }));
+    return [...stored, ...waiting].filter((run) => run.dueMs === dueMs);
+  }
+
+  #executionsOf(job: JobName, group: Stamp): readonly ExecutionRecord[] {
+    const executions: ExecutionRecord[] = [];
+    let others = 0;
+    const visit = (_: string, record: ExecutionRecord): boolean => {
+      if (record.group !== group) others += 1;
+      else if (!record.wiped) executions.push(record);
+      // Runs of the same job can overlap, so their executions can be stored between the retries of this one.
+      return others < SEARCHED_FOR_RETRIES;
+    };
+    this.#state.scan('executions', `${job}\0`, visit, `${job}\0${group}`);
+    return executions;
+  }
+
+  /** Finds the run of a child that this run has triggered. */
+  #addFollower({ child, after: { group } }: Follower): void {
+    if (!this.#isVisible(child)) return;
+    const isTriggered = ({ startedBy }: { readonly startedBy?: StartedBy | undefined }): boolean =>
+      startedBy?.parents?.some((parent) => parent.group === group) === true;
+    let left: number = limits.searchedFollowers;
+    let found: LaunchRef | undefined;
+    const visit = (_: string, record: ExecutionRecord): boolean => {
+      if (isTriggered(record)) found = record;
+      left -= 1;
+      return found === undefined && left > 0;
+    };
+    this.#state.scan('executions', `${child}\0`, visit, `${child}\0${group}`);
+    found ??= this.#state.list('launches', `${child}\0`).find(isTriggered);
+    if (found !== undefined) {
+      this.#add(found);
+      return;
+    }
+    const note = this.#state.notes(child).find(isTriggered);
+    if (note !== undefined)
+      this.skipped.set(child, { by: group, state: resultOfNote(note), reason: describeReason(note.reason) });
+  }
+}
+
+/** Number of executions of other runs that are read while searching for the retries of a run. */
+const SEARCHED_FOR_RETRIES = 8;
+
+/** Reads the chain to which a run belongs. Empty if the run is no longer stored. */
+export function* readChain(state: Reads, first: LaunchRef, isVisible: (job: JobName) => boolean): TimeSliced<Chain> {
+  const search = new ChainSearch(state, first, isVisible);
+  const isComplete = yield* search.run();
+  const usualMs = usualDurations(state);
+  const found = [...search.found.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
+  const positions = new Map(found.map(({ group }, at) => [group, at]));
+  const runs: ChainRun[] = [];
+  for (const run of found) {
+    runs.push(withTimes(run, positions, usualMs(run.job)));
+    if (runs.length % RUNS_PER_SLICE === 0) yield;
+  }
+  yield* addIdleJobs(state, runs, search, positions, isVisible);
+  return { runs, isCut: !isComplete };
+}
+
+function withTimes(
+  { job, group, dueMs, executions, result, before, repeats }: FoundRun,
+  positions: ReadonlyMap<Stamp, number>,
+  usualMs: number | null,
+): ChainRun {
+  const starts = executions.map((one) => wallMsOf(startNs(one)));
+  const ends = executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
+  return {
+    ...{ job, group, executions, repeats, usualMs, reason: '' },
+    // A run that repeats another one has the same due time.
+    dueMs: repeats === null ? dueMs : wallMsOf(wallNs(group)),
+    parents: before.flatMap((parent) => positions.get(parent) ?? []),
+    startMs: starts.length === 0 ? null : wallMs(Math.min(...starts)),
+    endMs: result === null || ends.length === 0 ? null : wallMs(Math.max(...ends)),
+    state: result ?? (executions.some(({ outcome }) => outcome === 'running') ? 'running' : 'waiting'),
+  };
+}
+
+/** Adds the jobs that should have followed these runs, but haven't run, and the jobs that follow them. */
+function* addIdleJobs(
+  state: Reads,
+  runs: ChainRun[],
+  search: ChainSearch,
+  positions: ReadonlyMap<Stamp, number>,
+  isVisible: (job: JobName) => boolean,
+): TimeSliced<void> {
+  const present = new Set(runs.map(({ job }) => job));
+  const repeated = new Set(runs.map(({ repeats }) => repeats));
+  // The list grows while it is iterated, so this also visits the jobs that follow the added ones.
+  for (const [at, run] of runs.entries()) {
+    if (at % RUNS_PER_SLICE === RUNS_PER_SLICE - 1) yield;
+    if (run.group !== null && repeated.has(run.group)) continue;
+    for (const name of search.followersOf(run.job)) {
+      const child = present.has(name) || !isVisible(name) ? undefined : state.job(name);
+      if (child === undefined) continue;
+      if (runs.length >= limits.chainRuns) return;
+      const known = search.skipped.get(child.name);
+      const idle = known ?? (parentsOf(child).includes(run.job) ? whyIdle(child, run) : null);
+      if (idle === null) continue;
+      present.add(child.name);
+      const by = known === undefined ? at : (positions.get(known.by) ?? at);
+      const times = { startMs: null, endMs: null, usualMs: null, dueMs: run.dueMs, parents: [by] };
+      runs.push({
+        ...{ job: child.name, group: null, executions: [], repeats: null, ...times },
+        ...{ state: idle.state, reason: idle.reason },
+      });
+    }
+  }
+}
+
+/** Returns why a job hasn't run after its parent. Null if it didn't have to, or if the reason isn't known. */
+function whyIdle(
+  child: JobRecord,
+  { job, group, state, endMs }: ChainRun,
+): { readonly state: ChainState; readonly reason: string } | null {
+  // The job may have been added to the chain later.
+  if (endMs !== null && child.effectiveFromMs > endMs) return null;
+  const awaitsFailure = child.after?.on === 'failure';
+  switch (state) {
+    case 'running':
+    case 'waiting':
+      return awaitsFailure ? null : { state: 'waiting', reason: `waits for ${job}` };
+    case 'skipped':
+    case 'missed':
+    case 'not_started':
+      return awaitsFailure ? null : { state: 'not_started', reason: `${job} did not run` };
+    default: {
+      if (!followsStatus(child, statusOfResult(state)))
+        return state === 'succeeded' ? null : { state: 'not_started', reason: `${job} ${endWords[state]}` };
+      const awaited = child.parentEnds.some((end) => end.group === group) ? awaitedParents(child) : null;
+      return awaited === null ? null : { state: 'waiting', reason: `waits for ${awaited.jobs.join(' and ')}` };
+    }
+  }
+}

@@ -1,0 +1,80 @@
+import { type WallMs, wallMs } from '../../../../src/common/units.ts';
+import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import { isTrial } from '../../../../src/state/runs/history/outcomes.ts';
+import { resultOfNote } from '../../../../src/state/runs/run-results.ts';
+import type { runResults } from '../../server/query.ts';
+
+/** A period from the first time (inclusive) to the second (exclusive). */
+export interface Period {
+  readonly fromMs: WallMs;
+  readonly toMs: WallMs;
+}
+
+export type RunResult = (typeof runResults)[number];
+
+/**
+ * Returns how the runs for a range of due times ended. Returns null if the range is only additional information: that
+ * the runs had to wait, or that they were repeated.
+ */
+export function resultOf({ kind, reason }: OutcomeRange): RunResult | null {
+  switch (kind) {
+    case 'skipped':
+      return resultOfNote({ kind, reason });
+    case 'replaced':
+      return 'stopped';
+    case 'waited':
+    case 'repeated':
+      return null;
+    default:
+      return kind;
+  }
+}
+
+type Failure = 'failed' | 'partially_failed' | 'lost';
+
+export const isFailure = (result: RunResult): result is Failure =>
+  result === 'failed' || result === 'partially_failed' || result === 'lost';
+
+/**
+ * Whether the result is a problem that somebody has to fix. Runs that were stopped or skipped on purpose don't count.
+ */
+export const isProblem = (result: RunResult): result is Failure | 'missed' => isFailure(result) || result === 'missed';
+
+/** Returns why the runs in a range were stopped, missed or skipped. Empty for other results. */
+export function reasonOf({ kind, reason }: OutcomeRange): string {
+  if (isTrial({ reason })) return 'had a different command or environment than the job';
+  if (kind === 'stopped') return 'stopped by a user';
+  return kind === 'replaced' ? 'replaced by a newer run' : reason;
+}
+
+/**
+ * Returns the average interval between the due times of a range. The functions in this file use it as if all intervals
+ * were equal.
+ */
+const stepOf = ({ firstMs, lastMs, count }: OutcomeRange): number =>
+  count === 1 ? 1 : (lastMs - firstMs) / (count - 1);
+
+const timeAt = (range: OutcomeRange, index: number): WallMs =>
+  index === range.count - 1 ? range.lastMs : wallMs(Math.round(range.firstMs + index * stepOf(range)));
+
+/** Returns how many due times of the range are before `atMs`. */
+function countBefore(range: OutcomeRange, atMs: WallMs): number {
+  if (atMs <= range.firstMs) return 0;
+  if (atMs > range.lastMs) return range.count;
+  return Math.min(range.count, Math.ceil((atMs - range.firstMs) / stepOf(range)));
+}
+
+export const countIn = (range: OutcomeRange, { fromMs, toMs }: Period): number =>
+  countBefore(range, toMs) - countBefore(range, fromMs);
+
+/** Returns the due times in the period, latest first. */
+export function* timesIn(range: OutcomeRange, { fromMs, toMs }: Period): Generator<WallMs> {
+  const first = countBefore(range, fromMs);
+  for (let index = countBefore(range, toMs) - 1; index >= first; index -= 1) yield timeAt(range, index);
+}
+
+/** Returns the first due time of the range after `atMs`. Null if there is none. */
+export function firstAfter(range: OutcomeRange, atMs: WallMs): WallMs | null {
+  const index = countBefore(range, wallMs(atMs + 1));
+  return index === range.count ? null : timeAt(range, index);
+}

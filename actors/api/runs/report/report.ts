@@ -1,0 +1,341 @@
+import { limits } from '../../../../src/common/limits.ts';
+import type { TimeSliced } from '../../../../src/common/time-slices.ts';
+import { type JobName, jobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
+import type { StateReads } from '../../../../src/state/machine/reads.ts';
+import { includesTime, type OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import { isTrial, type OutcomeRecord } from '../../../../src/state/runs/history/outcomes.ts';
+import { exactRanges } from '../../../../src/state/schedules/exact-ranges.ts';
+import type { IndexedJob, JobIndex } from '../../jobs/job-index/job-index.ts';
+import type { runStatuses } from '../../server/query.ts';
+import {
+  countIn,
+  firstAfter,
+  isFailure,
+  isProblem,
+  type Period,
+  type RunResult,
+  reasonOf,
+  resultOf,
+  timesIn,
+} from './due-times.ts';
+
+export interface ReportQuery extends Period {
+  /** Only jobs of this owner. Empty for all. */
+  readonly owner: string;
+  /** Only jobs whose names start with this text. */
+  readonly prefix: string;
+}
+
+export type RunStatus = (typeof runStatuses)[number];
+
+export interface ReportedRun {
+  readonly job: JobName;
+  readonly owner: string;
+  /** When the run was due, or when a user or another job started it. */
+  readonly atMs: WallMs;
+  readonly result: RunResult;
+  readonly status: RunStatus;
+  /** Why the run was stopped, missed or skipped. */
+  readonly reason: string;
+}
+
+/** A job that had failed or missed runs in the period. */
+export interface TroubledJob {
+  readonly job: JobName;
+  readonly owner: string;
+  readonly status: 'failed' | 'missed' | 'recovered';
+  /** The result of the last failed or missed run, and the reason for this result. */
+  readonly result: RunResult;
+  readonly reason: string;
+  readonly firstMs: WallMs;
+  readonly lastMs: WallMs;
+  readonly runs: number;
+  /** The due time of the first successful run after the failures. Null if the job has not recovered. */
+  readonly recoveredMs: WallMs | null;
+}
+
+/** Number of runs of a team, and number of its jobs with each status. */
+export interface TeamTotals {
+  runs: number;
+  failed: number;
+  missed: number;
+  recovered: number;
+}
+
+export interface RunReport {
+  readonly stepMs: number;
+  /** The number of runs in each step. */
+  readonly steps: readonly StepTotals[];
+  /**
+   * Number of finished runs in the week before the period.
+   */
+  readonly before: { readonly succeeded: number; readonly failed: number };
+  readonly teams: ReadonlyMap<string, TeamTotals>;
+  readonly jobs: readonly TroubledJob[];
+  /** The latest runs with each status, latest first. There are at most `limits.listedLaunches` of each. */
+  readonly runs: ReadonlyMap<RunStatus, readonly ReportedRun[]>;
+  /** Number of jobs that have run so often that some results in this period are no longer stored. */
+  readonly incompleteJobs: number;
+}
+
+export interface StepTotals {
+  succeeded: number;
+  /** Including lost runs. */
+  failed: number;
+  lost: number;
+  stopped: number;
+  missed: number;
+  skipped: number;
+}
+
+/** Number of records to read in one slice, which takes a few milliseconds. */
+const OUTCOMES_PER_SLICE = 250;
+
+const MINUTE_MS = 60_000;
+const WEEK_MS = 7 * 86_400_000;
+const stepMinutes = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1_440];
+const MOST_STEPS = 48;
+
+/** Returns the length of the shortest step that divides the period into at most 48 steps. */
+const stepFor = ({ fromMs, toMs }: Period): number =>
+  MINUTE_MS * (stepMinutes.find((minutes) => (toMs - fromMs) / (minutes * MINUTE_MS) <= MOST_STEPS) ?? 1_440);
+
+type State = Pick<StateReads, 'list' | 'scan'>;
+
+interface Sources {
+  readonly state: State;
+  readonly rules: Pick<JobRules, 'dueTimes'>;
+}
+
+/**
+ * Finds out how all runs in a period ended. The results are stored compactly for a week, so a million runs can be counted
+ * quickly.
+ */
+export function* reportRuns({ state, rules }: Sources, index: JobIndex, query: ReportQuery): TimeSliced<RunReport> {
+  const builder = new ReportBuilder(query);
+  let isFirst = true;
+  const { owner, prefix } = query;
+  for (const outcomes of owner === '' ? outcomesByJob(state, prefix) : outcomesOf(state, index.ownedBy(owner))) {
+    if (!isFirst) yield;
+    isFirst = false;
+    for (const [name, records] of outcomes) {
+      if (!name.startsWith(prefix)) continue;
+      const ranges = records.flatMap((record) => record.ranges);
+      builder.add(name, index.find(name), exactRanges(rules, name, ranges, query));
+      // Computing the due times of a long outage can take a few milliseconds.
+      if (ranges.some(({ schedule }) => schedule !== undefined)) yield;
+      // Only the latest records of each job are stored.
+      const isCut = records.some(({ ordinal }) => ordinal > limits.outcomeRecordsPerJob);
+      if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
+    }
+  }
+  return builder.finish();
+}
+
+type JobOutcomes = readonly [job: JobName, records: readonly OutcomeRecord[]];
+
+/**
+ * Reads the outcomes of all jobs whose names start with the prefix. Returns them in several lists of limited length.
+ */
+function* outcomesByJob(state: State, prefix: string): Generator<readonly JobOutcomes[], void> {
+  let current: readonly [JobName, OutcomeRecord[]] | undefined;
+  for (let from: string | undefined = prefix; from !== undefined; ) {
+    const records: (readonly [key: string, record: OutcomeRecord])[] = [];
+    const add = (key: string, record: OutcomeRecord): boolean =>
+      key.startsWith(prefix) && records.push([key, record]) <= OUTCOMES_PER_SLICE;
+    state.scan('outcomes', '', add, from);
+    const next = records.length > OUTCOMES_PER_SLICE ? records.pop() : undefined;
+    const complete: JobOutcomes[] = [];
+    for (const [key, record] of records) {
+      const name = jobName(key.slice(0, key.indexOf('\0')));
+      // The outcomes of a job that runs often are stored in several records.
+      if (current?.[0] === name) current[1].push(record);
+      else {
+        if (current !== undefined) complete.push(current);
+        current = [name, [record]];
+      }
+    }
+    if (next === undefined && current !== undefined) complete.push(current);
+    yield complete;
+    from = next?.[0];
+  }
+}
+
+/**
+ * Reads the outcomes of certain jobs. If there are only a few, this is faster than reading the outcomes of all jobs.
+ */
+function* outcomesOf(state: State, names: readonly JobName[]): Generator<readonly JobOutcomes[], void> {
+  for (let first = 0; first < names.length; first += OUTCOMES_PER_SLICE) {
+    yield names.slice(first, first + OUTCOMES_PER_SLICE).flatMap((name) => {
+      const records = state.list('outcomes', `${name}\0`);
+      return records.length === 0 ? [] : [[name, records] as const];
+    });
+  }
+}
+
+const noRuns: Readonly<StepTotals> = { succeeded: 0, failed: 0, lost: 0, stopped: 0, missed: 0, skipped: 0 };
+
+class ReportBuilder {
+  incompleteJobs = 0;
+  readonly #query: ReportQuery;
+  readonly #weekBefore: Period;
+  readonly #stepMs: number;
+  readonly #steps: readonly StepTotals[];
+  readonly #before = { succeeded: 0, failed: 0 };
+  readonly #teams = new Map<string, TeamTotals>();
+  readonly #jobs: TroubledJob[] = [];
+  readonly #runs = new Map<RunStatus, LatestRuns>();
+
+  constructor(query: ReportQuery) {
+    this.#query = query;
+    this.#weekBefore = { fromMs: wallMs(query.fromMs - WEEK_MS), toMs: query.fromMs };
+    this.#stepMs = stepFor(query);
+    const length = Math.ceil((query.toMs - query.fromMs) / this.#stepMs);
+    this.#steps = Array.from({ length }, () => ({ ...noRuns }));
+  }
+
+  finish(): RunReport {
+    return {
+      stepMs: this.#stepMs,
+      steps: this.#steps,
+      before: this.#before,
+      teams: this.#teams,
+      jobs: this.#jobs,
+      runs: new Map([...this.#runs].map(([status, runs]) => [status, runs.finish()])),
+      incompleteJobs: this.incompleteJobs,
+    };
+  }
+
+  /** `job` is undefined if the job was deleted. Its runs are listed, but nobody has to solve its problems any more. */
+  add(name: JobName, job: IndexedJob | undefined, ranges: readonly OutcomeRange[]): void {
+    const owner = job?.owner ?? '';
+    const successes = ranges.filter((range) => range.kind === 'succeeded' && !isTrial(range));
+    const repetitions = ranges.filter(({ kind }) => kind === 'repeated');
+    // If a failed run was repeated successfully, the job has recovered from all failures up to then.
+    const successMs = Math.max(
+      0,
+      ...successes.map(({ lastMs }) => lastMs),
+      ...repetitions.map(({ lastMs }) => lastMs + 1),
+    );
+    const team = this.#teams.get(owner) ?? { runs: 0, failed: 0, missed: 0, recovered: 0 };
+    const troubles: { failed?: Trouble; missed?: Trouble } = {};
+    let isActive = false;
+    for (const range of ranges) {
+      const result = resultOf(range);
+      if (result === null) continue;
+      const before = countIn(range, this.#weekBefore);
+      if (result === 'succeeded') this.#before.succeeded += before;
+      else if (isFailure(result)) this.#before.failed += before;
+      const count = countIn(range, this.#query);
+      if (count === 0) continue;
+      if (result !== 'skipped') isActive = true;
+      this.#countSteps(range, result);
+      if (result === 'succeeded' || isFailure(result)) team.runs += count;
+      if (isProblem(result) && !isTrial(range) && job !== undefined) {
+        const kind = result === 'missed' ? 'missed' : 'failed';
+        troubles[kind] ??= new Trouble();
+        troubles[kind].add(range, result, this.#query);
+      }
+      this.#list({ job: name, owner, result, reason: reasonOf(range) }, range, successMs);
+    }
+    if (!isActive) return;
+    this.#teams.set(owner, team);
+    for (const [kind, trouble] of Object.entries(troubles)) {
+      const { last, ...found } = trouble.summary;
+      if (last === null) continue;
+      const later = successes.map((range) => firstAfter(range, found.lastMs)).filter((atMs) => atMs !== null);
+      const isRepeated = repetitions.some((range) => includesTime(range, found.lastMs));
+      const recoveries = isRepeated ? [found.lastMs] : later;
+      const hasRecovered = recoveries.length > 0;
+      // A job that has succeeded since the missed run doesn't need to be run again.
+      if (hasRecovered && kind === 'missed') continue;
+      const status = hasRecovered ? 'recovered' : kind === 'missed' ? 'missed' : 'failed';
+      const recoveredMs = hasRecovered ? wallMs(Math.min(...recoveries)) : null;
+      team[status] += 1;
+      this.#jobs.push({ job: name, owner, status, ...last, ...found, recoveredMs });
+    }
+  }
+
+  /**
+   * Adds the latest runs of a range to the lists of runs by status. `successMs`: when the job last succeeded. Failed
+   * runs before that time count as recovered.
+   */
+  #list(run: Omit<ReportedRun, 'atMs' | 'status'>, range: OutcomeRange, successMs: number): void {
+    const { fromMs, toMs } = this.#query;
+    const add = (status: RunStatus, period: Period): void => {
+      const runs = this.#runs.get(status) ?? new LatestRuns();
+      this.#runs.set(status, runs);
+      runs.add(range, period, (atMs) => ({ ...run, atMs, status }));
+    };
+    if (!isFailure(run.result)) {
+      add(run.result, this.#query);
+      return;
+    }
+    const recoveredMs = wallMs(Math.max(fromMs, Math.min(toMs, successMs)));
+    add('recovered', { fromMs, toMs: recoveredMs });
+    add('failed', { fromMs: recoveredMs, toMs });
+  }
+
+  #countSteps(range: OutcomeRange, result: RunResult): void {
+    const { fromMs, toMs } = this.#query;
+    const kind = isFailure(result) ? 'failed' : result;
+    const first = Math.max(0, Math.floor((range.firstMs - fromMs) / this.#stepMs));
+    for (let at = first; at < this.#steps.length; at += 1) {
+      const startMs = wallMs(fromMs + at * this.#stepMs);
+      if (startMs > range.lastMs) return;
+      const step = this.#steps[at];
+      const end = wallMs(Math.min(toMs, startMs + this.#stepMs));
+      if (step === undefined) return;
+      const count = countIn(range, { fromMs: startMs, toMs: end });
+      step[kind] += count;
+      if (result === 'lost') step.lost += count;
+    }
+  }
+}
+
+/** The failed and missed runs of a job. */
+class Trouble {
+  #last: Pick<TroubledJob, 'result' | 'reason'> | null = null;
+  #firstMs = Number.POSITIVE_INFINITY;
+  #lastMs = 0;
+  #runs = 0;
+
+  add(range: OutcomeRange, result: RunResult, period: Period): void {
+    const [latestMs = 0] = timesIn(range, period);
+    this.#runs += countIn(range, period);
+    this.#firstMs = Math.min(this.#firstMs, firstAfter(range, wallMs(period.fromMs - 1)) ?? latestMs);
+    if (latestMs < this.#lastMs) return;
+    this.#lastMs = latestMs;
+    this.#last = { result, reason: range.reason };
+  }
+
+  get summary() {
+    return { last: this.#last, firstMs: wallMs(this.#firstMs), lastMs: wallMs(this.#lastMs), runs: this.#runs };
+  }
+}
+
+/** Collects the latest `limits.listedLaunches` runs. */
+class LatestRuns {
+  #runs: ReportedRun[] = [];
+  /** Runs before this time are ignored, because there are already enough later ones. */
+  #sinceMs = 0;
+
+  add(range: OutcomeRange, { fromMs, toMs }: Period, runOf: (atMs: WallMs) => ReportedRun): void {
+    let left: number = limits.listedLaunches;
+    for (const atMs of timesIn(range, { fromMs: wallMs(Math.max(fromMs, this.#sinceMs)), toMs })) {
+      if (left === 0) break;
+      left -= 1;
+      this.#runs.push(runOf(atMs));
+    }
+    // Only sorts when there are twice as many runs as needed, because sorting more often would take longer.
+    if (this.#runs.length >= 2 * limits.listedLaunches) this.finish();
+  }
+
+  /** Returns the latest runs, latest first. */
+  finish(): readonly ReportedRun[] {
+    this.#runs = this.#runs.sort((a, b) => b.atMs - a.atMs).slice(0, limits.listedLaunches);
+    if (this.#runs.length === limits.listedLaunches) this.#sinceMs = (this.#runs.at(-1)?.atMs ?? 0) + 1;
+    return this.#runs;
+  }
+}

@@ -1,0 +1,61 @@
+import { limits } from '../../../../src/common/limits.ts';
+import type { TimeSliced } from '../../../../src/common/time-slices.ts';
+import type { WallMs } from '../../../../src/common/units.ts';
+import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
+import type { StateReads } from '../../../../src/state/machine/reads.ts';
+import type { JobIndex } from '../../jobs/job-index/job-index.ts';
+import type { JobListing } from '../../jobs/job-index/listing.ts';
+import { CoalescedRead } from '../../server/shared-reads.ts';
+import { groupJobs, type JobGroup } from './groups.ts';
+import { type ReportQuery, type RunReport, reportRuns } from './report.ts';
+
+interface Sources {
+  readonly state: Pick<StateReads, 'get' | 'list' | 'scan' | 'outputPart' | 'minutesBetween'>;
+  readonly rules: Pick<JobRules, 'dueTimes'>;
+  readonly jobs: Pick<JobListing, 'index'>;
+  readonly nowMs: () => WallMs;
+  readonly after: (delayMs: number, turn: () => void) => () => void;
+}
+
+/** A report with the causes of the problems. */
+export interface GroupedReport extends RunReport {
+  readonly groups: readonly JobGroup[];
+  /** When the creation of the report began. The report contains all runs that had ended by then. */
+  readonly begunMs: WallMs;
+}
+
+function* makeReport(sources: Sources, index: JobIndex, query: ReportQuery): TimeSliced<GroupedReport> {
+  const begunMs = sources.nowMs();
+  const report = yield* reportRuns(sources, index, query);
+  return { ...report, groups: yield* groupJobs(sources.state, report.jobs), begunMs };
+}
+
+/** Creates reports about runs. A report is cached for a short time, so that several requests can share it. */
+export class RunReports {
+  readonly #sources: Sources;
+  /** The most recently used report comes last. */
+  readonly #reports = new Map<string, CoalescedRead<GroupedReport>>();
+  #index: JobIndex | null = null;
+
+  constructor(sources: Sources) {
+    this.#sources = sources;
+  }
+
+  /** Passes the report to `done`, immediately or later. */
+  read(query: ReportQuery, done: (report: GroupedReport) => void): void {
+    const { jobs } = this.#sources;
+    jobs.index((index) => {
+      this.#index = index;
+      const { fromMs, toMs, owner, prefix } = query;
+      const key = JSON.stringify([fromMs, toMs, owner, prefix]);
+      const report =
+        this.#reports.get(key) ??
+        new CoalescedRead(() => makeReport(this.#sources, this.#index ?? index, query), this.#sources);
+      this.#reports.delete(key);
+      this.#reports.set(key, report);
+      const [oldest] = this.#reports.keys();
+      if (this.#reports.size > limits.cachedRunReports && oldest !== undefined) this.#reports.delete(oldest);
+      report.get(done);
+    });
+  }
+}

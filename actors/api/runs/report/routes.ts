@@ -1,0 +1,222 @@
+import { limits } from '../../../../src/common/limits.ts';
+import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
+import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../../src/encoding/json-time.ts';
+import { jsonString } from '../../../../src/encoding/json-writer.ts';
+import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
+import { findExecution } from '../../../../src/state/runs/runs.ts';
+import { Repetitions } from '../../reruns/repetitions.ts';
+import { timeJson } from '../../server/answers.ts';
+import type { Caller } from '../../server/authentication.ts';
+import { pageWithin, readPastTime, runStatuses } from '../../server/query.ts';
+import { reject } from '../../server/refusals.ts';
+import { type QueryValues, route } from '../../server/route.ts';
+import type { Services } from '../../server/services.ts';
+import { durationMs, errorMembers } from '../execution-texts.ts';
+import { runMembers, type TriggerSources } from '../run-members.ts';
+import { type GroupedJob, type JobStates, readJobStates } from './groups.ts';
+import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from './report.ts';
+import type { GroupedReport } from './reports.ts';
+import { period, reportedRun, reportSummary } from './schemas.ts';
+
+const DAY_MS = 86_400_000;
+
+/** Reads the period and the owner. */
+function reportQuery(
+  services: Pick<Services, 'rules' | 'nowMs'>,
+  { from, to, owner = '' }: QueryValues<typeof period>,
+  caller: Caller | null,
+): ReportQuery {
+  const toMs = to === undefined ? services.nowMs() : readPastTime(services, 'to', to);
+  const fromMs = from === undefined ? wallMs(toMs - DAY_MS) : readPastTime(services, 'from', from);
+  if (fromMs >= toMs) reject('from', '`from` must be before `to`');
+  if (toMs - fromMs > limits.reportDays * DAY_MS)
+    reject('from', `\`from\` must be at most ${limits.reportDays} days before \`to\``);
+  return { fromMs, toMs, owner, prefix: caller?.jobs ?? '' };
+}
+
+const summarizeRuns = route('GET /v1/runs/summary', {
+  id: 'summarizeRuns',
+  tag: 'executions',
+  summary: 'Summarize how the runs of a period ended, and which jobs still fail.',
+  access: 'viewer of their jobs',
+  isQueryStrict: true,
+  query: period,
+  answers: { 200: ['The summary.', reportSummary] },
+  errors: ['query_invalid'],
+  handle({ query, caller }, services: Pick<Services, 'runReports' | 'rules' | 'state' | 'after' | 'nowMs'>) {
+    const { runReports, state, after, nowMs } = services;
+    const asked = reportQuery(services, query, caller);
+    const askedMs = nowMs();
+    return ({ answer }) =>
+      runReports.read(asked, (report) => {
+        runInSlices(readJobStates(state, report.groups), after, (states) =>
+          answer(summaryJson(asked, report, states, askedMs)),
+        );
+      });
+  },
+});
+
+function summaryJson(
+  { fromMs, toMs }: ReportQuery,
+  report: GroupedReport,
+  states: JobStates,
+  askedMs: WallMs,
+): ValueOf<typeof reportSummary> {
+  const { stepMs, steps, before, teams, jobs, groups, incompleteJobs } = report;
+  const storedSinceMs = wallMs(askedMs - limits.outcomeDays * DAY_MS);
+  const countJobs = (status: RunStatus): number => jobs.filter((job) => job.status === status).length;
+  const listed = (status: RunStatus) =>
+    groups
+      .filter((group) => group.status === status)
+      .map((group) => ({ error: group.error, jobs: group.jobs.map((job) => jobJson(job, states)) }));
+  return {
+    from: timeOf(fromMs),
+    to: timeOf(toMs),
+    runs: sumOf(steps),
+    before,
+    jobs: { failing: countJobs('failed'), missed: countJobs('missed'), recovered: countJobs('recovered') },
+    stored_since: fromMs < storedSinceMs ? timeOf(storedSinceMs) : null,
+    is_current: report.begunMs >= askedMs,
+    incomplete_jobs: incompleteJobs,
+    step_seconds: stepMs / 1_000,
+    steps,
+    failing: listed('failed'),
+    missed: listed('missed'),
+    recovered: listed('recovered'),
+    teams: [...teams]
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .slice(0, limits.listedOwners)
+      .map(([owner, { runs, failed, missed, recovered }]) => ({ owner, runs, failing: failed, missed, recovered })),
+  };
+}
+
+const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
+
+function sumOf(steps: readonly StepTotals[]): StepTotals {
+  const sum = (kind: keyof StepTotals): number => steps.reduce((total, step) => total + step[kind], 0);
+  return {
+    succeeded: sum('succeeded'),
+    failed: sum('failed'),
+    lost: sum('lost'),
+    stopped: sum('stopped'),
+    missed: sum('missed'),
+    skipped: sum('skipped'),
+  };
+}
+
+const jobJson = (
+  { job, owner, result, firstMs, lastMs, runs, recoveredMs, execution }: GroupedJob,
+  { running, disabled }: JobStates,
+) => ({
+  job,
+  owner,
+  since: timeOf(firstMs),
+  scheduled_at: timeOf(lastMs),
+  result,
+  runs,
+  running: running.has(job),
+  disabled: disabled.has(job),
+  ...(execution === null ? {} : { execution }),
+  ...(recoveredMs === null ? {} : { recovered_at: timeOf(recoveredMs) }),
+});
+
+type Order = (a: ReportedRun, b: ReportedRun) => number;
+const compareTexts = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1);
+const orders: Readonly<Record<'scheduled_at' | 'job' | 'owner', Order>> = {
+  scheduled_at: (a, b) => a.atMs - b.atMs,
+  job: (a, b) => compareTexts(a.job, b.job),
+  owner: (a, b) => compareTexts(a.owner, b.owner),
+};
+
+/** One or several statuses, separated by commas. */
+const statuses: Schema<readonly RunStatus[]> = {
+  ...text,
+  read(given, field) {
+    const names = String(given)
+      .split(',')
+      .filter((status) => status !== '');
+    const known = runStatuses.filter((status) => names.includes(status));
+    if (known.length < names.length) reject(field, `${field} must be a list of ${runStatuses.join(', ')}, or omitted`);
+    return known;
+  },
+};
+
+const listRuns = route('GET /v1/runs', {
+  id: 'listRuns',
+  tag: 'executions',
+  summary: 'List the runs of a period that have ended, and those that were missed or skipped.',
+  access: 'viewer of their jobs',
+  isQueryStrict: true,
+  query: {
+    ...period,
+    status: { ...statuses, description: 'Only runs with one of these statuses, separated by commas.' },
+    reason: {
+      ...text,
+      description: 'Only runs that were stopped, missed or skipped for a reason that contains this text.',
+    },
+    _sort: { ...oneOf(['scheduled_at', 'job', 'owner']), default: 'scheduled_at', description: 'Sort field.' },
+    _order: {
+      ...oneOf(['ASC', 'DESC']),
+      isUnchecked: true,
+      description: 'Sort order. Default: DESC for `scheduled_at`, ASC for `job` and `owner`.',
+    },
+    ...pageWithin(limits.listedLaunches),
+  },
+  answers: { 200: ['The page, with up to 100 of the latest 10,000 runs.', listOf(reportedRun)] },
+  errors: ['query_invalid'],
+  handle({ query, caller, call }, services: Pick<Services, 'runReports' | 'rules' | 'state' | 'after' | 'nowMs'>) {
+    const { status = [], _sort: sort, _start: start = 0 } = query;
+    const asked = reportQuery(services, query, caller);
+    const reason = (query.reason ?? '').toLowerCase();
+    const order = orders[sort];
+    const isDescending = (query._order || (sort === 'scheduled_at' ? 'DESC' : 'ASC')) === 'DESC';
+    const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + limits.executionsPerPage);
+    const isWanted = (run: ReportedRun): boolean =>
+      reason === '' || describeNoteReason(run.reason).toLowerCase().includes(reason);
+    return () =>
+      services.runReports.read(asked, ({ runs }) => {
+        const found = (status.length === 0 ? runStatuses : status)
+          .flatMap((each) => runs.get(each) ?? [])
+          .filter(isWanted)
+          .sort((a, b) => b.atMs - a.atMs)
+          .slice(0, limits.listedLaunches);
+        // The sort is stable, so runs with the same value remain in the order of their times.
+        const shown = found.toSorted(isDescending ? (a, b) => order(b, a) : order).slice(start, end);
+        runInSlices(runTexts(services, shown), services.after, (texts) => call.list(texts, found.length));
+      });
+  },
+});
+
+export const runReportRoutes = [listRuns, summarizeRuns];
+
+/** Number of runs whose executions are read in one slice, which takes a few milliseconds. */
+const RUNS_PER_SLICE = 10;
+
+function* runTexts(services: TriggerSources, runs: readonly ReportedRun[]): TimeSliced<readonly string[]> {
+  const { state } = services;
+  const texts: string[] = [];
+  const repetitions = new Map<JobName, Repetitions>();
+  for (const { job, owner, atMs, result, status, reason } of runs) {
+    if (texts.length > 0 && texts.length % RUNS_PER_SLICE === 0) yield;
+    const record =
+      result === 'missed' || result === 'skipped' ? undefined : findExecution(state, job, atMs, result !== 'succeeded');
+    const execution =
+      record === undefined
+        ? ''
+        : `,"execution":${jsonString(executionId(record.stamp, record.node))}${runMembers(services, record)},"duration_ms":${durationMs(record)}${errorMembers(state, record)}`;
+    const ofJob = repetitions.get(job) ?? new Repetitions(services, job);
+    repetitions.set(job, ofJob);
+    const text =
+      status === 'stopped' && record?.stoppedBy !== undefined
+        ? `stopped by ${record.stoppedBy}`
+        : describeNoteReason(reason);
+    const why = text === '' ? '' : `,"reason":${jsonString(text)}`;
+    texts.push(
+      `{"job":${jsonString(job)},"owner":${jsonString(owner)},"scheduled_at":${timeJson(atMs)}` +
+        `,"result":"${result}","status":"${status}"${execution}${why}${ofJob.member(atMs)}}`,
+    );
+  }
+  return texts;
+}

@@ -1,0 +1,107 @@
+import { limits } from '../../../../src/common/limits.ts';
+import { count, flag, listOf, nullable, objectOf, optional, text, time } from '../../../../src/encoding/json-schema.ts';
+import { localTime, runResults, runStatuses } from '../../server/query.ts';
+import { trigger } from '../../server/schemas.ts';
+import { repeatedBy } from '../execution-properties.ts';
+
+/** The parameters with which both routes select runs. */
+export const period = {
+  from: {
+    ...localTime,
+    description:
+      'Only runs that were scheduled for this time or later: a time in RFC 3339, the last `22:00` in the time zone of the cluster, or a period before now, such as `12h`. Default: 24 hours before `to`.',
+  },
+  to: { ...localTime, description: 'Only runs that were scheduled before this time. Default: now.' },
+  owner: { ...text, description: 'Only jobs of this owner.' },
+};
+
+const nullableTime = nullable(time);
+const runCounts = { succeeded: count, failed: { ...count, description: 'Number of failed and lost runs.' } };
+
+const job = objectOf({
+  job: text,
+  owner: text,
+  since: { ...time, description: 'Scheduled time of the first failed or missed run.' },
+  scheduled_at: { ...time, description: 'Scheduled time of the last failed or missed run.' },
+  result: { type: 'string', enum: runResults, description: 'Result of the last failed or missed run.' },
+  runs: { ...count, description: 'Number of runs in the period that failed, or that were missed.' },
+  running: { ...flag, description: 'Whether the job is running now, or waits in a rerun.' },
+  disabled: flag,
+  execution: optional({ ...text, description: 'The last failed execution. Omitted if it is no longer stored.' }),
+  recovered_at: optional({
+    ...time,
+    description: 'End of the first successful run after the last failed or missed one.',
+  }),
+});
+const groups = listOf(
+  objectOf({
+    error: {
+      type: ['string', 'null'],
+      description:
+        'The error that these jobs have in common. Null if the error is no longer stored or, for missed runs, if no server could start them.',
+    },
+    jobs: listOf(job),
+  }),
+);
+
+const step = objectOf({
+  ...runCounts,
+  lost: { ...count, description: 'Number of lost runs. They are also part of `failed`.' },
+  stopped: { ...count, description: 'Number of runs that were stopped by a user or by a newer run.' },
+  missed: count,
+  skipped: count,
+});
+
+export const reportSummary = objectOf({
+  from: time,
+  to: time,
+  runs: step,
+  before: {
+    ...objectOf(runCounts),
+    description: 'Runs in the week before `from`, as far as they are still stored.',
+  },
+  jobs: {
+    ...objectOf({ failing: count, missed: count, recovered: count }),
+    description:
+      '`failing`: number of jobs that still fail. `missed`: number of jobs that have not run again since a missed run. `recovered`: number of jobs that have succeeded again after a failure.',
+  },
+  stored_since: {
+    ...nullableTime,
+    description: 'Runs before this time are no longer stored. Null if the whole period is stored.',
+  },
+  is_current: {
+    ...flag,
+    description:
+      'False if the summary was made before this request, and may therefore lack the latest runs. Try again in a few seconds.',
+  },
+  incomplete_jobs: { ...count, description: 'Number of jobs for which only some of the runs are still stored.' },
+  step_seconds: count,
+  steps: listOf(step),
+  failing: {
+    ...groups,
+    description: `Jobs that still fail, grouped by error, latest first; up to ${limits.reportedJobs.toLocaleString('en')} jobs.`,
+  },
+  missed: groups,
+  recovered: groups,
+  teams: listOf(objectOf({ owner: text, runs: count, failing: count, missed: count, recovered: count })),
+});
+
+export const reportedRun = objectOf({
+  job: text,
+  owner: text,
+  scheduled_at: time,
+  result: { type: 'string', enum: runResults },
+  status: {
+    type: 'string',
+    enum: runStatuses,
+    description: '`recovered`: the run failed, but a later run of the job has succeeded.',
+  },
+  execution: optional({ ...text, description: 'Omitted if it is no longer stored.' }),
+  run: optional({ ...text, description: 'Id of the run. Omitted if its executions are no longer stored.' }),
+  trigger: optional(trigger),
+  duration_ms: optional(count),
+  error: optional(text),
+  last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
+  reason: optional({ ...text, description: 'Why the run was stopped, missed or skipped.' }),
+  repeated_by: optional(repeatedBy),
+});

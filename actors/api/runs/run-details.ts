@@ -1,0 +1,107 @@
+import type { JobName, Stamp } from '../../../src/common/units.ts';
+import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import { jsonString } from '../../../src/encoding/json-writer.ts';
+import { launchKey } from '../../../src/state/jobs/records.ts';
+import { lastAttempts } from '../../../src/state/runs/run-results.ts';
+import { groupOfRun, isTrialRun, runId } from '../../../src/state/runs/runs.ts';
+import { changesOf } from '../jobs/job-changes.ts';
+import { failedNodesOf } from '../reruns/failed-nodes.ts';
+import { repetitionMember } from '../reruns/repetitions.ts';
+import { timeJson } from '../server/answers.ts';
+import { mayAccessJob } from '../server/authentication.ts';
+import { describeError } from '../server/errors.ts';
+import { refuse } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import { reference, trigger } from '../server/schemas.ts';
+import type { Services } from '../server/services.ts';
+import { repeatedBy } from './execution-properties.ts';
+import { recentExecutions, waitingJson } from './executions.ts';
+import { triggerOf } from './run-members.ts';
+import { JobTimes } from './why/read-situation.ts';
+import { whyOutcomes } from './why/situation.ts';
+import { reachVerdict } from './why/verdict.ts';
+import { waitTextOf } from './why/wait-texts.ts';
+
+export const runNotFound = describeError('run_not_found', 404, 'The run does not exist, or is no longer stored.');
+
+const state = { type: 'string', enum: [...whyOutcomes] } as const;
+
+const runMembers = {
+  run: { ...text, description: 'Id of the run.' },
+  job: text,
+  scheduled_at: {
+    ...time,
+    description: 'When the run was due. For a rerun: the due time of the run that it repeats.',
+  },
+  trigger,
+  trial: { ...flag, description: 'Whether the run had a different command or environment than the job.' },
+  state,
+  answer: { ...text, description: 'What happened to the run, in one sentence.' },
+  waited: optional({ ...text, description: 'What a scheduled run waited for. Omitted if it started on time.' }),
+  attempts: {
+    ...listOf({ oneOf: [reference('RecentExecution'), reference('WaitingExecution')] }),
+    description: 'The attempts on all nodes. A retry that is still to come has the state `waiting`.',
+  },
+  repeated_by: optional(repeatedBy),
+  failed_nodes: optional({
+    ...listOf(text),
+    description:
+      'The nodes on which `POST /v1/jobs/{job}/run-failed` repeats this run. Omitted if there are none, if the job has run again, or if it runs on a single node.',
+  }),
+};
+const runSchema = objectOf(runMembers);
+
+export const runWithOutput = objectOf({
+  ...runMembers,
+  output: {
+    ...text,
+    description: 'The output of the last attempt. If the job ran on several nodes, their outputs follow one another.',
+  },
+});
+
+const getRun = route('GET /v1/runs/:run', {
+  id: 'getRun',
+  tag: 'executions',
+  summary: 'Get a run: when it was due, what started it, its attempts, its result, and the run that has repeated it.',
+  access: 'viewer of their jobs',
+  isQueryStrict: true,
+  answers: { 200: ['The run.', runSchema] },
+  errors: [runNotFound],
+  handle({ path, caller, call }, services: RunReads) {
+    const { state } = services;
+    const group = groupOfRun(path.run);
+    const job = group === null ? undefined : state.jobOfRun(group);
+    const isVisible = job !== undefined && mayAccessJob(caller, job);
+    const shown = (isVisible && group !== null ? runJson(services, job, group) : null) ?? refuse(runNotFound);
+    return () => call.json(200, shown);
+  },
+});
+
+export const runDetailRoutes = [getRun];
+
+export type RunReads = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
+
+/** Null if the run is no longer stored. */
+export function runJson(services: RunReads, job: JobName, group: Stamp, hasOutput = false): string | null {
+  const situation = new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(group);
+  if (situation === null) return null;
+  const { runs, waiting, repetition, waitedFor, atMs } = situation;
+  const { outcome, answer } = reachVerdict(situation);
+  const launch = runs[0] ?? services.state.get('launches', launchKey(job, group));
+  const owner = services.state.job(job)?.owner ?? '';
+  const attempts = [
+    ...runs.map(recentExecutions(services)),
+    ...waiting.map((work) => waitingJson(services, work, owner)),
+  ];
+  const waited = waitedFor === null ? '' : `,"waited":${jsonString(waitTextOf(waitedFor).past(situation))}`;
+  const repeated = repetitionMember(services, repetition);
+  const failedNodes = failedNodesOf(services, job, group);
+  const failed = failedNodes.length === 0 ? '' : `,"failed_nodes":${JSON.stringify(failedNodes)}`;
+  const outputs = hasOutput ? lastAttempts(runs).map((run) => Buffer.from(services.state.output(run)).toString()) : [];
+  const output = hasOutput ? `,"output":${jsonString(outputs.join(''))}` : '';
+  return (
+    `{"run":"${runId(group)}","job":${jsonString(job)},"scheduled_at":${timeJson(atMs)}` +
+    `,"trigger":${jsonString(launch === undefined ? '' : triggerOf(services, launch))},"trial":${isTrialRun(launch ?? {})}` +
+    `,"state":"${outcome}","answer":${jsonString(answer)}${waited},"attempts":[${attempts.join(',')}]${repeated}${failed}${output}}`
+  );
+}

@@ -1,0 +1,65 @@
+import {
+  named,
+  objectOf,
+  optional,
+  readJson,
+  type Schema,
+  stringMap,
+  text,
+} from '../../../src/encoding/json-schema.ts';
+import { jsonString, jsonStringMap } from '../../../src/encoding/json-writer.ts';
+import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
+import type { RunInput, StringMap } from '../../../src/state/jobs/records.ts';
+import { reject } from '../server/refusals.ts';
+
+/** The parameters of a run. Numbers and booleans are converted to strings. */
+export const givenParams: Schema<StringMap> = {
+  ...stringMap,
+  example: '{"day":"2026-12-01"}',
+  additionalProperties: {
+    ...text,
+    read: (given, field) =>
+      ['string', 'number', 'boolean'].includes(typeof given)
+        ? String(given)
+        : reject(field, `${field} must be a string`),
+  },
+};
+
+/** A text in a request for a run. Null counts as missing. */
+const override: Schema<string | undefined> = {
+  ...text,
+  read: (given, field) => (given === null ? undefined : readJson(text, given, field)),
+};
+
+export const runInput = named(
+  'RunInput',
+  objectOf({
+    params: optional({ ...givenParams, description: "Values for the job's `params`." }),
+    command: optional({ ...override, description: "Replaces the job's command; requires the role operator." }),
+    env: optional({ ...override, description: "Replaces the job's environment; requires the role operator." }),
+    node: optional({
+      ...override,
+      description: "Node for the run, instead of the job's `tags`; requires the role operator.",
+    }),
+  }),
+);
+
+/** Checks the size of the input. Undefined if it is empty. */
+export function checkInput(input: RunInput): RunInput | undefined {
+  const { params, ...overrides } = input;
+  if (Object.keys(params).length + Object.keys(overrides).length === 0) return undefined;
+  return isWithinInputLimit(input)
+    ? input
+    : reject('params', 'the parameters and other options of a run can have at most 32 KiB');
+}
+
+/** Returns the input for a run with only these parameters. Undefined if there are none. */
+export const inputOf = (params: StringMap = {}): RunInput | undefined => checkInput({ params });
+
+/** Returns the input of a run in the format of a request, so that clients can send it again. */
+export function inputJson({ params, command, env, node }: RunInput): string {
+  const others = Object.entries({ command, env, node }).flatMap(([key, value]) =>
+    value === undefined ? [] : [`,"${key}":${jsonString(value)}`],
+  );
+  return `{"params":${jsonStringMap(params)}${others.join('')}}`;
+}

@@ -1,0 +1,25 @@
+import { wallMsOf, wallNs } from '../../../src/common/units.ts';
+import { jsonString } from '../../../src/encoding/json-writer.ts';
+import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import { describeTrigger, runId } from '../../../src/state/runs/runs.ts';
+import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import type { Services } from '../server/services.ts';
+
+/** The data of an execution, or of a run that has none yet, that shows what started it. */
+type Started = Pick<ExecutionRecord, 'job' | 'group' | 'scheduledAtMs' | 'cause' | 'startedBy' | 'input'>;
+
+/** What the API needs in order to describe what started a run. */
+export type TriggerSources = Pick<Services, 'state' | 'rules'>;
+
+/** Describes what started a run. Times are in the time zone of the job. Empty for scheduled runs. */
+export function triggerOf({ state, rules }: TriggerSources, started: Started): string {
+  const { job, group, scheduledAtMs: dueMs, cause, startedBy, input } = started;
+  // Only reruns and backfills have a time in this text. So for other runs, the job isn't read.
+  const timeOf = (atMs: number): string =>
+    new LocalTimes(zoneOfJob(rules, state.job(job)), wallMsOf(wallNs(group))).at(atMs);
+  return describeTrigger({ cause, startedBy, dueMs, input }, timeOf);
+}
+
+/** The ID of the run of an execution, and what started it, as JSON members with a comma in front. */
+export const runMembers = (sources: TriggerSources, execution: ExecutionRecord): string =>
+  `,"run":"${runId(execution.group)}","trigger":${jsonString(triggerOf(sources, execution))}`;

@@ -1,0 +1,272 @@
+import { limits } from '../../../src/common/limits.ts';
+import { nodeName, type Stamp } from '../../../src/common/units.ts';
+import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
+import { flag, readJson, text } from '../../../src/encoding/json-schema.ts';
+import { hasRoleFor } from '../../../src/state/access/sessions.ts';
+import { findNearest } from '../../../src/state/jobs/definition/job-warnings.ts';
+import { configKeys } from '../../../src/state/jobs/executors.ts';
+import type { JobRecord, RunInput } from '../../../src/state/jobs/records.ts';
+import { neededTags } from '../../../src/state/nodes/targets.ts';
+import { findFailedNodes } from '../reruns/failed-nodes.ts';
+import { refusedSecret } from '../secrets/secrets.ts';
+import type { Caller } from '../server/authentication.ts';
+import type { Call } from '../server/call.ts';
+import { jsonOf, location, writeCodes } from '../server/documentation.ts';
+import { headerText } from '../server/errors.ts';
+import type { Header } from '../server/http.ts';
+import type { Failure } from '../server/outcomes.ts';
+import { Refusal, refuse, reject } from '../server/refusals.ts';
+import { type Input, type QueryValues, route } from '../server/route.ts';
+import { reference } from '../server/schemas.ts';
+import { findJob, type Services, shownJob } from '../server/services.ts';
+import type { ManualRunRequest } from '../server/writes.ts';
+import { type RunReads, runJson, runNotFound, runWithOutput } from './run-details.ts';
+import { checkInput, runInput } from './run-input.ts';
+import { cordonText, liveTags, noNodeReason } from './running.ts';
+
+type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets'>;
+
+/** As in Dkron, the response has the job as it was before the run. */
+const running = {
+  access: 'runner of the job',
+  query: { wait: { ...flag, description: 'Respond when the run has ended, including retries.' } },
+  answers: {
+    200: [
+      'The job as it was before the run or, with `wait`, as it is afterwards.',
+      reference('Job'),
+      {
+        ...location,
+        'Carillon-Launch': { description: 'Id of the launch, which is the `group` of its executions.', schema: text },
+      },
+    ],
+  },
+  emptyErrors: ['job_not_found', 'job_disabled', 'no_targets', 'limit_reached', 'servers_too_old', ...writeCodes],
+  errors: ['run_invalid'],
+} as const;
+
+/** The input for a run in the body, and the key that prevents a repeated request from starting a second run. */
+const givenInput = {
+  headers: [
+    {
+      name: 'Idempotency-Key',
+      description: `Unique key for this request. If the request is repeated with the same key within ${limits.runKeyMs / 3_600_000} hours, no second run starts, and the response is about the first one.`,
+      schema: text,
+    },
+  ],
+  // Clients written for Dkron may send anything as the body.
+  rawBody: jsonOf(runInput),
+  isBodyOptional: true,
+  invalid: 'run_invalid',
+} as const;
+
+function readWish(call: Call, services: Running, job: JobRecord): Wish & Pick<GivenInput, 'unknownKeys'> {
+  const { input, unknownKeys } = readInput(services, call.caller, job, call.request.body);
+  const key = call.request.headers.idempotencyKey;
+  if (!/^[\x20-\x7e]{0,255}$/.test(key))
+    refuse('run_invalid', 'an Idempotency-Key must consist of 1 to 255 printable ASCII characters');
+  return { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }), unknownKeys };
+}
+
+const runJob = {
+  ...running,
+  ...givenInput,
+  summary: 'Run a job now.',
+  handle(input: RunningInput, services: Running) {
+    const job = findJob(services, input.path.job);
+    const { unknownKeys, ...wish } = readWish(input.call, services, job);
+    return showJob(input, services, job, wish, unknownKeys);
+  },
+} as const;
+
+type Wish = Omit<ManualRunRequest, 'name' | 'tags'>;
+
+/** Starts a run and, with `awaitsEnd`, waits for its end. Then calls `answer` with the stamp of the run. */
+const startRun =
+  (
+    call: Call,
+    { writes, cluster }: Running,
+    job: JobRecord,
+    wish: Wish,
+    awaitsEnd: boolean,
+    answer: (group: Stamp) => void,
+  ) =>
+  ({ refuse }: { readonly refuse: (failure: Failure) => void }): void => {
+    const giveUp = writes.run({ name: job.name, tags: neededTags(job), ...wish }, awaitsEnd, (outcome) => {
+      if (outcome.ok) answer(outcome.value);
+      else refuse(outcome.failure.code === 'no_targets' ? noNode(cluster, job, wish.input) : outcome.failure);
+    });
+    call.onAborted(giveUp);
+  };
+
+type RunningInput = Pick<Input<'job', QueryValues<typeof running.query>>, 'path' | 'query' | 'caller' | 'call'>;
+
+/** Starts a run, and responds with the job. */
+function showJob(
+  { query, call }: RunningInput,
+  services: Running,
+  job: JobRecord,
+  wish: Wish,
+  unknownKeys: readonly string[] = [],
+) {
+  const awaitsEnd = query.wait === true;
+  return startRun(call, services, job, wish, awaitsEnd, (group) => {
+    // An ephemeral job is deleted after it has succeeded. In that case, the response contains the job as it was before
+    // the run.
+    const name = awaitsEnd ? (services.state.jobOfRun(group) ?? job.name) : job.name;
+    const shown = awaitsEnd ? (services.state.job(name) ?? job) : job;
+    call.json(200, shownJob(services, shown), [
+      ['Location', call.request.target],
+      ['Carillon-Launch', String(group)],
+      ...unknownKeys.map((key): Header => ['Carillon-Warning', headerText(describeUnknownKey(key))]),
+    ]);
+  });
+}
+
+const runToEnd = route('POST /v1/jobs/:job/runs', {
+  ...givenInput,
+  id: 'runToEnd',
+  access: 'runner of the job',
+  summary: 'Run a job, wait until the run has ended, including retries, and return its result and output.',
+  answers: { 200: ['The run.', runWithOutput] },
+  errors: [
+    'job_not_found',
+    'job_disabled',
+    'no_targets',
+    'limit_reached',
+    'servers_too_old',
+    runNotFound,
+    ...writeCodes,
+  ],
+  handle({ path, call }, services: Running & RunReads) {
+    const job = findJob(services, path.job);
+    const { unknownKeys: _, ...wish } = readWish(call, services, job);
+    return startRun(call, services, job, wish, true, (group) => {
+      // The job may have been renamed during the run.
+      const run = runJson(services, services.state.jobOfRun(group) ?? job.name, group, true);
+      if (run === null) call.refuse({ code: runNotFound, message: 'The run has ended, but is no longer stored.' });
+      else call.json(200, run);
+    });
+  },
+});
+
+/** This includes nodes on which the run did not start because its `rollout` was stopped. */
+const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
+  ...running,
+  id: 'runOnFailedNodes',
+  summary: 'Run a job again on the nodes where its latest run has not succeeded.',
+  handle(input, services: Running) {
+    const job = findJob(services, input.path.job);
+    const found = findFailedNodes(services, job);
+    if (typeof found === 'string') return refuse('run_invalid', `job ${job.name} ${found}`);
+    const { group: _, hasSeveral: __, ...rerun } = found;
+    if (rerun.input !== undefined) checkOverrides(input.caller, job, rerun.input);
+    return showJob(input, services, job, rerun);
+  },
+});
+
+export const runRoutes = [
+  route('POST /v1/jobs/:job', { id: 'runJob', ...runJob }),
+  route('POST /v1/jobs/:job/run', { id: 'runJobByName', ...runJob }),
+  runOnFailedNodes,
+  runToEnd,
+];
+
+function noNode(cluster: Services['cluster'], job: JobRecord, input: RunInput | undefined): Failure {
+  const members = cluster.regionMembers();
+  const cordon = members.find(({ name }) => name === input?.node)?.cordon;
+  const ofNode =
+    cordon === undefined ? `the node ${input?.node} is not running, or accepts no new jobs` : cordonText(cordon);
+  const reason = input?.node === undefined ? noNodeReason(job, liveTags(members)) : ofNode;
+  return { code: 'no_targets', message: reason === null ? '' : `the job was not run: ${reason}` };
+}
+
+const overrideKeys = ['command', 'env', 'node'] as const;
+const inputKeys: readonly string[] = ['params', ...overrideKeys];
+const MAX_WARNINGS = 10;
+
+const startsNow =
+  '"at" is not supported, because this request starts the job immediately. To run it later, send "at" to /v1/jobs/NAME/planned-runs';
+
+function describeUnknownKey(key: string): string {
+  const nearest = findNearest(key, inputKeys);
+  const advice = nearest === undefined ? `expected one of ${inputKeys.join(', ')}` : `did you mean ${nearest}?`;
+  return `unknown key ${JSON.stringify(key)} is ignored: ${advice}`;
+}
+
+interface GivenInput {
+  readonly input: RunInput | undefined;
+  /** Keys in the body that were ignored. */
+  readonly unknownKeys: readonly string[];
+}
+
+/**
+ * Reads the input for a run. Clients written for Dkron may send anything here, which is ignored if the job has no
+ * `params`.
+ */
+function readInput(
+  { cluster }: Pick<Services, 'cluster'>,
+  caller: Caller | null,
+  job: JobRecord,
+  body: Uint8Array,
+): GivenInput {
+  const json = jsonBody(body);
+  const keys = Object.keys(json ?? {});
+  if (keys.includes('at')) reject('at', startsNow);
+  const unknownKeys = keys.filter((key) => !inputKeys.includes(key));
+  if (job.params === null && unknownKeys.length === keys.length)
+    return { input: undefined, unknownKeys: unknownKeys.slice(0, MAX_WARNINGS) };
+  if (body.length > 0 && json === null) reject('', 'the body must be a JSON object, such as {"params":{}}');
+  const { params = {}, command, env, node } = readJson(runInput, json ?? {});
+  const unsupported = overrideKeys.find(
+    (key) => key !== 'node' && (json?.[key] ?? null) !== null && configKeys.get(job.executor)?.includes(key) !== true,
+  );
+  if (unsupported !== undefined)
+    reject(unsupported, `job ${job.name} has the executor ${job.executor}, which does not support ${unsupported}`);
+  if (command === '') reject('command', 'command must not be empty');
+  if (node !== undefined && !cluster.members().some((member) => member.name === node))
+    reject('node', `the node ${JSON.stringify(node)} does not exist: GET /v1/members lists all nodes`);
+  const input = {
+    params,
+    ...(command === undefined ? {} : { command }),
+    ...(env === undefined ? {} : { env }),
+    ...(node === undefined ? {} : { node: nodeName(node) }),
+  };
+  checkOverrides(caller, job, input);
+  return { input: checkInput(input), unknownKeys };
+}
+
+/** Parses a JSON object. Returns null if the body contains anything else. */
+function jsonBody(body: Uint8Array): JsonObject | null {
+  try {
+    const value: unknown = JSON.parse(new TextDecoder().decode(body));
+    return isJsonObject(value) ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+const hasOverrides = (input: RunInput): boolean => overrideKeys.some((key) => input[key] !== undefined);
+
+function checkOverrides(caller: Caller | null, job: JobRecord, input: RunInput): void {
+  const failure = refuseOverrides({ caller }, job, input);
+  if (failure !== null) throw new Refusal(failure);
+}
+
+/**
+ * Returns why the caller must not run the job with the command, environment or node in this input, or null. A different
+ * command could read all secrets of the job, so the caller must be allowed to use these secrets. Input that is repeated
+ * from an earlier run must be checked too, because somebody else may have started that run.
+ */
+export function refuseOverrides(
+  { caller }: { readonly caller: Caller | null },
+  job: JobRecord,
+  input: RunInput,
+): Failure | null {
+  if (!hasOverrides(input)) return null;
+  if (!hasRoleFor(caller, 'operator', job.name)) {
+    const message = 'changing the command, environment or node of a run requires the role operator';
+    return { code: 'not_allowed', message };
+  }
+  // Placeholders for secrets are not replaced in `command` and `env`, so the input can't add further secrets.
+  return refusedSecret({ caller }, job);
+}

@@ -1,0 +1,258 @@
+import { limits } from '../../../../src/common/limits.ts';
+import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
+import { byWhom } from '../../../../src/state/access/access.ts';
+import type { ExecutionRecord } from '../../../../src/state/jobs/records.ts';
+import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
+import { isPausedReason } from '../../../../src/state/runs/note-reasons.ts';
+import { resultOfAttempt } from '../../../../src/state/runs/run-results.ts';
+import { describeStart, describeTrigger } from '../../../../src/state/runs/runs.ts';
+import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
+import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
+import { latenessMs, ranFor, reachVerdict, startOf } from './verdict.ts';
+import { listNodes } from './wait-texts.ts';
+
+/** Explains why a job ran or didn't run at a certain time: the answer, and the facts that led to it. */
+export function explain(
+  situation: Situation,
+  previous: Neighbour | undefined,
+  next: Neighbour | undefined,
+): Explanation {
+  const verdict = reachVerdict(situation);
+  const { atMs, runs } = situation;
+  const conditions = [
+    ...definitionFacts(situation),
+    ...previousFacts(situation, previous),
+    ...dayFacts(situation),
+    ...pauseFacts(situation),
+    ...overlapFacts(situation),
+    ...limitFacts(situation),
+    ...clusterFacts(situation),
+    ...parentFacts(situation),
+  ];
+  const timeOf = (one: Fact): number => one.atMs ?? atMs;
+  return {
+    ...verdict,
+    detail: verdict.decidedBy === 'overlap' ? overlapDetail(situation) : '',
+    facts: [
+      ...conditions.sort((a, b) => timeOf(a) - timeOf(b)),
+      ...runs.flatMap((run) => runFacts(run, 'run', situation)),
+      // If the job ran at the requested time, the explanation ends with that run. Otherwise, it also mentions the next
+      // time at which the job was due or ran.
+      ...(next === undefined || runs.length > 0 ? [] : [neighbourFact('next', next)]),
+    ],
+  };
+}
+
+type FactDetails = Partial<Pick<Fact, 'run' | 'outcome' | 'definition'>>;
+
+const fact = (kind: FactKind, text: string, atMs: number | null, details: FactDetails = {}): Fact => ({
+  kind,
+  text,
+  atMs: atMs === null ? null : wallMs(atMs),
+  ...{ run: null, outcome: null, definition: null },
+  ...details,
+});
+
+const neighbourFact = (kind: FactKind, { answer, atMs, run, outcome }: Neighbour): Fact =>
+  fact(kind, answer, atMs, { run, outcome });
+
+/**
+ * Returns facts about earlier runs that were still active. If there were none, returns the previous time at which the
+ * job was due or ran.
+ */
+function previousFacts(situation: Situation, previous: Neighbour | undefined): readonly Fact[] {
+  const { others, atMs } = situation;
+  const active = others.filter(({ scheduledAtMs }) => scheduledAtMs < atMs);
+  if (active.length > 0) return active.flatMap((run) => runFacts(run, 'previous', situation));
+  return previous === undefined ? [] : [neighbourFact('previous', previous)];
+}
+
+function definitionFacts({
+  definition,
+  createdLater,
+  disabledBy,
+  deleted,
+  times,
+  jobTimes,
+  quarantine,
+}: Situation): readonly Fact[] {
+  const facts: Fact[] = [];
+  if (deleted !== null) facts.push(fact('deleted', `Deleted${byWhom(deleted)}`, deleted.atMs));
+  if (createdLater !== null) facts.push(fact('definition', `Created${byWhom(createdLater)}`, createdLater.atMs));
+  if (definition === null) return facts;
+  const { job, by, isCreated } = definition;
+  const schedule =
+    job.parentJob === ''
+      ? `${job.schedule === '' ? 'no schedule' : `Schedule ${job.schedule}`}, ${jobTimes.zone.name}`
+      : 'Runs after other jobs';
+  const change = by === null ? '' : `. ${isCreated ? 'Created' : 'Changed'} at ${times.at(by.atMs)}${byWhom(by)}`;
+  facts.push(fact('definition', `${schedule}${change}`, by?.atMs ?? null, { definition }));
+  if (job.disabled) {
+    const who = disabledBy === null ? '' : byWhom(disabledBy);
+    facts.push(fact('disabled', `Disabled${who}`, disabledBy?.atMs ?? null));
+  }
+  if (quarantine !== null) facts.push(fact('disabled', `Disabled because of an error: ${quarantine}`, null));
+  if (job.startsAt !== null) {
+    const startMs = job.startsAt[0] * 1_000;
+    facts.push(fact('period', `Not due before ${times.at(startMs)}`, startMs));
+  }
+  if (job.expiresAt !== null) {
+    const endMs = job.expiresAt[0] * 1_000;
+    facts.push(fact('period', `Not due after ${times.at(endMs)}`, endMs));
+  }
+  return facts;
+}
+
+/** Returns facts about the calendars of the job, and about a clock change near the requested time. */
+function dayFacts({ definition, due, jobTimes, atMs }: Situation): readonly Fact[] {
+  const facts: Fact[] = [];
+  const { except = [], only = [] } = definition?.job.calendars ?? {};
+  const names = [...except, ...only];
+  if (names.length > 0) {
+    const day = jobTimes.day(atMs);
+    const text =
+      due.leftOut?.type === 'calendar'
+        ? `The calendar ${due.leftOut.calendar} excludes ${day}`
+        : `${day} is not excluded by the calendar${names.length === 1 ? '' : 's'} ${names.join(', ')}`;
+    facts.push(fact('calendar', text, atMs));
+  } else if (due.isDue) facts.push(fact('calendar', `No calendar excludes ${jobTimes.day(atMs)}`, atMs));
+  const change = findClockChange(jobTimes.zone.offsetMs, atMs);
+  if (change === null) return facts;
+  const [beforeMs, afterMs] = [jobTimes.zone.offsetMs(change - 1_000), jobTimes.zone.offsetMs(change)];
+  const [before, after] = [beforeMs, afterMs].map((offsetMs) => formatClock(change + offsetMs));
+  const effect =
+    afterMs > beforeMs
+      ? `forward from ${before} to ${after}`
+      : `back from ${before} to ${after}, so this hour occurred twice`;
+  facts.push(fact('clock_change', `Clocks were set ${effect}`, change));
+  return facts;
+}
+
+/** A clock change is only mentioned if it is less than this time away. */
+const CLOCK_CHANGE_MS = 3 * 3_600_000;
+
+/** Returns when the UTC offset changed shortly before or after a time. Null if it didn't. */
+function findClockChange(offsetMs: (atMs: number) => number, atMs: number): number | null {
+  let [lowMs, highMs] = [Math.floor((atMs - CLOCK_CHANGE_MS) / 1_000), Math.floor((atMs + CLOCK_CHANGE_MS) / 1_000)];
+  const before = offsetMs(lowMs * 1_000);
+  if (offsetMs(highMs * 1_000) === before) return null;
+  while (highMs - lowMs > 1) {
+    const middleMs = Math.floor((lowMs + highMs) / 2);
+    if (offsetMs(middleMs * 1_000) === before) lowMs = middleMs;
+    else highMs = middleMs;
+  }
+  return highMs * 1_000;
+}
+
+function pauseFacts({ pauses, pausedAfterFailures, outcome, times, due, atMs, nowMs }: Situation): readonly Fact[] {
+  if (pausedAfterFailures !== null && atMs > nowMs)
+    return [fact('pause', `Paused because of ${pausedAfterFailures} failures in a row, until a run succeeds`, null)];
+  if (pauses.length === 0) {
+    if (outcome !== null && isPausedReason(outcome.reason))
+      return [fact('pause', 'The schedule was paused. The pause has ended', outcome.firstMs)];
+    // Pauses that have ended are not stored. So for a time in the past, it is only known whether the job was paused if
+    // the outcome is stored.
+    return due.isDue && (outcome !== null || atMs > nowMs) ? [fact('pause', 'Not paused', atMs)] : [];
+  }
+  return pauses.map(({ fromMs, untilMs, by, reason }) => {
+    const why = reason === '' ? '' : `: ${reason}`;
+    return fact('pause', `Paused until ${times.at(untilMs)}${byWhom({ who: by || 'local' })}${why}`, fromMs);
+  });
+}
+
+const overlapRules: Readonly<Record<string, string>> = {
+  forbid: 'A run is skipped if the previous one is still active (concurrency: forbid)',
+  queue: 'A run waits until the previous one has ended (concurrency: queue)',
+  replace: 'A run stops the previous one (concurrency: replace)',
+};
+
+function overlapFacts({ definition, atMs }: Situation): readonly Fact[] {
+  const rule = overlapRules[definition?.job.concurrency ?? ''];
+  return rule === undefined ? [] : [fact('overlap', rule, atMs)];
+}
+
+/** Describes the run that prevented or delayed another one. */
+function overlapDetail({ others, times, usualMs, offline }: Situation): string {
+  const [run] = others;
+  if (run === undefined) return '';
+  const usual = usualMs === null ? '' : `, usually ${formatDuration(usualMs)}`;
+  const isRunning = offline.has(run.node) ? 'may still be running, because the node is offline' : 'is still running';
+  const end = run.outcome === 'running' ? isRunning : `took ${ranFor(run)}${usual}`;
+  return `The run of ${times.at(run.scheduledAtMs)} on ${run.node} ${end}`;
+}
+
+const countedExecutions = (most: number): string => `At most ${most} concurrent execution${most === 1 ? '' : 's'}`;
+
+function limitFacts({ definition, poolSize, atMs }: Situation): readonly Fact[] {
+  const { maxExecutions = null, pool = null } = definition?.job ?? {};
+  return [
+    ...(maxExecutions === null ? [] : [fact('limit', `${countedExecutions(maxExecutions)} of the job`, atMs)]),
+    ...(pool === null || poolSize === null
+      ? []
+      : [fact('limit', `${countedExecutions(poolSize)} in the pool ${pool}`, atMs)]),
+  ];
+}
+
+/** Returns facts about the nodes of the job, missed due times, and a missing leader. */
+function clusterFacts({
+  outcome,
+  nodeProblem,
+  nodes,
+  caseMismatch,
+  leaderlessSinceMs,
+  times,
+  atMs,
+}: Situation): readonly Fact[] {
+  const facts: Fact[] = [];
+  if (nodeProblem !== null) facts.push(fact('nodes', `At the moment, ${nodeProblem}`, null));
+  else if (nodes !== null) {
+    const tags = nodes.tags.length === 0 ? '' : ` with ${nodes.tags.join(' and ')}`;
+    const offline = nodes.offline.length === 0 ? '' : `, ${listNodes(nodes.offline)} offline`;
+    const count = `${nodes.live} of ${nodes.all} ${nodes.all === 1 ? 'node' : 'nodes'}`;
+    facts.push(fact('nodes', `${count}${tags} up${offline}`, atMs));
+  }
+  if (nodeProblem === null && caseMismatch !== null)
+    facts.push(fact('nodes', `The job doesn't run on each node: ${caseMismatch}. Tags are case-sensitive`, null));
+  if (outcome?.kind === 'missed') {
+    const { firstMs, lastMs, count } = outcome;
+    const range =
+      count === 1 ? '1 due time was' : `${count} due times from ${times.at(firstMs)} to ${times.at(lastMs)} were`;
+    facts.push(fact('leader', `${range} missed`, firstMs));
+  }
+  if (leaderlessSinceMs !== null) facts.push(fact('leader', 'Since then, there has been no leader', leaderlessSinceMs));
+  return facts;
+}
+
+const parentFacts = ({ parents, times }: Situation): readonly Fact[] =>
+  parents.map(({ job, result, atMs, run }) => {
+    if (atMs === null) return fact('parent', `No run of ${job} is stored`, null);
+    const text = result === null ? `${job} started at ${times.at(atMs)}` : describeEnd(job, result, times.at(atMs));
+    return fact('parent', text, atMs, { run, outcome: result });
+  });
+
+function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Situation): readonly Fact[] {
+  const { node, attempt, outcome, stop, stoppedBy, late, cause, startedBy, scheduledAtMs: dueMs, input } = run;
+  const startMs = startOf(run);
+  const lateMs = latenessMs(run);
+  const isLate = cause === 'schedule' && attempt === 1 && lateMs > limits.lateStartThresholdMs;
+  const trigger = describeTrigger({ cause, startedBy, dueMs, input }, (atMs) => times.at(atMs));
+  const start = attempt === 1 ? describeStart(trigger) : `Attempt ${attempt} started`;
+  const started = fact(kind, `${start} on ${node}${isLate ? `, ${formatDuration(lateMs)} late` : ''}`, startMs, {
+    run,
+  });
+  if (outcome === 'running') return [started];
+  const stopped = stoppedBy === undefined ? 'Stopped' : `Stopped by ${stoppedBy}`;
+  const ends = { success: 'Succeeded', failed: stop === null ? 'Failed' : stopped, lost: 'Lost' } as const;
+  const correction =
+    late === null ? '' : `. Its node later reported that it ${late === 'success' ? 'succeeded' : 'failed'}`;
+  const endMs = wallMsOf(run.finishedAtNs);
+  return [
+    started,
+    fact(kind, `${ends[outcome]} on ${node} after ${ranFor(run)}${correction}`, endMs, {
+      run,
+      // If the execution was lost and its node reported a result later, that result is ignored here, because the text
+      // mentions it separately.
+      outcome: resultOfAttempt({ ...run, late: null }),
+    }),
+  ];
+}

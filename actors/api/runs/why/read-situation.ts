@@ -1,0 +1,438 @@
+import {
+  instantOfMs,
+  type JobName,
+  type Stamp,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallMsOfInstant,
+} from '../../../../src/common/units.ts';
+import { dateOfDay } from '../../../../src/schedule/calendars.ts';
+import type { Requester } from '../../../../src/state/access/access.ts';
+import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
+import {
+  type ExecutionRecord,
+  isPausedByFailures,
+  type JobDefinition,
+  type LaunchNote,
+} from '../../../../src/state/jobs/records.ts';
+import {
+  describeCaseMismatch,
+  isReservedTag,
+  matchesTags,
+  neededTags,
+  parseTags,
+  tagsWithName,
+} from '../../../../src/state/nodes/targets.ts';
+import { awaitedParents, parentsOf } from '../../../../src/state/runs/chains/after.ts';
+import { findLastRun, findParentDelay, type LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
+import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
+import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import { StoredOutcomes } from '../../../../src/state/runs/history/outcomes.ts';
+import { describeLeftOutNodes } from '../../../../src/state/runs/note-reasons.ts';
+import { groupRuns } from '../../../../src/state/runs/runs.ts';
+import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
+import type { ShownChange } from '../../jobs/job-changes.ts';
+import type { ClusterMember } from '../../nodes/cluster-view.ts';
+import type { Services } from '../../server/services.ts';
+import { usualMs } from '../execution-texts.ts';
+import { liveTags, noNodeReason } from '../running.ts';
+import type { DefinitionInForce, DueInfo, Situation } from './situation.ts';
+
+/** A definition with the period in which it was in force. The end is exclusive, and infinite for the current one. */
+interface Version extends DefinitionInForce {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/**
+ * Returns the versions of a job, latest first. `oldestFromMs`: when the oldest version began, in case the creation of
+ * the job is not stored.
+ */
+function versionsOf(changes: readonly ShownChange[], oldestFromMs: number): readonly Version[] {
+  const [latest] = changes;
+  if (latest?.type === 'deleted') {
+    const toMs = latest.by?.atMs ?? Number.POSITIVE_INFINITY;
+    return latest.before === null ? [] : [{ job: latest.before, by: null, isCreated: false, fromMs: 0, toMs }];
+  }
+  const versions: Version[] = [];
+  let toMs = Number.POSITIVE_INFINITY;
+  for (const { by, after, type } of changes) {
+    // If a version was too long to be stored, the version that replaced it is used instead.
+    const job: JobDefinition | undefined = after ?? versions.at(-1)?.job;
+    const fromMs = by?.atMs ?? oldestFromMs;
+    if (job !== undefined) versions.push({ job, by, isCreated: type === 'created', fromMs, toMs });
+    toMs = fromMs;
+  }
+  return versions;
+}
+
+/** How many other due times and runs are shown before the requested time, and how many after it. */
+const NEIGHBOURS = 2;
+
+type Sources = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
+
+/** Reads everything from the state that explains why one job ran or didn't run at certain times. */
+export class JobTimes {
+  readonly #sources: Sources;
+  readonly #name: JobName;
+  readonly #deleted: Requester | null;
+  readonly #versions: readonly Version[];
+  readonly #outcomes: StoredOutcomes;
+  readonly #executions: readonly ExecutionRecord[];
+  readonly #notes: readonly LaunchNote[];
+  readonly #nowMs: WallMs;
+  readonly #jobZone: Zone;
+  /** The time zone in which times are shown. */
+  readonly zone: Zone;
+
+  /** `changes` contains the changes of the job, latest first. `timezone`: see `zone`. Default: that of the job. */
+  constructor(sources: Sources, name: JobName, changes: readonly ShownChange[], timezone?: string) {
+    const { state, rules, nowMs } = sources;
+    this.#sources = sources;
+    this.#name = name;
+    this.#deleted = changes[0]?.type === 'deleted' ? changes[0].by : null;
+    const oldestFromMs = state.jobChanges(name).at(-1)?.formerFromMs ?? state.job(name)?.effectiveFromMs ?? 0;
+    this.#versions = versionsOf(changes, oldestFromMs);
+    this.#nowMs = nowMs();
+    this.#outcomes = new StoredOutcomes(state, name, rules);
+    this.#executions = state.executions(name).filter(({ wiped }) => !wiped);
+    this.#notes = state.notes(name);
+    this.#jobZone = zoneOfJob(rules, this.#versions[0]?.job);
+    this.zone = timezone === undefined ? this.#jobZone : zoneOfJob(rules, { schedule: '', timezone });
+  }
+
+  /** Returns the latest time at which the job was due or ran. If there is none, returns its next due time or now. */
+  latestMs(): WallMs {
+    const due = this.#dueInfo(wallMs(this.#nowMs + 1));
+    const ended = this.#executions.filter(({ cause }) => cause !== 'manual' || due.previousMs === null);
+    const known = [due.previousMs, this.#outcomes.latestMs(), this.#notes.at(-1)?.toMs, ended.at(-1)?.scheduledAtMs];
+    const past = known.filter((atMs) => atMs != null && atMs <= this.#nowMs).map(Number);
+    // If a parent has run after that time without starting this job, users want to know why the job isn't running now.
+    if (this.#parentsNow().some(({ atMs }) => atMs !== null && atMs > Math.max(0, ...past))) return this.#nowMs;
+    // The same applies if one of their own parents prevented them from running.
+    const job = this.#sources.state.job(this.#name);
+    if (job !== undefined && past.length > 0 && this.#parentDelay(job, this.#nowMs) !== '') return this.#nowMs;
+    return past.length > 0 ? wallMs(Math.max(...past)) : (due.nextMs ?? this.#nowMs);
+  }
+
+  /**
+   * Returns other times at which the job was due or ran: a list of earlier times and a list of later ones, seen from
+   * the time of the given situation. In both lists, the nearest time comes first.
+   */
+  around(situation: Situation): readonly [earlier: readonly Situation[], later: readonly Situation[]] {
+    const walk = (next: (from: Situation) => number): readonly Situation[] => {
+      const found: Situation[] = [];
+      for (let atMs = next(situation); found.length < NEIGHBOURS && Number.isFinite(atMs); ) {
+        const one = this.at(wallMs(atMs));
+        found.push(one);
+        atMs = next(one);
+      }
+      return found;
+    };
+    const runs = this.#executions.map(({ scheduledAtMs }) => scheduledAtMs);
+    return [
+      walk(({ atMs, due }) => Math.max(due.previousMs ?? -Infinity, ...runs.filter((runMs) => runMs < atMs))),
+      walk(({ atMs, due }) => Math.min(due.nextMs ?? Infinity, ...runs.filter((runMs) => runMs > atMs))),
+    ];
+  }
+
+  #parentsNow(): readonly LastRun[] {
+    const job = this.#sources.state.job(this.#name);
+    return job === undefined
+      ? []
+      : parentsOf(job).map((parent) => findLastRun(this.#sources.state, parent, this.#nowMs));
+  }
+
+  /** Returns why the parents haven't triggered the job between its last run and the given time. */
+  #parentDelay(job: JobDefinition, atMs: WallMs): string {
+    const { state } = this.#sources;
+    const runs = [
+      ...this.#executions.map(({ scheduledAtMs }) => scheduledAtMs),
+      ...this.#notes.map(({ toMs }) => toMs),
+    ];
+    const createdMs = this.#versions.at(-1)?.fromMs ?? 0;
+    const isOver = atMs < this.#nowMs;
+    const period = {
+      sinceMs: Math.max(createdMs, ...runs.filter((runMs) => runMs <= atMs)) + 1,
+      ...{ nowMs: atMs, times: new LocalTimes(this.zone, atMs), isOver },
+    };
+    const reads = {
+      executions: (name: JobName) => state.executions(name),
+      notes: (name: JobName) => state.notes(name),
+      // It isn't stored when an attempt began to wait.
+      waitingWork: (name: JobName) => (isOver ? [] : state.waitingWork(name)),
+      job: (name: JobName) => {
+        const parent = state.job(name);
+        const changedMs = state.jobChanges(name)[0]?.by.atMs ?? 0;
+        return parent?.disabled === true && changedMs > atMs ? { ...parent, disabled: false } : parent;
+      },
+    };
+    return findParentDelay(reads, job, period);
+  }
+
+  /** Returns everything that is known about the job at the given time. */
+  at(askedMs: WallMs): Situation {
+    const { state, cluster } = this.#sources;
+    const definition = this.#definitionAt(askedMs);
+    const job = state.job(this.#name);
+    const due = this.#dueInfo(askedMs);
+    const atMs = due.isDue || this.#outcomes.of(askedMs) !== null ? askedMs : this.#nearbyRun(askedMs);
+    const runs = this.#runsOf(atMs);
+    const placed = definition?.job ?? job ?? null;
+    const tags = placed === null ? null : neededTags(placed);
+    const live = liveTags(cluster.regionMembers());
+    return {
+      atMs,
+      nowMs: this.#nowMs,
+      times: new LocalTimes(this.zone, atMs),
+      jobTimes: new LocalTimes(this.#jobZone, atMs),
+      definition,
+      createdLater: definition === null ? (this.#versions.at(-1)?.by ?? null) : null,
+      disabledBy: this.#disabledBy(askedMs),
+      deleted: this.#deleted,
+      quarantine: job?.quarantine ?? null,
+      due,
+      outcome: this.#outcomes.of(atMs) ?? this.#noteAt(atMs),
+      waitedFor: this.#outcomes.waitOf(atMs),
+      runs,
+      leftOutNodes: this.#leftOutNodesOf(runs[0]?.group, atMs),
+      repetition: findRepetition(groupRuns(this.#executions), atMs, null),
+      waiting: state
+        .waitingWork(this.#name)
+        .filter(({ scheduledAtMs, group }) => scheduledAtMs === atMs && (runs[0]?.group ?? group) === group),
+      others: this.#activeAt(atMs).filter((run) => !runs.includes(run)),
+      usualMs: usualMs(this.#executions.toReversed()),
+      pauses: definition === null ? [] : this.#pausesAt(atMs, definition.job),
+      pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
+      parents: definition === null ? [] : parentsOf(definition.job).map((parent) => findLastRun(state, parent, atMs)),
+      parentDelay: definition === null || atMs > this.#nowMs ? '' : this.#parentDelay(definition.job, atMs),
+      awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),
+      nodeProblem: placed === null ? null : noNodeReason(placed, live),
+      offline: new Set(expectedMembers(cluster).flatMap(({ name, status }) => (status === 'alive' ? [] : [name]))),
+      caseMismatch: describeCaseMismatch(tags, live.all),
+      nodes: this.#nodesAt(atMs, tags),
+      poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
+      leaderlessSinceMs: cluster.leaderlessSince(),
+    };
+  }
+
+  /** Returns everything that is known about one run. Null if neither an execution nor an attempt that waits is stored. */
+  ofRun(group: Stamp): Situation | null {
+    const runs = groupRuns(this.#executions);
+    const run = runs.find((one) => one.group === group);
+    const waiting = this.#sources.state.waitingWork(this.#name).filter((work) => work.group === group);
+    const dueMs = run?.dueMs ?? waiting[0]?.scheduledAtMs;
+    if (dueMs === undefined) return null;
+    const { executions = [] } = run ?? {};
+    const situation = this.at(dueMs);
+    return {
+      ...situation,
+      ...{ runs: executions, waiting, leftOutNodes: this.#leftOutNodesOf(group, dueMs) },
+      // The stored outcome may be that of another run for the same due time.
+      outcome: null,
+      // Only scheduled runs have a record of what they waited for.
+      waitedFor: (run ?? waiting[0])?.cause === 'schedule' ? situation.waitedFor : null,
+      repetition: findRepetition(runs, dueMs, group),
+      others: this.#activeAt(dueMs).filter((one) => one.group !== group),
+    };
+  }
+
+  readonly #leftOutNodesOf = (group: Stamp | undefined, dueMs: WallMs): string =>
+    group === undefined ? '' : describeLeftOutNodes(this.#notes, { group, dueMs });
+
+  /** Returns the definition that was in force at the given time. Null if the job didn't exist yet. */
+  #definitionAt(atMs: number): DefinitionInForce | null {
+    return this.#versions.find(({ fromMs }) => fromMs <= atMs) ?? null;
+  }
+
+  /** Returns who disabled the job before the given time. Null if it was enabled, or if this isn't stored. */
+  #disabledBy(atMs: WallMs): Requester | null {
+    const earlier = this.#versions.filter(({ fromMs }) => fromMs <= atMs);
+    const enabledAt = earlier.findIndex(({ job }) => !job.disabled);
+    return earlier[enabledAt < 0 ? earlier.length - 1 : enabledAt - 1]?.by ?? null;
+  }
+
+  #dueInfo(atMs: WallMs): DueInfo {
+    const inForce = this.#versions.findIndex(({ fromMs }) => fromMs <= atMs);
+    const earlier = inForce < 0 ? [] : this.#versions.slice(inForce);
+    const later = this.#versions.slice(0, inForce < 0 ? undefined : inForce + 1).reverse();
+    const [version, former] = earlier;
+    const isDue = version !== undefined && this.#isDue(version, atMs);
+    const wasDue = !isDue && former !== undefined && this.#isDue(former, atMs);
+    const closed = version === undefined || isDue ? null : this.#leftOut(version, atMs);
+    return {
+      isDue,
+      isKnown: version === undefined || this.#anchorOf(version) !== null,
+      leftOut: closed,
+      changedBy: wasDue && closed === null ? (version?.by ?? null) : null,
+      previousMs: firstResult(earlier, (each) => this.#lastDueIn(each, atMs)),
+      nextMs: firstResult(later, (each) => this.#firstDueIn(each, atMs)),
+    };
+  }
+
+  /**
+   * Returns the time from which a version of the job counts the intervals of `@every`. For the current schedule, this
+   * time is stored. For a previous schedule, it is the time at which that schedule was set. Null if that isn't known.
+   */
+  #anchorOf({ job, fromMs }: Version): WallMs | null {
+    const stored = this.#sources.state.job(this.#name);
+    if (stored?.schedule === job.schedule) return stored.anchorMs;
+    return !job.schedule.includes('@every') || fromMs > 0 ? wallMs(fromMs) : null;
+  }
+
+  /** Returns a function that finds the next due time of a version, or null if it has no due times. */
+  #scheduleOf(version: Version): ((afterMs: number) => WallMs | null) | null {
+    const { job } = version;
+    const anchorMs = this.#anchorOf(version);
+    if (job.parentJob !== '' || job.schedule === '' || job.disabled || anchorMs === null) return null;
+    const startMs = job.startsAt === null ? 0 : wallMsOfInstant(job.startsAt);
+    const endMs = job.expiresAt === null ? Number.POSITIVE_INFINITY : wallMsOfInstant(job.expiresAt);
+    return (afterMs) => {
+      const after = wallMs(Math.max(afterMs, startMs - 1));
+      const due = this.#sources.rules.next({ ...job, startsAt: null }, anchorMs, after);
+      const dueMs = due === null ? null : wallMsOfInstant(due);
+      return dueMs === null || dueMs > endMs ? null : dueMs;
+    };
+  }
+
+  #isDue(version: Version, atMs: WallMs): boolean {
+    return this.#scheduleOf(version)?.(atMs - 1) === atMs;
+  }
+
+  #lastDueIn(version: Version, beforeMs: number): WallMs | null {
+    const next = this.#scheduleOf(version);
+    const last = next === null ? null : findLastDue(next, wallMs(Math.min(beforeMs, version.toMs)));
+    return last !== null && last >= version.fromMs ? last : null;
+  }
+
+  #firstDueIn(version: Version, afterMs: number): WallMs | null {
+    const first = this.#scheduleOf(version)?.(Math.max(afterMs, version.fromMs)) ?? null;
+    return first !== null && first < version.toMs ? first : null;
+  }
+
+  /** Returns why the job isn't due at a time that matches its schedule. Null if the time doesn't match the schedule. */
+  #leftOut({ job }: Version, atMs: WallMs): DueInfo['leftOut'] {
+    if (job.parentJob !== '' || job.schedule === '') return null;
+    const { rules, state } = this.#sources;
+    const anchorMs = state.job(this.#name)?.anchorMs ?? wallMs(0);
+    const range = { after: instantOfMs(wallMs(atMs - 1)), count: 1 };
+    const preview = rules.preview({ ...job, startsAt: null }, anchorMs, range);
+    const found = preview.ok ? preview.leftOut.find(({ instant }) => wallMsOfInstant(instant) === atMs) : undefined;
+    if (found === undefined) return null;
+    const calendar = /^calendar (.*)$/.exec(found.why)?.[1];
+    if (calendar === undefined) return { type: 'clock_change' };
+    const day = dateOfDay(Math.floor((atMs + this.#jobZone.offsetMs(atMs)) / 86_400_000));
+    return { type: 'calendar', calendar, label: state.get('calendars', calendar)?.days[day] ?? '' };
+  }
+
+  /**
+   * Returns the time of the first run that began in the requested minute, or in the requested second if the time has
+   * seconds. If there was none, returns the requested time. This is needed because users and other jobs can start a run
+   * at any moment.
+   */
+  #nearbyRun(askedMs: WallMs): WallMs {
+    const endMs = askedMs + (askedMs % 60_000 === 0 ? 60_000 : 1_000);
+    const times = [
+      ...this.#executions.map(({ scheduledAtMs }) => scheduledAtMs),
+      // The due times of a schedule are known exactly, so they don't belong to any other time.
+      ...this.#notes.map(({ toMs }) => toMs).filter((atMs) => this.#outcomes.of(atMs) === null),
+    ];
+    const found = times.filter((atMs) => atMs >= askedMs && atMs < endMs);
+    if (found.length > 0) return wallMs(Math.min(...found));
+    // Pages show when a late run started, so users also ask about this time.
+    const started = this.#executions.find(({ startedAtNs }) => {
+      const startedMs = wallMsOf(startedAtNs);
+      return startedMs >= askedMs && startedMs < endMs;
+    });
+    return started?.scheduledAtMs ?? askedMs;
+  }
+
+  /**
+   * Returns the executions of the scheduled run at the given time. If there was none, returns those of a run that a
+   * user or another job started at that time.
+   */
+  #runsOf(atMs: WallMs): readonly ExecutionRecord[] {
+    const runs = this.#executions.filter(({ scheduledAtMs }) => scheduledAtMs === atMs);
+    const main = runs.find(({ cause }) => cause === 'schedule') ?? runs[0];
+    return runs.filter(({ group }) => group === main?.group).sort((a, b) => a.attempt - b.attempt);
+  }
+
+  /**
+   * Returns the record of a skipped or missed run for which no outcome is stored, for example because it was started
+   * manually.
+   */
+  #noteAt(atMs: WallMs): OutcomeRange | null {
+    const note = this.#notes.find(({ fromMs, toMs }) => fromMs === atMs || toMs === atMs);
+    if (note === undefined) return null;
+    const { kind, reason, fromMs, toMs, count } = note;
+    return { kind, reason, firstMs: fromMs, lastMs: toMs, count, isEven: count <= 2 };
+  }
+
+  #activeAt(atMs: WallMs): readonly ExecutionRecord[] {
+    return this.#executions.filter(({ startedAtNs, finishedAtNs, outcome }) => {
+      const startMs = wallMsOf(startedAtNs);
+      return startMs <= atMs && (outcome === 'running' || wallMsOf(finishedAtNs) > atMs);
+    });
+  }
+
+  /**
+   * Returns the number of nodes that have the tags of the job, and how many of them were live at the given time.
+   * Returns null if no node has the tags, or if the status of a node at that time isn't known. Only the latest change
+   * of each node's status is stored.
+   */
+  #nodesAt(atMs: WallMs, tags: JobDefinition['tags']): Situation['nodes'] {
+    const { cluster } = this.#sources;
+    const wanted = parseTags(tags);
+    const nodes = expectedMembers(cluster).filter((member) =>
+      matchesTags(wanted, tagsWithName(member.name, member.tags)),
+    );
+    const isKnown = atMs > this.#nowMs || nodes.every(({ name }) => (cluster.statusSince(name) ?? Infinity) <= atMs);
+    if (!isKnown || nodes.length === 0) return null;
+    const offline = nodes.filter(({ status }) => status !== 'alive').map(({ name }) => name);
+    const shownTags = wanted.tags.filter(([key]) => !isReservedTag(key)).map(([key, value]) => `${key}=${value}`);
+    return { live: nodes.length - offline.length, all: nodes.length, tags: shownTags, offline };
+  }
+
+  #pausesAt(atMs: WallMs, job: JobDefinition): Situation['pauses'] {
+    return this.#sources.state
+      .list('schedulePauses')
+      .filter(({ fromMs, untilMs, selector }) => fromMs <= atMs && atMs < untilMs && selectsJob(selector, job));
+  }
+}
+
+/** The nodes that run jobs or are expected to return. */
+const expectedMembers = (cluster: Sources['cluster']): readonly ClusterMember[] =>
+  cluster.regionMembers().filter(({ hasLeft }) => hasLeft !== true);
+
+/** Returns the first result that isn't null. */
+function firstResult<Item, Result>(items: readonly Item[], find: (item: Item) => Result | null): Result | null {
+  for (const item of items) {
+    const found = find(item);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** How far in the past the last due time is searched for. */
+const SEARCH_MS = 5 * 365 * 86_400_000;
+
+/** Returns the last due time before `atMs`, given a function that finds the next one. Null if there is none. */
+export function findLastDue(next: (afterMs: number) => WallMs | null, atMs: WallMs): WallMs | null {
+  const nextBefore = (afterMs: number): WallMs | null => {
+    const dueMs = next(afterMs);
+    return dueMs !== null && dueMs < atMs ? dueMs : null;
+  };
+  let last = nextBefore(atMs - SEARCH_MS);
+  // The end of the range to search. There is no due time between it and `atMs`.
+  let endMs: number = atMs;
+  while (last !== null) {
+    const following = nextBefore(last);
+    if (following === null) return last;
+    const middleMs = Math.floor((following + endMs) / 2);
+    const later = nextBefore(middleMs);
+    if (later === null) endMs = middleMs + 1;
+    last = later ?? following;
+  }
+  return null;
+}

@@ -1,0 +1,155 @@
+import { executionId, instantOfMs, jobName, type WallMs } from '../../../../src/common/units.ts';
+import {
+  count,
+  flag,
+  listOf,
+  nullable,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../../src/encoding/json-time.ts';
+import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
+import type { ExecutionRecord } from '../../../../src/state/jobs/records.ts';
+import { readLocalTime } from '../../../../src/state/schedules/local-time.ts';
+import { changesOf } from '../../jobs/job-changes.ts';
+import { localTime } from '../../server/query.ts';
+import { refuse, reject } from '../../server/refusals.ts';
+import { route } from '../../server/route.ts';
+import { trigger } from '../../server/schemas.ts';
+import type { Services } from '../../server/services.ts';
+import { checkTimezone } from '../../server/time-zone.ts';
+import { durationMs } from '../execution-texts.ts';
+import { type TriggerSources, triggerOf } from '../run-members.ts';
+import { explain } from './explain.ts';
+import { JobTimes } from './read-situation.ts';
+import { type DefinitionInForce, factKinds, type Neighbour, type Situation, whyOutcomes } from './situation.ts';
+import { reachVerdict, runningOf } from './verdict.ts';
+
+const outcomeSchema = oneOf(whyOutcomes);
+const runSchema = {
+  ...objectOf({ job: text, execution: text, trigger }),
+  description: 'The last execution of the run, if it is stored.',
+};
+
+const explanation = objectOf({
+  job: text,
+  at: time,
+  timezone: { ...text, description: 'The texts show times in this time zone.' },
+  answer: { ...text, description: 'The answer in one sentence.' },
+  detail: { ...text, description: 'The reason in more detail. Empty if there is nothing to add.' },
+  outcome: {
+    ...outcomeSchema,
+    description:
+      'What happened at this time. `not_due`: the job was not supposed to run. `not_stored`: there is no longer a record of what happened.',
+  },
+  decided_by: { ...oneOf(factKinds), description: 'The kind of the facts that led to the answer.' },
+  facts: listOf(
+    objectOf({
+      kind: oneOf(factKinds),
+      text,
+      at: { ...nullable(time), description: 'When this fact occurred or took effect.' },
+      run: optional(runSchema),
+      outcome: optional({ ...outcomeSchema, description: 'How the run ended.' }),
+      definition: optional({
+        ...objectOf({
+          schedule: text,
+          timezone: { ...text, description: 'Time zone of the schedule.' },
+          created: flag,
+          by: text,
+        }),
+        description: 'The definition of the job at that time, and who created or changed it.',
+      }),
+    }),
+  ),
+  around: {
+    ...listOf(objectOf({ at: time, outcome: outcomeSchema, run: optional(runSchema), duration_ms: optional(count) })),
+    description: 'The requested time, and up to two earlier and two later times at which the job was due or ran.',
+  },
+});
+
+const explainRun = route('GET /v1/jobs/:job/why', {
+  id: 'explainRun',
+  summary: "Explain why a job ran or didn't run at a certain time. Also works for deleted jobs.",
+  access: 'viewer of the job',
+  isQueryStrict: true,
+  query: {
+    at: {
+      ...localTime,
+      description:
+        'A time or, in the time zone of the job, `03:00`, `yesterday 03:00` or `2026-12-24 03:00`. Default: the latest due time.',
+    },
+    timezone: {
+      ...text,
+      description: 'Time zone for `at` and the texts, such as `Europe/Berlin`. Default: the time zone of the job.',
+    },
+  },
+  answers: { 200: ['The answer, and the facts that led to it.', explanation] },
+  errors: ['query_invalid', 'job_not_found'],
+  handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'>) {
+    const name = jobName(path.job);
+    // Nothing but the results is stored of an ephemeral job that has succeeded.
+    const hasResults = isJobName(name) && services.state.list('outcomes', `${name}\0`).length > 0;
+    const changes =
+      changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
+    const { timezone } = query;
+    checkTimezone(services.rules, timezone);
+    const job = new JobTimes(services, name, changes, timezone);
+    const atMs =
+      (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
+      reject(
+        'at',
+        'at must be a time such as 2026-12-24T03:00:00Z or, in the time zone of the job, 03:00 or yesterday 03:00',
+      );
+    const situation = job.at(atMs);
+    const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
+    const { outcome, answer, detail, decidedBy, facts } = explain(situation, earlier[0], later[0]);
+    const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
+    return {
+      job: name,
+      at: timeOf(situation.atMs),
+      timezone: job.zone.name,
+      answer,
+      detail,
+      outcome,
+      decided_by: decidedBy,
+      facts: facts.map((fact) => ({
+        kind: fact.kind,
+        text: fact.text,
+        at: fact.atMs === null ? null : timeOf(fact.atMs),
+        run: runJson(services, fact.run),
+        outcome: fact.outcome ?? undefined,
+        definition: definitionJson(fact.definition, situation),
+      })),
+      around: [...earlier.toReversed(), neighbourOf(situation), ...later].map(({ atMs, outcome, run }) => ({
+        at: timeOf(atMs),
+        outcome,
+        run: runJson(services, run),
+        duration_ms: run === null || run.outcome === 'running' ? undefined : durationMs(run),
+      })),
+    };
+  },
+});
+
+export const whyRoutes = [explainRun];
+
+const neighbourOf = (situation: Situation): Neighbour => ({
+  ...reachVerdict(situation),
+  atMs: situation.atMs,
+  run: runningOf(situation.runs) ?? situation.runs.at(-1) ?? null,
+});
+
+function definitionJson(definition: DefinitionInForce | null, { jobTimes }: Situation) {
+  if (definition === null) return undefined;
+  const { job, by, isCreated } = definition;
+  const who = by === null || by.who === 'local' ? '' : by.who;
+  return { schedule: job.schedule, timezone: jobTimes.zone.name, created: isCreated, by: who };
+}
+
+const runJson = (sources: TriggerSources, run: ExecutionRecord | null): ValueOf<typeof runSchema> | undefined =>
+  run === null
+    ? undefined
+    : { job: run.job, execution: executionId(run.stamp, run.node), trigger: triggerOf(sources, run) };

@@ -1,0 +1,165 @@
+import type { NodeName, WallMs } from '../../../../src/common/units.ts';
+import type { Requester } from '../../../../src/state/access/access.ts';
+import type { ExecutionRecord, JobDefinition, UnplacedWork } from '../../../../src/state/jobs/records.ts';
+import type { SchedulePause } from '../../../../src/state/pauses/schedule-pauses.ts';
+import type { LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
+import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import type { StoredRun } from '../../../../src/state/runs/runs.ts';
+import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
+import { runStates } from '../../server/query.ts';
+
+/** The definition of a job that was in force at the requested time. */
+export interface DefinitionInForce {
+  readonly job: JobDefinition;
+  /** Who created or changed it, and when. Null if this isn't stored. */
+  readonly by: Requester | null;
+  readonly isCreated: boolean;
+}
+
+/** Whether a job is due at the requested time according to its schedule, and its nearest due times. */
+export interface DueInfo {
+  readonly isDue: boolean;
+  /** False if the due times can't be computed, because the start of the intervals of `@every` isn't stored. */
+  readonly isKnown: boolean;
+  /**
+   * Why the job isn't due although the time matches its schedule. Null if the job is due, or if the time doesn't match.
+   * `label` is the name of the day in the calendar.
+   */
+  readonly leftOut:
+    | { readonly type: 'calendar'; readonly calendar: string; readonly label: string }
+    | { readonly type: 'clock_change' }
+    | null;
+  /** Who last changed the job, and when, if it would have been due at this time without that change. Otherwise null. */
+  readonly changedBy: Requester | null;
+  /** The nearest due times, according to the definitions at those times. Null if there are none. */
+  readonly previousMs: WallMs | null;
+  readonly nextMs: WallMs | null;
+}
+
+/** Everything that is known about a job at the requested time. */
+export interface Situation {
+  readonly atMs: WallMs;
+  readonly nowMs: WallMs;
+  readonly times: LocalTimes;
+  /** Formats times in the time zone of the job, to which its schedule and its calendars refer. */
+  readonly jobTimes: LocalTimes;
+  /** The definition of the job at the requested time. Null if the job didn't exist yet. */
+  readonly definition: DefinitionInForce | null;
+  /** Who created the job, if it was created after the requested time. Otherwise null. */
+  readonly createdLater: Requester | null;
+  /** Who disabled the job before the requested time. Null if it was enabled, or if this isn't stored. */
+  readonly disabledBy: Requester | null;
+  /** Who deleted the job. Null if it exists. */
+  readonly deleted: Requester | null;
+  /** Why the job was disabled automatically. Null if it wasn't. */
+  readonly quarantine: string | null;
+  readonly due: DueInfo;
+  /** The stored outcome of the due time. Null if there is none. */
+  readonly outcome: OutcomeRange | null;
+  /** What the run had to wait for. Null if it didn't have to wait. */
+  readonly waitedFor: string | null;
+  /** The executions of the run, in the order of their attempts. */
+  readonly runs: readonly ExecutionRecord[];
+  /** On how many nodes the run was not started, and why. Empty if it was started on all of them. */
+  readonly leftOutNodes: string;
+  /** The latest run that has repeated this one, in a rerun or backfill. Null if there is none. */
+  readonly repetition: StoredRun | null;
+  /** The attempts of the run that haven't started. */
+  readonly waiting: readonly UnplacedWork[];
+  /** Executions of other runs of the job that were active at the requested time. */
+  readonly others: readonly ExecutionRecord[];
+  /** The median duration of successful runs. Null if none are stored. */
+  readonly usualMs: number | null;
+  /** Pauses that apply to the job at the requested time. Pauses that have ended are not stored. */
+  readonly pauses: readonly SchedulePause[];
+  /** Number of failures because of which the schedule is paused now (`pause_after_failures`). Null if it isn't. */
+  readonly pausedAfterFailures: number | null;
+  /** The latest run of each parent job before the requested time. */
+  readonly parents: readonly LastRun[];
+  /**
+   * Why the parents haven't triggered the job since it last ran, such as `import failed at 02:14`. This can be a job further
+   * up the chain. Empty if no reason is known.
+   */
+  readonly parentDelay: string;
+  /** Parents for which the job still waits. */
+  readonly awaitedParents: readonly string[];
+  /** Why no node can run the job now. Null if one can. */
+  readonly nodeProblem: string | null;
+  /**
+   * The number of nodes with the tags of the job, and how many of them were live at the requested time. Null if this is
+   * no longer known.
+   */
+  readonly nodes: {
+    readonly live: number;
+    readonly all: number;
+    readonly tags: readonly string[];
+    readonly offline: readonly NodeName[];
+  } | null;
+  /** The nodes that are offline now, but are expected to return. */
+  readonly offline: ReadonlySet<NodeName>;
+  /** Describes a node that doesn't run the job only because a tag differs in upper and lower case. Null if there is none. */
+  readonly caseMismatch: string | null;
+  /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
+  readonly poolSize: number | null;
+  readonly leaderlessSinceMs: WallMs | null;
+}
+
+export const factKinds = [
+  'deleted',
+  'definition',
+  'disabled',
+  'period',
+  'calendar',
+  'clock_change',
+  'pause',
+  'overlap',
+  'limit',
+  'nodes',
+  'leader',
+  'parent',
+  'run',
+  'previous',
+  'next',
+] as const;
+export type FactKind = (typeof factKinds)[number];
+
+export interface Fact {
+  readonly kind: FactKind;
+  readonly text: string;
+  /** When this happened or took effect. Null if that isn't known. */
+  readonly atMs: WallMs | null;
+  /** The execution that the fact is about. */
+  readonly run: ExecutionRecord | null;
+  /** How a run ended, if the fact is about its end. */
+  readonly outcome: WhyOutcome | null;
+  /** The definition that the fact is about. */
+  readonly definition: DefinitionInForce | null;
+}
+
+/** What happened to the job at the requested time. */
+export const whyOutcomes = [...runStates, 'upcoming', 'not_due', 'not_stored'] as const;
+export type WhyOutcome = (typeof whyOutcomes)[number];
+
+/** The answer in one sentence, and the kind of the fact that explains it. */
+export interface Verdict {
+  readonly outcome: WhyOutcome;
+  readonly answer: string;
+  readonly decidedBy: FactKind;
+}
+
+/** Another time at which the job was due or ran. */
+export interface Neighbour extends Verdict {
+  readonly atMs: WallMs;
+  /**
+   * An execution that is still running or, if there is none, the last one. Null if the run had no execution, or if its
+   * executions are no longer stored.
+   */
+  readonly run: ExecutionRecord | null;
+}
+
+export interface Explanation extends Verdict {
+  /** The reason for the answer in more detail. Empty if the answer says everything. */
+  readonly detail: string;
+  /** In chronological order. */
+  readonly facts: readonly Fact[];
+}

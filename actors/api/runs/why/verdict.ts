@@ -1,0 +1,273 @@
+import { limits } from '../../../../src/common/limits.ts';
+import { wallMsOf } from '../../../../src/common/units.ts';
+import { capital } from '../../../../src/notifications/problem-causes.ts';
+import { byWhom } from '../../../../src/state/access/access.ts';
+import type { ExecutionRecord } from '../../../../src/state/jobs/records.ts';
+import { latenessNs, startNs } from '../../../../src/state/machine/reads.ts';
+import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
+import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
+import { describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
+import { describeSkip } from '../../../../src/state/runs/explanations/skip-reasons.ts';
+import { isDueOutcome, type OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import {
+  hasSucceeded,
+  type RunResult,
+  resultOf,
+  resultOfAttempt,
+  resultOfNote,
+} from '../../../../src/state/runs/run-results.ts';
+import { isTrialRun } from '../../../../src/state/runs/runs.ts';
+import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
+import { durationMs } from '../execution-texts.ts';
+import type { FactKind, Situation, Verdict } from './situation.ts';
+import { waitTextOf } from './wait-texts.ts';
+
+/** Answers why a job ran or didn't run at a certain time. */
+export function reachVerdict(situation: Situation): Verdict {
+  const verdict =
+    verdictOnNote(situation) ??
+    verdictOnRun(situation) ??
+    verdictOnAbsence(situation) ??
+    (situation.atMs > situation.nowMs ? verdictOnFuture(situation) : verdictOnUnknown(situation));
+  return { ...verdict, answer: `${verdict.answer}${trialText(situation)}${repetitionText(situation)}` };
+}
+
+/** Says that the run had a different command or environment than the job, to be appended to the answer. */
+const trialText = ({ runs }: Situation): string =>
+  runs.some(isTrialRun) ? '. The run had a different command or environment than the job' : '';
+
+/** Describes the run that has repeated this one, to be appended to the answer. */
+const repetitionText = ({ repetition, times }: Situation): string =>
+  repetition === null ? '' : `. ${capital(describeRepetition(repetition, (atMs) => times.at(atMs)))}`;
+
+const LATE_MS = limits.lateStartThresholdMs;
+
+/** How long after its due time a run started. Negative if the clock of the node is behind. */
+export const latenessMs = (run: ExecutionRecord): number => Number(latenessNs(run) / 1_000_000n);
+
+export const startOf = (run: ExecutionRecord): number => wallMsOf(startNs(run));
+
+export const ranFor = (run: ExecutionRecord): string => formatDuration(durationMs(run));
+
+/** Returns an execution that hasn't ended. Undefined if all have ended. */
+export const runningOf = (runs: readonly ExecutionRecord[]): ExecutionRecord | undefined =>
+  runs.findLast(({ outcome }) => outcome === 'running');
+
+function verdictOnRun(situation: Situation): Verdict | null {
+  const { runs, waiting, outcome, times } = situation;
+  const running = runningOf(runs);
+  const [work] = waiting;
+  if (work !== undefined && running === undefined) {
+    const next = nextAttemptOf(work, situation.definition?.job, situation.nowMs);
+    if (next !== null) {
+      const answer = capital(describeNextAttempt(next, (atMs) => times.at(atMs)));
+      return { outcome: 'waiting', answer, decidedBy: 'run' };
+    }
+    const wait = waitTextOf(work.waits?.for ?? null);
+    const state = {
+      start: runs.length === 0 ? 'Not started yet' : 'Not finished yet',
+      child: 'Not started yet',
+      retry: 'Failed and not retried yet',
+      rerun: 'Lost and not repeated yet',
+    };
+    return { outcome: 'waiting', answer: `${state[work.reason]}: ${wait.present(situation)}`, decidedBy: wait.kind };
+  }
+  if (running !== undefined) {
+    const answer = `Still running on ${running.node} since ${times.at(startOf(running))}${lateText(situation)}`;
+    return { outcome: 'running', answer, decidedBy: lateKind(situation) };
+  }
+  const ended = endOf(outcome, runs);
+  return ended === null ? null : verdictOnEnd(situation, ended);
+}
+
+/** Returns how a run ended. Uses its executions if the result isn't stored. */
+export function endOf(outcome: OutcomeRange | null, runs: readonly ExecutionRecord[]): RunResult | null {
+  const kind = outcome?.kind;
+  if (kind !== undefined && isDueOutcome(kind) && kind !== 'skipped' && kind !== 'missed') return kind;
+  return resultOf(runs);
+}
+
+function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
+  const { runs } = situation;
+  // Uses an execution that ended in the same way as the whole run. Executions on other nodes may have ended
+  // differently.
+  const last = runs.findLast((run) => resultOfAttempt(run) === end) ?? runs.at(-1);
+  const decidedBy = end === 'succeeded' ? lateKind(situation) : end === 'replaced' ? 'overlap' : 'run';
+  if (last === undefined)
+    return { outcome: end, answer: `${endTexts[end]}; details of this run are no longer stored`, decidedBy };
+  const attempts = Math.max(...runs.map(({ attempt }) => attempt));
+  const onNode = new Set(runs.map(({ node }) => node)).size === 1 ? ` on ${last.node}` : '';
+  const tries = end === 'succeeded' ? ` at attempt ${attempts}` : ` after ${attempts} attempts`;
+  const took = attempts === 1 ? ` after ${ranFor(last)}` : tries;
+  const answers: Readonly<Record<RunResult, string>> = {
+    succeeded: `Succeeded${onNode}${took}`,
+    failed: `Failed${onNode}${took}`,
+    partially_failed: runs.every(hasSucceeded)
+      ? `Succeeded${onNode}${took}`
+      : 'Failed on some nodes and succeeded on others',
+    lost: `Lost: ${last.node} stopped responding during the run${last.late === null ? '' : ', and later reported that it failed'}`,
+    stopped: `Stopped by ${last.stoppedBy ?? 'a user'} after ${ranFor(last)}`,
+    replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,
+  };
+  const leftOut = situation.leftOutNodes === '' ? '' : `; ${situation.leftOutNodes}`;
+  return { outcome: end, answer: `${answers[end]}${lateText(situation)}${leftOut}`, decidedBy };
+}
+
+const endTexts: Readonly<Record<RunResult, string>> = {
+  succeeded: 'Succeeded',
+  failed: 'Failed',
+  partially_failed: 'Failed on some nodes and succeeded on others',
+  lost: 'Lost: its node stopped responding during the run',
+  stopped: 'Stopped by a user',
+  replaced: 'Stopped, because the next run replaced it',
+};
+
+/** Describes a late start, to be appended to the answer. Empty if the run started on time. */
+function lateText(situation: Situation): string {
+  const [first] = situation.runs;
+  if (first === undefined || first.cause !== 'schedule' || latenessMs(first) <= LATE_MS) return '';
+  const reason =
+    situation.waitedFor === null ? 'its node started it late' : waitTextOf(situation.waitedFor).past(situation);
+  return `, but started ${formatDuration(latenessMs(first))} late: ${reason}`;
+}
+
+/** Returns the kind of the fact that explains a late start, or `run` if the run started on time. */
+const lateKind = (situation: Situation): FactKind =>
+  lateText(situation) === '' || situation.waitedFor === null ? 'run' : waitTextOf(situation.waitedFor).kind;
+
+/** Returns the answer for a due time that was skipped or missed. */
+function verdictOnNote(situation: Situation): Verdict | null {
+  const { outcome, runs } = situation;
+  if (outcome === null || (outcome.kind !== 'skipped' && outcome.kind !== 'missed')) return null;
+  const [run] = runs;
+  // If there are executions of the scheduled run, it was only skipped on some of its nodes, and hasn't ended on the
+  // others. So it doesn't count as skipped here.
+  if (run?.cause === 'schedule') return null;
+  const { text, kind } = describeSkip(outcome.reason, situation);
+  const result = resultOfNote({ kind: outcome.kind, reason: outcome.reason });
+  return { outcome: result, answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${text}`, decidedBy: kind };
+}
+
+/** Returns why the job had no run at the given time, although nothing went wrong. Null if the job was due. */
+function verdictOnAbsence(situation: Situation): Verdict | null {
+  const { definition, createdLater, deleted, disabledBy, times, atMs, nowMs, due, quarantine } = situation;
+  const isFuture = atMs > nowMs;
+  const no = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'not_due', answer, decidedBy });
+  const not = isFuture ? "Won't run" : "Didn't run";
+  if (deleted !== null && deleted.atMs <= atMs)
+    return no(`${not}: the job was deleted at ${times.at(deleted.atMs)}${byWhom(deleted)}`, 'deleted');
+  if (definition === null) {
+    if (createdLater === null) {
+      const answer = 'Not known: the definition of the job at that time is not stored';
+      return { outcome: 'not_stored', answer, decidedBy: 'definition' };
+    }
+    const creation = `${times.at(createdLater.atMs)}${byWhom(createdLater)}`;
+    return no(`The job didn't exist yet: it was created at ${creation}`, 'definition');
+  }
+  const { job } = definition;
+  if (isFuture && quarantine !== null) return no(`${not}: the job was disabled because of an error`, 'disabled');
+  if (job.disabled) {
+    const since = disabledBy === null ? '' : ` at ${times.at(disabledBy.atMs)}${byWhom(disabledBy)}`;
+    return no(`${not}: the job was disabled${since}`, 'disabled');
+  }
+  if (job.parentJob !== '') return verdictOnChild(situation);
+  if (job.schedule === '' || job.schedule === '@manually')
+    return no('Not due: the job has no schedule and only runs manually', 'definition');
+  const [startsMs, expiresMs] = [job.startsAt, job.expiresAt].map((at) => (at === null ? null : at[0] * 1_000));
+  if (startsMs != null && atMs < startsMs)
+    return no(`Not due: the schedule of the job only takes effect at ${times.at(startsMs)}`, 'period');
+  if (expiresMs != null && atMs > expiresMs)
+    return no(`Not due: the job ${isFuture ? 'expires' : 'expired'} at ${times.at(expiresMs)}`, 'period');
+  if (due.leftOut !== null) return verdictOnLeftOut(situation, due.leftOut);
+  if (due.isDue) return null;
+  if (!due.isKnown) {
+    const answer = 'Not known: the time from which the schedule counts its intervals is no longer stored';
+    return { outcome: 'not_stored', answer, decidedBy: 'definition' };
+  }
+  const change = due.changedBy;
+  const reason =
+    change === null
+      ? `: ${nearestText(situation)}`
+      : `, because the schedule was changed at ${times.at(change.atMs)}${byWhom(change)}`;
+  return no(`Not due at ${times.time(atMs)}${reason}`, 'definition');
+}
+
+function verdictOnLeftOut(
+  { jobTimes, atMs, nowMs }: Situation,
+  leftOut: NonNullable<Situation['due']['leftOut']>,
+): Verdict {
+  if (leftOut.type === 'clock_change') {
+    const answer = `Not due: its local time was skipped when clocks were set forward`;
+    return { outcome: 'not_due', answer, decidedBy: 'clock_change' };
+  }
+  const label = leftOut.label === '' ? '' : ` (${leftOut.label})`;
+  const verb = atMs > nowMs ? 'excludes' : 'excluded';
+  const answer = `Not due: the calendar ${leftOut.calendar} ${verb} ${jobTimes.day(atMs)}${label}`;
+  return { outcome: 'not_due', answer, decidedBy: 'calendar' };
+}
+
+function nearestText({ due: { previousMs, nextMs }, times, nowMs }: Situation): string {
+  const parts = [
+    previousMs === null ? '' : `the previous due time ${previousMs > nowMs ? 'is' : 'was'} ${times.at(previousMs)}`,
+    nextMs === null ? '' : `the next one ${nextMs > nowMs ? 'is' : 'was'} ${times.at(nextMs)}`,
+  ].filter((part) => part !== '');
+  if (previousMs === null && nextMs !== null)
+    return `the first due time ${nextMs > nowMs ? 'is' : 'was'} ${times.at(nextMs)}`;
+  return parts.length === 0 ? 'the schedule has no due times' : parts.join(', ');
+}
+
+/** Returns why a job that is started by other jobs had no run. */
+function verdictOnChild(situation: Situation): Verdict {
+  const { parents, parentDelay, awaitedParents, definition, times, atMs, nowMs } = situation;
+  const no = (answer: string): Verdict => ({ outcome: 'not_due', answer, decidedBy: 'parent' });
+  const on = definition?.job.after?.on ?? 'success';
+  const names = parents.map(({ job }) => job).join(' and ');
+  if (atMs > nowMs) return no(`The job has no schedule: it runs after ${names}`);
+  const running = parents.find(
+    ({ result, atMs: sinceMs, retry }) => result === null && sinceMs !== null && retry === null,
+  );
+  const unfit = parents.find(({ result }) => result !== null && !startsAfter(on, result));
+  const ended =
+    unfit?.result == null || unfit.atMs === null ? '' : describeEnd(unfit.job, unfit.result, times.at(unfit.atMs));
+  if (running === undefined && parentDelay !== '' && parentDelay !== ended) return no(`Didn't run: ${parentDelay}`);
+  if (ended !== '') return no(`Didn't run: ${ended}, and the job only runs after a ${on}`);
+  if (running?.atMs != null) return no(`Didn't run: ${running.job} was still running since ${times.at(running.atMs)}`);
+  if (awaitedParents.length > 0) return no(`Didn't run: still waiting for ${awaitedParents.join(' and ')} to end`);
+  return no(`Didn't run: no run of ${names} had ended at that time`);
+}
+
+function verdictOnFuture(situation: Situation): Verdict {
+  const { atMs, times, pauses, pausedAfterFailures, nodeProblem, leaderlessSinceMs } = situation;
+  const [pause] = pauses;
+  const when = `${times.time(atMs)} on ${times.day(atMs)}`;
+  if (pause !== undefined) {
+    const answer = `Won't run at ${when}: schedules are paused until ${times.at(pause.untilMs)}${byWhom({ who: pause.by || 'local' })}`;
+    return { outcome: 'upcoming', answer, decidedBy: 'pause' };
+  }
+  if (pausedAfterFailures !== null) {
+    const answer = `Won't run at ${when}: the schedule is paused because of ${pausedAfterFailures} failures in a row`;
+    return { outcome: 'upcoming', answer, decidedBy: 'pause' };
+  }
+  if (leaderlessSinceMs !== null) {
+    const answer = `Will run at ${when} if there is a leader by then: there has been none since ${times.at(leaderlessSinceMs)}`;
+    return { outcome: 'upcoming', answer, decidedBy: 'leader' };
+  }
+  return nodeProblem === null
+    ? { outcome: 'upcoming', answer: `Will run at ${when}`, decidedBy: 'definition' }
+    : { outcome: 'upcoming', answer: `Will only run at ${when} if a node joins: ${nodeProblem}`, decidedBy: 'nodes' };
+}
+
+/** Returns the answer for a due time about which nothing is stored. */
+function verdictOnUnknown({ atMs, nowMs, times, leaderlessSinceMs, nodeProblem }: Situation): Verdict {
+  if (leaderlessSinceMs !== null && atMs >= leaderlessSinceMs - LATE_MS) {
+    const answer = `Not started yet: there has been no leader since ${times.at(leaderlessSinceMs)}`;
+    return { outcome: 'waiting', answer, decidedBy: 'leader' };
+  }
+  if (nowMs - atMs < limits.catchupWindowMs) {
+    const answer = `Not started yet: ${nodeProblem ?? 'the servers are launching it'}`;
+    return { outcome: 'waiting', answer, decidedBy: nodeProblem === null ? 'leader' : 'nodes' };
+  }
+  const isOld = nowMs - atMs > limits.outcomeDays * 86_400_000;
+  const reason = isOld ? `outcomes are only stored for ${limits.outcomeDays} days` : 'its outcome is not stored';
+  return { outcome: 'not_stored', answer: `The job was due, but ${reason}`, decidedBy: 'definition' };
+}

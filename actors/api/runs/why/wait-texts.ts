@@ -1,0 +1,78 @@
+import type { NodeName } from '../../../../src/common/units.ts';
+import type { LateStartCause } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import type { FactKind, Situation } from './situation.ts';
+
+/** Texts that say what a run is waiting for, or has waited for. Each of them is the end of a sentence. */
+export interface WaitText {
+  readonly kind: FactKind;
+  readonly present: (situation: Situation) => string;
+  readonly past: (situation: Situation) => string;
+}
+
+const MAX_NAMED_NODES = 5;
+
+/** Names some nodes, such as `web1, web2 and 3 more`. */
+export function listNodes(nodes: readonly NodeName[]): string {
+  const more = nodes.length - MAX_NAMED_NODES;
+  return `${nodes.slice(0, MAX_NAMED_NODES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+/** Names the offline nodes that still have to run the job. Null if there are none. */
+function describeAwaitedNodes({ waiting, offline }: Situation): string | null {
+  const awaited = new Set(
+    waiting.flatMap(({ node, waits }) => (waits === null && node !== null && offline.has(node) ? [node] : [])),
+  );
+  if (awaited.size === 0) return null;
+  return `waiting for ${listNodes([...awaited])}, which ${awaited.size === 1 ? 'is' : 'are'} offline`;
+}
+
+/** Names the setting that limits the number of concurrent executions of the job. */
+function limitOfJob({ definition }: Situation): string {
+  const { maxExecutions = null, rollout = null } = definition?.job ?? {};
+  return rollout !== null && rollout.atOnce < (maxExecutions ?? Number.POSITIVE_INFINITY)
+    ? `rollout.at_once: ${rollout.atOnce}`
+    : `max_executions: ${maxExecutions ?? '?'}`;
+}
+
+const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
+  queue: {
+    kind: 'overlap',
+    present: () => 'waiting for the previous run to end',
+    past: () => 'it waited for the previous run to end',
+  },
+  replace: {
+    kind: 'overlap',
+    present: () => 'waiting until the previous run has stopped',
+    past: () => 'it waited until the previous run had stopped',
+  },
+  job: {
+    kind: 'limit',
+    present: (situation) => `too many executions of the job are running (${limitOfJob(situation)})`,
+    past: (situation) => `too many executions of the job were running (${limitOfJob(situation)})`,
+  },
+  pool: {
+    kind: 'limit',
+    present: ({ definition }) => `the pool ${definition?.job.pool ?? ''} is full`,
+    past: ({ definition }) => `the pool ${definition?.job.pool ?? ''} was full`,
+  },
+  node: {
+    kind: 'limit',
+    present: () => 'its node has reached its limit of concurrent executions',
+    past: () => 'its node had reached its limit of concurrent executions',
+  },
+  nodes: {
+    kind: 'nodes',
+    present: (situation) => describeAwaitedNodes(situation) ?? situation.nodeProblem ?? 'waiting for a node',
+    past: () => 'no node could run it earlier',
+  },
+  launch: {
+    kind: 'leader',
+    present: () => 'waiting for a leader',
+    past: () => 'the servers launched it late, after an outage or under high load',
+  },
+};
+
+const textsByCause: ReadonlyMap<string, WaitText> = new Map(Object.entries(waitTexts));
+
+/** Returns the texts for a cause that is stored with waiting work or with a late run. */
+export const waitTextOf = (cause: string | null): WaitText => textsByCause.get(cause ?? 'nodes') ?? waitTexts.nodes;

@@ -1,0 +1,59 @@
+import { limits } from '../../../src/common/limits.ts';
+import { count, flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import { afterRules, awaitedEnds } from '../../../src/state/jobs/records.ts';
+import { nextAttempt, repeatedBy } from '../runs/execution-properties.ts';
+import { trigger } from '../server/schemas.ts';
+import { agendaStates } from './agenda.ts';
+
+const job = objectOf({
+  job: text,
+  at: time,
+  schedule: text,
+  timezone: text,
+  parent_job: text,
+  after: optional(
+    objectOf({
+      jobs: listOf(text),
+      when: { type: 'string', enum: [...afterRules] },
+      on: { type: 'string', enum: [...awaitedEnds] },
+    }),
+  ),
+  tags: { type: 'object', additionalProperties: text },
+  execution: optional({ ...text, description: 'Id of the last execution of a past run, if it is stored.' }),
+  node: optional(text),
+  run: optional({ ...text, description: 'Id of a past run, if its executions are stored.' }),
+  trigger: optional(trigger),
+  duration_ms: optional(count),
+  next_attempt: optional(nextAttempt),
+  repeated_by: optional(repeatedBy),
+  planned: optional({ ...flag, description: 'Whether a user has planned this run, in addition to the schedule.' }),
+  paused_until: optional({ ...time, description: 'If schedules are paused at this time: the end of the pause.' }),
+  paused_after_failures: optional({
+    ...count,
+    description:
+      'If the schedule is paused because of failed runs: their number. The job then only runs again after it was resumed, or after a manual run has succeeded.',
+  }),
+  usual_ms: optional({
+    ...count,
+    description: 'Median duration of the latest successful runs. Only for upcoming runs.',
+  }),
+});
+
+export const agendaSchema = objectOf({
+  from: time,
+  to: time,
+  hidden: { ...count, description: 'Number of jobs that are left out because they are due every few minutes.' },
+  incomplete: {
+    ...flag,
+    description: `True if some runs are not listed, because more than ${limits.agendaPastJobs} jobs have run since \`from\`.`,
+  },
+  entries: listOf(
+    objectOf({
+      at: { ...time, description: 'The minute.' },
+      state: { type: 'string', enum: [...agendaStates] },
+      count: { ...count, description: 'Number of jobs.' },
+      reason: optional({ ...text, description: 'Why the runs were skipped or missed.' }),
+      jobs: { ...listOf(job), description: 'The first of these jobs, sorted by name.' },
+    }),
+  ),
+});

@@ -1,0 +1,290 @@
+import { limits } from '../../../src/common/limits.ts';
+import type { TimeSliced } from '../../../src/common/time-slices.ts';
+import { type JobName, startOfMinute, type WallMs, wallNsOf } from '../../../src/common/units.ts';
+import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import type { ListedJob, RunEntry } from '../../../src/state/machine/reads.ts';
+import { findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
+import { minutesOfRange } from '../../../src/state/runs/history/outcome-ranges.ts';
+import { isTrial, StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
+import { upcomingPlannedRuns } from '../../../src/state/runs/planned-runs.ts';
+import { groupRuns, type StoredRun } from '../../../src/state/runs/runs.ts';
+import type { WhyOutcome } from '../runs/why/situation.ts';
+import { runningOf } from '../runs/why/verdict.ts';
+import { runStates } from '../server/query.ts';
+import type { Services } from '../server/services.ts';
+import type { AgendaFilter, AgendaJobs } from './agenda-jobs.ts';
+import { DueMinutes, nextMinute } from './due-minutes.ts';
+import { ExpectedStarts } from './expected-starts.ts';
+
+/** The period and the filters of a requested agenda. */
+export interface AgendaQuery extends Omit<AgendaFilter, 'endedSince'> {
+  readonly fromMs: WallMs;
+  readonly toMs: WallMs;
+  /** The nodes whose past runs are included. Null for all nodes. */
+  readonly nodes: ReadonlySet<string> | null;
+  /** Whether jobs that are due every few minutes are included. */
+  readonly hasFrequent: boolean;
+  readonly jobsPerEntry: number;
+}
+
+export const agendaStates = [...runStates, 'upcoming'] as const satisfies readonly WhyOutcome[];
+export type AgendaState = (typeof agendaStates)[number];
+
+interface AgendaItem {
+  readonly job: JobName;
+  readonly atMs: WallMs;
+  /**
+   * For a past run, an execution that is still running or, if there is none, the last one. Null if the run had no
+   * execution, or if its executions are no longer stored.
+   */
+  readonly run: ExecutionRecord | null;
+  /** The latest run that has repeated this one. */
+  readonly repetition?: StoredRun | null;
+  /** Whether a user has planned this run, in addition to the schedule. */
+  readonly isPlanned?: boolean;
+}
+
+/** All runs that are due in the same minute and have the same state and reason. */
+export interface AgendaEntry {
+  readonly atMs: WallMs;
+  readonly state: AgendaState;
+  /** The stored reason why the runs were skipped or missed. Empty for runs with any other state. */
+  readonly reason: string;
+  readonly count: number;
+  /** The first `AgendaQuery.jobsPerEntry` runs, sorted by job name. */
+  readonly items: readonly AgendaItem[];
+}
+
+export interface Agenda {
+  /** In chronological order. */
+  readonly entries: readonly AgendaEntry[];
+  /** Number of jobs that are left out because they are due every few minutes. */
+  readonly hidden: number;
+}
+
+/** Groups runs by minute, state and reason. Counts all runs of an entry, but stores only a few of them. */
+class Entries {
+  readonly #itemsPerEntry: number;
+  readonly #entries = new Map<string, AgendaEntry & { count: number; readonly items: AgendaItem[] }>();
+
+  constructor(itemsPerEntry: number) {
+    this.#itemsPerEntry = itemsPerEntry;
+  }
+
+  /** Adds one run of each job in `added`, which must be sorted by name. */
+  add(state: AgendaState, reason: string, added: readonly JobName[], at: Omit<AgendaItem, 'job'>): void {
+    const atMs = startOfMinute(at.atMs);
+    const key = `${atMs} ${state} ${reason}`;
+    const entry = this.#entries.get(key) ?? { atMs, state, reason, count: 0, items: [] };
+    this.#entries.set(key, entry);
+    entry.count += added.length;
+    const { items } = entry;
+    for (const job of added) {
+      if (items.length === this.#itemsPerEntry && job > (items.at(-1)?.job ?? '')) return;
+      const later = items.findIndex((item) => item.job > job);
+      items.splice(later < 0 ? items.length : later, 0, { ...at, job });
+      if (items.length > this.#itemsPerEntry) items.pop();
+    }
+  }
+
+  sorted(): readonly AgendaEntry[] {
+    const order = (entry: AgendaEntry): number => agendaStates.indexOf(entry.state);
+    return [...this.#entries.values()].sort((a, b) => a.atMs - b.atMs || order(a) - order(b));
+  }
+}
+
+type Sources = Pick<Services, 'state' | 'rules' | 'nowMs'>;
+
+/** Maximum number of due times to compute in one slice, which then takes a few milliseconds. */
+const STEPS_PER_SLICE = 500;
+/** Maximum number of jobs whose runs are read in one slice. */
+const JOBS_PER_SLICE = 20;
+/** Compiling a schedule, and checking how often it is due, takes as long as computing this number of due times. */
+const STEPS_PER_SCHEDULE = 10;
+
+/**
+ * Reads the agenda in slices. The keys of `active` are all jobs that are running or waiting. The value is the due time
+ * of the job if its launch is overdue, and null otherwise.
+ */
+export function* readAgenda(
+  sources: Sources,
+  query: AgendaQuery,
+  jobs: AgendaJobs,
+  active: ReadonlyMap<JobName, WallMs | null>,
+): TimeSliced<Agenda> {
+  const entries = new Entries(query.jobsPerEntry);
+  const hidden = new Set<JobName>();
+  const nowMs = sources.nowMs();
+  if (query.toMs > nowMs) {
+    yield* addUpcoming(sources, query, jobs, { entries, hidden, nowMs });
+    yield* addTriggered(sources, query, jobs, { entries, hidden, nowMs });
+    addPlanned(sources, query, { entries, hidden, nowMs });
+  }
+  if (query.fromMs <= nowMs) {
+    const noted = yield* notedJobs(sources, query);
+    const names = new Set([...jobs.ended, ...active.keys(), ...noted]);
+    yield* addPast(sources, query, names, { entries, hidden, nowMs, active });
+  }
+  return { entries: entries.sorted(), hidden: hidden.size };
+}
+
+interface Found {
+  readonly entries: Entries;
+  readonly hidden: Set<JobName>;
+  readonly nowMs: WallMs;
+}
+
+interface PastFound extends Found {
+  readonly active: ReadonlyMap<JobName, WallMs | null>;
+}
+
+function* addUpcoming(
+  { rules }: Sources,
+  { fromMs, toMs, hasFrequent }: AgendaQuery,
+  { scheduled }: AgendaJobs,
+  { entries, hidden, nowMs }: Found,
+): TimeSliced<void> {
+  let steps = 0;
+  for (const { timing, name, jobs } of scheduled) {
+    const due = new DueMinutes(rules, timing, name);
+    const isHidden = !hasFrequent && due.isFrequentAt(nowMs);
+    steps += STEPS_PER_SCHEDULE;
+    if (isHidden) for (const job of jobs) hidden.add(job);
+    for (let atMs = isHidden ? null : due.firstFrom(fromMs > nowMs ? fromMs : nowMs); atMs !== null && atMs < toMs; ) {
+      entries.add('upcoming', '', jobs, { atMs, run: null });
+      atMs = due.firstFrom(nextMinute(atMs));
+      steps += 1;
+    }
+    if (steps < STEPS_PER_SLICE) continue;
+    steps = 0;
+    yield;
+  }
+}
+
+/** Adds the expected runs of jobs that are started by other jobs. */
+function* addTriggered(
+  sources: Sources,
+  { fromMs, toMs, hasFrequent }: AgendaQuery,
+  { triggered }: AgendaJobs,
+  { entries, hidden, nowMs }: Found,
+): TimeSliced<void> {
+  const expected = new ExpectedStarts(sources, { nowMs, toMs, hasFrequent });
+  for (const [index, name] of triggered.entries()) {
+    if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+    const { startsMs, isFrequent } = expected.of(name);
+    if (isFrequent && !hasFrequent) hidden.add(name);
+    else
+      for (const atMs of startsMs)
+        if (atMs >= Math.max(fromMs, nowMs) && atMs < toMs) entries.add('upcoming', '', [name], { atMs, run: null });
+  }
+}
+
+/** Adds the runs that users have planned for a certain time. There are at most `limits.plannedRuns` of them. */
+function addPlanned({ state }: Sources, query: AgendaQuery, { entries, nowMs }: Found): void {
+  for (const { job: name, atMs } of upcomingPlannedRuns(state)) {
+    if (atMs < Math.max(query.fromMs, nowMs) || atMs >= query.toMs) continue;
+    const job = state.listedJob(name);
+    if (job !== undefined && isSelected(job, query) && query.hasNode(job.tagPairs))
+      entries.add('upcoming', '', [name], { atMs, run: null, isPlanned: true });
+  }
+}
+
+const isSelected = ({ name, owner }: ListedJob, query: AgendaQuery): boolean =>
+  name.startsWith(query.prefix) && (query.owner === null || owner === query.owner);
+
+const NOTES_PER_SLICE = 500;
+
+/**
+ * Returns the jobs that had skipped or missed runs since the start of the period. `AgendaJobs.ended` doesn't contain
+ * these jobs if they had no executions in the period.
+ */
+function* notedJobs({ state }: Sources, { fromMs }: AgendaQuery): TimeSliced<ReadonlySet<JobName>> {
+  const jobs = new Set<JobName>();
+  for (const kind of ['missed', 'skipped'] as const) {
+    let before: RunEntry | undefined;
+    for (let read = 0; read < limits.listedLaunches; read += NOTES_PER_SLICE) {
+      const entries = state.latestEntries(kind, { from: wallNsOf(fromMs), before, limit: NOTES_PER_SLICE });
+      for (const { job } of entries) jobs.add(job);
+      if (entries.length < NOTES_PER_SLICE) break;
+      before = entries.at(-1);
+      yield;
+    }
+  }
+  return jobs;
+}
+
+function* addPast(
+  sources: Sources,
+  query: AgendaQuery,
+  names: ReadonlySet<JobName>,
+  found: PastFound,
+): TimeSliced<void> {
+  const frequencies = new Map<string, boolean>();
+  const isFrequent = ({ timing, name }: ListedJob): boolean => {
+    if (timing === '') return false;
+    const key = /[~H]/.test(timing) ? `${timing}\0${name}` : timing;
+    const result = frequencies.get(key) ?? new DueMinutes(sources.rules, timing, name).isFrequentAt(found.nowMs);
+    frequencies.set(key, result);
+    return result;
+  };
+  let read = 0;
+  for (const name of names) {
+    read += 1;
+    if (read % JOBS_PER_SLICE === 0) yield;
+    const job = sources.state.listedJob(name);
+    if (job === undefined || !isSelected(job, query)) continue;
+    if (!query.hasFrequent && isFrequent(job)) found.hidden.add(name);
+    else addRunsOf(sources, query, job, found);
+  }
+}
+
+function addRunsOf(
+  { state, rules }: Sources,
+  { fromMs, toMs, nodes, hasNode }: AgendaQuery,
+  { name, tagPairs }: ListedJob,
+  { entries, active }: PastFound,
+): void {
+  /** The entries in which this job was already counted. */
+  const added = new Set<string>();
+  const add = (kind: AgendaState, reason: string, atMs: WallMs, run: ExecutionRecord | null): void => {
+    const key = `${startOfMinute(atMs)} ${kind} ${reason}`;
+    const repetition = findRepetition(stored, atMs, run?.group ?? null);
+    if (!added.has(key)) entries.add(kind, reason, [name], { atMs, run, repetition });
+    added.add(key);
+  };
+  const outcomes = new StoredOutcomes(state, name, rules);
+  const isInPeriod = (atMs: WallMs): boolean => atMs >= fromMs && atMs < toMs;
+  const waiting = state.waitingWork(name).filter(({ scheduledAtMs }) => isInPeriod(scheduledAtMs));
+  const latest = state.latestExecutions(name, limits.executionsPerJob).filter(({ wiped }) => !wiped);
+  const stored = groupRuns(latest.toReversed());
+  const runs = new Map<WallMs, StoredRun>();
+  // If a run was repeated, the agenda shows the first result.
+  for (const run of stored) if (!runs.has(run.dueMs)) runs.set(run.dueMs, run);
+  const isSelectedRun = (run: StoredRun | undefined): boolean =>
+    nodes === null || run === undefined ? hasNode(tagPairs) : run.executions.some(({ node }) => nodes.has(node));
+  const open = new Set<WallMs>();
+  for (const [dueMs, run] of runs) {
+    const running = runningOf(run.executions);
+    // A run on several nodes may be running on some of them while it waits on the others.
+    const isWaiting = waiting.some(({ group }) => group === run.group);
+    if (!isInPeriod(dueMs) || (running === undefined && !isWaiting)) continue;
+    open.add(dueMs);
+    if (isSelectedRun(run))
+      add(running === undefined ? 'waiting' : 'running', '', dueMs, running ?? run.executions.at(-1) ?? null);
+  }
+  const heldMs = active.get(name) ?? null;
+  if (hasNode(tagPairs)) {
+    if (heldMs !== null && isInPeriod(heldMs)) add('waiting', '', heldMs, null);
+    for (const { scheduledAtMs } of waiting) if (!open.has(scheduledAtMs)) add('waiting', '', scheduledAtMs, null);
+  }
+  for (const range of outcomes.between(fromMs, toMs)) {
+    const { kind, reason, isEven } = range;
+    for (const atMs of minutesOfRange(range, fromMs, toMs)) {
+      const run = runs.get(atMs);
+      if (open.has(atMs) || (isEven && outcomes.of(atMs)?.kind !== kind) || !isSelectedRun(run)) continue;
+      // If the job didn't run when it was due, all runs for this due time have repeated it.
+      const isUnrun = kind === 'skipped' || kind === 'missed';
+      add(kind, isTrial(range) ? '' : reason, atMs, isUnrun ? null : (run?.executions.at(-1) ?? null));
+    }
+  }
+}

@@ -1,0 +1,49 @@
+import { limits } from '../../../src/common/limits.ts';
+import { startOfMinute, type WallMs, wallMs } from '../../../src/common/units.ts';
+import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { readTimingText } from '../../../src/state/machine/reads.ts';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+
+export const nextMinute = (atMs: WallMs): WallMs => wallMs(startOfMinute(atMs) + MINUTE_MS);
+
+/** Computes the minutes in which jobs are due that have the same schedule. */
+export class DueMinutes {
+  readonly #timing: ReturnType<typeof readTimingText> & { readonly name: string };
+  readonly #rules: Pick<JobRules, 'dueTimes'>;
+
+  /**
+   * `timing` must be a result of `timingText`. `name` is the name of the job. It is only needed if the schedule
+   * contains `H` or `~`, which stand for values that are derived from the name.
+   */
+  constructor(rules: Pick<JobRules, 'dueTimes'>, timing: string, name: string) {
+    this.#rules = rules;
+    this.#timing = { ...readTimingText(timing), name };
+  }
+
+  /** Returns the first due time at or after `fromMs`. Null if there is none before the jobs expire. */
+  firstFrom(fromMs: WallMs): WallMs | null {
+    const { startsAtMs, expiresAtMs, anchorMs } = this.#timing;
+    const afterMs = wallMs(Math.max(fromMs, startsAtMs ?? 0) - 1);
+    const [dueMs = null] = this.#rules.dueTimes(this.#timing, anchorMs, afterMs);
+    return dueMs === null || dueMs > (expiresAtMs ?? Number.POSITIVE_INFINITY) ? null : dueMs;
+  }
+
+  /**
+   * Whether there is an hour in which the jobs are due more than `limits.agendaRunsPerHour` times. Checks the next due
+   * times within 24 hours, so that a schedule that is only due during the day is also recognised at night.
+   */
+  isFrequentAt(nowMs: WallMs): boolean {
+    const { agendaRunsPerHour: most } = limits;
+    const due: WallMs[] = [];
+    for (let atMs = this.firstFrom(nowMs); atMs !== null && atMs < nowMs + DAY_MS; ) {
+      due.push(atMs);
+      if (atMs - (due.at(-1 - most) ?? 0) < HOUR_MS) return true;
+      if (due.length > 2 * most) return false;
+      atMs = this.firstFrom(nextMinute(atMs));
+    }
+    return false;
+  }
+}

@@ -1,0 +1,250 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import {
+  type JobName,
+  jobName,
+  type WallMs,
+  wallMs,
+  wallMsOfInstant,
+  ZERO_INSTANT,
+} from '../../../src/common/units.ts';
+import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import {
+  type ExecutionRecord,
+  isPausedByFailures,
+  type JobRecord,
+  type UntaggedRule,
+} from '../../../src/state/jobs/records.ts';
+import { type StateReads, timingText } from '../../../src/state/machine/reads.ts';
+import { maxNodesOf, neededTags, parseTags } from '../../../src/state/nodes/targets.ts';
+import { parentsOf } from '../../../src/state/runs/chains/after.ts';
+import {
+  findSlowdown,
+  type JobDemand,
+  type PlannedChain,
+  type Start,
+  TREND_RUNS,
+  type Trend,
+} from '../../../src/state/schedules/planned-load.ts';
+import { durationMs, usualMs } from '../runs/execution-texts.ts';
+import type { Clock } from '../server/clock.ts';
+
+/** What is known about a job, in order to plan its runs. */
+export interface JobLoad {
+  readonly job: JobName;
+  readonly owner: string;
+  readonly schedule: string;
+  readonly timezone: string;
+  readonly durationMs: number;
+  readonly trend: Trend | null;
+  /** The tags that the nodes must have, as JSON. */
+  readonly place: string;
+  /** The maximum number of nodes, even if there are fewer. */
+  readonly maxNodes: number;
+  readonly pool: string;
+  /** Empty if the job has a schedule, or if its parents don't start it now, because it is disabled, for example. */
+  readonly parents: readonly string[];
+  /** The job's due times, as in `TimedJobs`. Null if the job has none, because it is disabled, for example. */
+  readonly timing: { readonly timing: string; readonly name: string; readonly nextMs: WallMs } | null;
+}
+
+/** Number of executions from which the usual duration is computed. */
+const USUAL_RUNS = 5;
+/** The durations of shorter jobs hardly affect the load, so fewer of their runs are read. */
+const LONG_MS = 30_000;
+/** Number of jobs to read in one slice, which takes a few milliseconds. */
+const JOBS_PER_SLICE = 50;
+/** Number of names to read at a time when all jobs are read. */
+const NAMES_PER_READ = 1_000;
+
+type Reads = Pick<StateReads, 'job' | 'jobNamesAfter' | 'latestExecutions' | 'untagged'>;
+
+/**
+ * The usual duration and the requirements of all jobs. Nothing is stored until the first request. After that, only changed
+ * jobs are read again.
+ */
+export class JobLoads {
+  readonly #state: Reads;
+  readonly #defaultUntagged: () => UntaggedRule;
+  readonly #known = new Map<JobName, JobLoad>();
+  readonly #changed = new Set<JobName>();
+  readonly #after: Clock['after'];
+  readonly #waiting: ((loads: ReadonlyMap<JobName, JobLoad>) => void)[] = [];
+  #isComplete = false;
+  /** The setting with which the known jobs were read. */
+  #untagged: UntaggedRule | null = null;
+
+  constructor(state: Reads, defaultUntagged: () => UntaggedRule, after: Clock['after']) {
+    this.#state = state;
+    this.#defaultUntagged = defaultUntagged;
+    this.#after = after;
+  }
+
+  /** Must be called when these jobs were changed, deleted or run. */
+  changed(names: readonly JobName[]): void {
+    if (this.#isComplete) for (const name of names) this.#changed.add(name);
+  }
+
+  /** Must be called if changes may have been missed. */
+  changesMissed(): void {
+    this.#isComplete = false;
+    this.#known.clear();
+    this.#changed.clear();
+  }
+
+  /** Passes all jobs to `done`, immediately or later. */
+  read(done: (loads: ReadonlyMap<JobName, JobLoad>) => void): void {
+    this.#waiting.push(done);
+    if (this.#waiting.length > 1) return;
+    runInSlices(this.#readChanged(), this.#after, (loads) => {
+      for (const answer of this.#waiting.splice(0)) answer(loads);
+    });
+  }
+
+  *#readChanged(): TimeSliced<ReadonlyMap<JobName, JobLoad>> {
+    const untagged = this.#state.untagged() ?? this.#defaultUntagged();
+    if (untagged !== this.#untagged) this.changesMissed();
+    this.#untagged = untagged;
+    if (!this.#isComplete) {
+      // From now on, `changed` records the changes that are made while the jobs are read.
+      this.#isComplete = true;
+      let after = '';
+      for (let names = this.#state.jobNamesAfter(after, NAMES_PER_READ); names.length > 0; ) {
+        for (const name of names) this.#changed.add(name);
+        after = names.at(-1) ?? '';
+        names = this.#state.jobNamesAfter(after, NAMES_PER_READ);
+        yield;
+      }
+    }
+    let read = 0;
+    for (const name of this.#changed) {
+      this.#changed.delete(name);
+      const job = this.#state.job(name);
+      if (job === undefined) this.#known.delete(name);
+      else this.#known.set(name, this.#loadOf(job, untagged));
+      read += 1;
+      if (read % JOBS_PER_SLICE === 0) yield;
+    }
+    return this.#known;
+  }
+
+  #loadOf(job: JobRecord, untagged: UntaggedRule): JobLoad {
+    const { name, owner, schedule, timezone, pool } = job;
+    const tags = neededTags(job);
+    const latest = this.#state.latestExecutions(name, USUAL_RUNS);
+    const usual = usualMs(latest) ?? 0;
+    const durations = usual < LONG_MS ? [] : durationsOf(this.#state.latestExecutions(name, TREND_RUNS));
+    // The only due time of the job has passed.
+    const isOver = schedule.includes('@at ') && job.next[0] === ZERO_INSTANT[0];
+    // A paused schedule continues after a success, which can't be predicted.
+    const isIdle = job.disabled || job.quarantine !== null || isPausedByFailures(job);
+    const timing = isIdle || isOver ? '' : timingText(job);
+    return {
+      ...{ job: name, owner, schedule, timezone, durationMs: usual, trend: findSlowdown(durations) },
+      place: JSON.stringify(parseTags(tags).tags),
+      maxNodes: maxNodesOf(tags, untagged),
+      pool: pool ?? '',
+      parents: isIdle || job.after?.on === 'failure' ? [] : parentsOf(job),
+      timing:
+        timing === '' ? null : { timing, name: /[~H]/.test(schedule) ? name : '', nextMs: wallMsOfInstant(job.next) },
+    };
+  }
+}
+
+const durationsOf = (executions: readonly ExecutionRecord[]): readonly number[] =>
+  executions.filter(({ outcome }) => outcome === 'success').map(durationMs);
+
+/** When a job usually starts and ends, seen from the start of its chain. */
+interface Place {
+  readonly root: JobLoad;
+  readonly afterMs: number;
+  readonly endMs: number;
+}
+
+/** Number of jobs to process in one slice. */
+const PLACED_PER_SLICE = 2_000;
+
+/**
+ * Groups jobs into chains. The key is the job that starts the chain. A job that waits for several jobs belongs to the chain
+ * of the one that usually ends last.
+ */
+export function* chainsOf(
+  loads: ReadonlyMap<JobName, JobLoad>,
+  sizeOf: (place: string) => number,
+): TimeSliced<ReadonlyMap<JobName, PlannedChain['jobs']>> {
+  const places = new Map<string, Place | null>();
+  const visited = new Set<string>();
+  const chains = new Map<JobName, (JobDemand & { readonly afterMs: number })[]>();
+  let placed = 0;
+  for (const first of loads.values()) {
+    const open = [first];
+    for (let load = open.at(-1); load !== undefined; load = open.at(-1)) {
+      if (places.has(load.job)) {
+        open.pop();
+        continue;
+      }
+      visited.add(load.job);
+      const parents = load.parents.flatMap((name) => loads.get(jobName(name)) ?? []);
+      const missing = parents.filter(({ job }) => !visited.has(job));
+      if (missing.length > 0) {
+        open.push(...missing);
+        continue;
+      }
+      open.pop();
+      const place = placeOf(load, parents, places);
+      places.set(load.job, place);
+      if (place === null) continue;
+      const nodes = Math.min(load.maxNodes, Math.max(1, sizeOf(load.place)));
+      const { job, durationMs, pool } = load;
+      const demand = { job, durationMs, nodes, place: load.place, pool, afterMs: place.afterMs };
+      const chain = chains.get(place.root.job);
+      if (chain === undefined) chains.set(place.root.job, [demand]);
+      else chain.push(demand);
+    }
+    placed += 1;
+    if (placed % PLACED_PER_SLICE === 0) yield;
+  }
+  return chains;
+}
+
+function placeOf(load: JobLoad, parents: readonly JobLoad[], places: ReadonlyMap<string, Place | null>): Place | null {
+  if (load.parents.length === 0) return load.timing && { root: load, afterMs: 0, endMs: load.durationMs };
+  const endOf = ({ root, endMs }: Place): number => (root.timing?.nextMs ?? 0) + endMs;
+  let last: Place | null = null;
+  for (const { job } of parents) {
+    const place = places.get(job) ?? null;
+    if (place !== null && (last === null || endOf(place) > endOf(last))) last = place;
+  }
+  return last && { root: last.root, afterMs: last.endMs, endMs: last.endMs + load.durationMs };
+}
+
+/** Computes the due times of jobs in a period. Jobs with the same schedule share the result. */
+export class StartTimes {
+  readonly #rules: Pick<JobRules, 'addDueMinutes'>;
+  readonly #fromMs: WallMs;
+  readonly #counts: Float64Array;
+  readonly #known = new Map<string, readonly Start[]>();
+  /** Number of schedules whose due times were computed. */
+  computed = 0;
+
+  constructor(rules: Pick<JobRules, 'addDueMinutes'>, fromMs: WallMs, minutes: number) {
+    this.#rules = rules;
+    this.#fromMs = wallMs(fromMs);
+    this.#counts = new Float64Array(minutes);
+  }
+
+  of({ timing }: Pick<JobLoad, 'timing'>): readonly Start[] {
+    if (timing === null) return [];
+    const known = timing.name === '' ? this.#known.get(timing.timing) : undefined;
+    if (known !== undefined) return known;
+    this.computed += 1;
+    const starts: Start[] = [];
+    this.#counts.fill(0);
+    this.#rules.addDueMinutes(this.#counts, { ...timing, count: 1 }, this.#fromMs);
+    for (let minute = 0; minute < this.#counts.length; minute += 1) {
+      const times = this.#counts[minute] ?? 0;
+      if (times > 0) starts.push([minute, times]);
+    }
+    if (timing.name === '') this.#known.set(timing.timing, starts);
+    return starts;
+  }
+}

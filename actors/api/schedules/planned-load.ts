@@ -1,0 +1,85 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { matchesTags } from '../../../src/state/nodes/targets.ts';
+import { type PlannedChain, PlannedLoad } from '../../../src/state/schedules/planned-load.ts';
+import { liveTags } from '../runs/running.ts';
+import type { Services } from '../server/services.ts';
+import { chainsOf, type JobLoad, StartTimes } from './job-loads.ts';
+
+const MINUTE_MS = 60_000;
+export const PERIOD_MINUTES = 1_440;
+/** Runs that begin up to this long before the period count too, because they may still be active. */
+const EARLIER_MINUTES = 360;
+/** Number of chains to add in one slice, which takes a few milliseconds. */
+const CHAINS_PER_SLICE = 500;
+/** Computing the due times of a schedule takes as long as adding this number of chains. */
+const CHAINS_PER_SCHEDULE = 10;
+
+/** The expected load of the nodes and pools in 24 hours. */
+export interface Forecast {
+  readonly fromMs: WallMs;
+  readonly load: PlannedLoad;
+  readonly loads: ReadonlyMap<JobName, JobLoad>;
+  /** Chains by the job that starts them. */
+  readonly chains: ReadonlyMap<JobName, PlannedChain>;
+  readonly nodes: number;
+  readonly sizeOf: (place: string) => number;
+}
+
+type Sources = Pick<Services, 'jobLoads' | 'rules' | 'cluster' | 'after'>;
+
+/** Computes the load for 24 hours from `fromMs` on. */
+export function forecastLoad(sources: Sources, fromMs: WallMs, done: (forecast: Forecast) => void): void {
+  const live = liveTags(sources.cluster.regionMembers()).all;
+  const sizes = new Map<string, number>();
+  const sizeOf = (place: string): number => {
+    const known = sizes.get(place);
+    if (known !== undefined) return known;
+    const size = live.filter((own) => matchesTags({ tags: JSON.parse(place) }, own)).length;
+    sizes.set(place, size);
+    return size;
+  };
+  sources.jobLoads.read((loads) =>
+    runInSlices(compute(sources, fromMs, loads, sizeOf), sources.after, ({ load, chains }) =>
+      done({ fromMs, load, loads, chains, nodes: live.length, sizeOf }),
+    ),
+  );
+}
+
+function* compute(
+  { rules }: Sources,
+  fromMs: WallMs,
+  loads: ReadonlyMap<JobName, JobLoad>,
+  sizeOf: (place: string) => number,
+): TimeSliced<Pick<Forecast, 'load' | 'chains'>> {
+  const minutes = EARLIER_MINUTES + PERIOD_MINUTES;
+  const times = new StartTimes(rules, wallMs(fromMs - EARLIER_MINUTES * MINUTE_MS), minutes);
+  const load = new PlannedLoad(minutes);
+  const chains = new Map<JobName, PlannedChain>();
+  let read = 0;
+  let yieldedAt = 0;
+  for (const [root, jobs] of yield* chainsOf(loads, sizeOf)) {
+    const done = read + times.computed * CHAINS_PER_SCHEDULE;
+    if (done - yieldedAt >= CHAINS_PER_SLICE) {
+      yieldedAt = done;
+      yield;
+    }
+    read += 1;
+    const first = loads.get(root);
+    const starts = first === undefined ? [] : times.of(first);
+    if (starts.length === 0) continue;
+    const chain = { starts, jobs };
+    chains.set(root, chain);
+    load.add(chain);
+  }
+  return { load, chains };
+}
+
+/** Removes the time before the period from a list of numbers per minute. */
+export const inPeriod = (perMinute: Float64Array): Float64Array => perMinute.subarray(EARLIER_MINUTES);
+
+/** The first start of a chain in the period, in minutes from its beginning. Null if the chain doesn't start in it. */
+export function firstStart({ starts }: PlannedChain, from = 0, to = PERIOD_MINUTES): number | null {
+  const [minute] = starts.find(([at]) => at >= EARLIER_MINUTES + from && at < EARLIER_MINUTES + to) ?? [];
+  return minute === undefined ? null : minute - EARLIER_MINUTES;
+}

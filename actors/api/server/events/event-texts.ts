@@ -1,0 +1,312 @@
+import { assertNever } from '../../../../src/common/assert.ts';
+import {
+  type ExecutionId,
+  instantOfMs,
+  instantOfNs,
+  type JobName,
+  jobName,
+  type NodeName,
+  type WallMs,
+  wallNs,
+} from '../../../../src/common/units.ts';
+import { formatInstant } from '../../../../src/encoding/json-time.ts';
+import { jsonBytes, jsonString } from '../../../../src/encoding/json-writer.ts';
+import { type AuditRecord, isJobAction } from '../../../../src/state/access/access.ts';
+import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
+import type { Cause, LaunchNote } from '../../../../src/state/jobs/records.ts';
+import {
+  type Digits,
+  type EncodedChange,
+  type EventId,
+  formatId,
+  parseId,
+} from '../../../../src/state/machine/change-messages.ts';
+import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
+import { resultOfNote } from '../../../../src/state/runs/run-results.ts';
+import type { ClusterMember } from '../../nodes/cluster-view.ts';
+import { pauseJson } from '../../pauses/pause-json.ts';
+import { reject } from '../refusals.ts';
+
+/** Each topic has a bit, so that a set of topics fits into a number. */
+export const topicBits = {
+  job: 1,
+  launch: 2,
+  execution: 4,
+  output: 8,
+  leader: 16,
+  member: 32,
+  audit: 64,
+  pause: 128,
+} as const;
+
+export type Topic = keyof typeof topicBits;
+
+const DEFAULT_BITS =
+  topicBits.job | topicBits.launch | topicBits.execution | topicBits.leader | topicBits.member | topicBits.pause;
+const OF_JOBS = topicBits.job | topicBits.launch | topicBits.execution | topicBits.output | topicBits.audit;
+
+const OF_ALL_JOBS = topicBits.audit | topicBits.pause;
+
+/** The events that a client wants. */
+export interface EventFilter {
+  readonly bits: number;
+  /** The job whose events the client wants. Null for all jobs. */
+  readonly job: JobName | null;
+  /** If set, the client only gets events of jobs whose names begin with this prefix. */
+  readonly prefix?: string;
+}
+
+interface EventSubscription {
+  readonly filter: EventFilter;
+  /** The last event that the client has received. Null if it only wants new events. */
+  readonly from: EventId | null;
+}
+
+/**
+ * Whether a client with this filter gets an event. `bit` is the event's topic, and `job` is null if the event doesn't
+ * belong to a job.
+ */
+export function isWanted(filter: EventFilter, bit: number, job: JobName | null): boolean {
+  const { prefix = '' } = filter;
+  if ((filter.bits & bit) === 0) return false;
+  // Hides the reason of a pause from a token that is limited to some jobs, because the reason may mention other jobs.
+  if (job === null)
+    return (filter.job === null && prefix === '') || (bit & (prefix === '' ? topicBits.audit : OF_ALL_JOBS)) === 0;
+  return job.startsWith(prefix) && (filter.job === null || job === filter.job);
+}
+
+/** The names of the topics in a set. */
+export const topicsOf = (bits: number): string[] =>
+  Object.entries(topicBits).flatMap(([topic, bit]) => ((bits & bit) === 0 ? [] : [topic]));
+
+/** The query parameters of a subscription. */
+interface SubscriptionQuery {
+  readonly topics?: string | undefined;
+  readonly job?: string | undefined;
+  readonly from?: string | undefined;
+}
+
+export function readSubscription({ topics, job, from }: SubscriptionQuery, prefix = ''): EventSubscription {
+  if (job !== undefined && !isJobName(job)) reject('job', 'job must be the name of a job');
+  const wanted = topics?.split(',').reduce((bits, topic) => bits | bitOf(topic), 0);
+  const bits = wanted ?? (job === undefined ? DEFAULT_BITS : DEFAULT_BITS & OF_JOBS);
+  const filter = { bits, job: job === undefined ? null : jobName(job), ...(prefix === '' ? {} : { prefix }) };
+  if (from === undefined) return { filter, from: null };
+  return { filter, from: parseId(from) ?? reject('from', 'from must be the id of an event, such as 812.3') };
+}
+
+/** Whether the client wants to receive new entries of the audit log, which only admins can read. */
+export const includesAudit = ({ bits }: EventFilter): boolean => (bits & topicBits.audit) !== 0;
+
+const bitOf = (topic: string): number =>
+  isTopic(topic)
+    ? topicBits[topic]
+    : reject('topics', `topics must be a comma-separated list of ${Object.keys(topicBits).join(', ')}`);
+
+const isTopic = (text: string): text is Topic => Object.hasOwn(topicBits, text);
+
+/** An event without its ID and time. */
+export interface EventContent {
+  readonly topic: Topic;
+  readonly type: string;
+  readonly job: JobName | null;
+  /** The other members of the event's JSON object, each with a comma in front. */
+  readonly members: string;
+}
+
+/** The message for clients, as described in `docs/api/events.md`. */
+export const messageOf = (id: EventId, { topic, type, members }: EventContent, at: string): Uint8Array =>
+  Buffer.from(`{"id":"${formatId(id)}","topic":"${topic}","type":"${type}","at":"${at}"${members}}`);
+
+export function changeEvent(change: EncodedChange): EventContent {
+  switch (change[0]) {
+    case 'jobSet':
+      return jobSetEvent(change);
+    case 'jobDeleted':
+      return { topic: 'job', type: 'deleted', job: change[1], members: ofJob(change[1]) };
+    case 'jobRenamed': {
+      const [, job, to] = change;
+      return { topic: 'job', type: 'renamed', job, members: `${ofJob(job)},"to":${jsonString(to)}` };
+    }
+    case 'launchBegan':
+    case 'workOpened':
+    case 'launchEnded':
+    case 'launchNoted':
+    case 'parentEnded':
+      return launchEvent(change);
+    case 'executionOpened':
+    case 'executionEnded':
+    case 'executionStopping':
+    case 'executionDropped':
+      return executionEvent(change);
+    case 'audited':
+      return auditEvent(change[1]);
+    case 'cordonSet': {
+      const [, member, value] = change;
+      const by = value === null ? '' : `,"by":${jsonString(value.by)}`;
+      const members = `,"member":${jsonString(member)}${by}`;
+      return { topic: 'member', type: value === null ? 'uncordoned' : 'cordoned', job: null, members };
+    }
+    case 'pauseChanged':
+      return {
+        topic: 'pause',
+        type: change[1],
+        job: null,
+        members: `,${JSON.stringify(pauseJson(change[2])).slice(1, -1)}`,
+      };
+    default:
+      return assertNever(change);
+  }
+}
+
+type Change<Type extends EncodedChange[0]> = Extract<EncodedChange, readonly [Type, ...unknown[]]>;
+
+function jobSetEvent([, job, how, quarantine]: Change<'jobSet'>): EventContent {
+  const reason = how === 'disabled' && quarantine !== null ? `,"reason":${jsonString(quarantine)}` : '';
+  return { topic: 'job', type: how, job, members: ofJob(job) + reason };
+}
+
+function auditEvent({ who, from, action, about }: AuditRecord): EventContent {
+  const members = `,"who":${jsonString(who)},"from":${jsonString(from)},"about":${jsonString(about)}`;
+  return { topic: 'audit', type: action, job: isJobAction(action) ? jobName(about) : null, members };
+}
+
+function launchEvent(
+  change: Change<'launchBegan' | 'workOpened' | 'launchEnded' | 'launchNoted' | 'parentEnded'>,
+): EventContent {
+  const topic = 'launch';
+  switch (change[0]) {
+    case 'launchBegan': {
+      const [, job, group, cause, scheduledAtMs] = change;
+      return { topic, type: 'began', job, members: ofLaunch(job, group) + ofCause(cause, scheduledAtMs) };
+    }
+    case 'workOpened': {
+      const [, job, group, attempt, reason, dueAtMs, waitsFor] = change;
+      const waited = waitsFor === null ? '' : `,"waits_for":"${waitsFor}"`;
+      const members = `${ofLaunch(job, group)},"attempt":${attempt},"reason":"${reason}","due":"${timeOfMs(dueAtMs)}"${waited}`;
+      return { topic, type: 'waits', job, members };
+    }
+    case 'launchEnded': {
+      const [, job, group, status, result, isCorrection] = change;
+      const members = `${ofLaunch(job, group)},"status":"${status}"${result === null ? '' : `,"result":"${result}"`}`;
+      return { topic, type: isCorrection ? 'corrected' : 'ended', job, members };
+    }
+    case 'launchNoted': {
+      const [, job, note] = change;
+      return { topic, type: resultOfNote(note), job, members: ofNote(note) };
+    }
+    case 'parentEnded': {
+      const [, job, parent, group, status] = change;
+      const end = `,"parent":${jsonString(parent)},"launch":"${group}","status":"${status}"`;
+      return { topic, type: 'parent_ended', job, members: ofJob(job) + end };
+    }
+    default:
+      return assertNever(change);
+  }
+}
+
+function executionEvent(
+  change: Change<'executionOpened' | 'executionEnded' | 'executionStopping' | 'executionDropped'>,
+): EventContent {
+  const topic = 'execution';
+  switch (change[0]) {
+    case 'executionOpened': {
+      const [, job, id, group, node, attempt, cause, scheduledAtMs] = change;
+      const members = ofExecution(job, group, id, node, attempt) + ofCause(cause, scheduledAtMs);
+      return { topic, type: 'started', job, members };
+    }
+    case 'executionEnded': {
+      const [, job, id, group, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes] = change;
+      const times = `,"started_at":"${timeOfNs(startedAtNs)}","finished_at":"${timeOfNs(finishedAtNs)}"`;
+      const end = `,"outcome":"${outcome}"${times},"output_bytes":${outputBytes}`;
+      return { topic, type: 'ended', job, members: ofExecution(job, group, id, node, attempt) + end };
+    }
+    case 'executionStopping': {
+      const [, job, id, group, reason] = change;
+      const members = `${ofLaunch(job, group)},"execution":${jsonString(id)},"reason":"${reason}"`;
+      return { topic, type: 'stopping', job, members };
+    }
+    case 'executionDropped': {
+      const [, job, id] = change;
+      return { topic, type: 'dropped', job, members: `${ofJob(job)},"execution":${jsonString(id)}` };
+    }
+    default:
+      return assertNever(change);
+  }
+}
+
+export const leaderEvent = (leader: NodeName | null, isLeader: boolean): EventContent => ({
+  topic: 'leader',
+  type: 'changed',
+  job: null,
+  members: `,"leader":${leader === null ? 'null' : jsonString(leader)},"is_leader":${isLeader}`,
+});
+
+/** Returns events for the differences between two member lists. */
+export function memberEvents(before: readonly ClusterMember[], after: readonly ClusterMember[]): EventContent[] {
+  const known = new Map(before.map((member) => [member.name, member]));
+  const events: EventContent[] = [];
+  for (const member of after) {
+    const old = known.get(member.name);
+    known.delete(member.name);
+    const type = memberChange(old, member);
+    if (type !== null) events.push(memberEvent(type, member));
+  }
+  for (const gone of known.values()) {
+    if (gone.status !== 'left') events.push(memberEvent('left', { ...gone, status: 'left' }));
+  }
+  return events;
+}
+
+function memberChange(old: ClusterMember | undefined, member: ClusterMember): string | null {
+  const { status } = member;
+  if (old?.status !== status) {
+    if (status === 'left' || status === 'failed') return status;
+    return status === 'alive' ? 'joined' : 'changed';
+  }
+  const isSame = old.address === member.address && old.port === member.port && ofTags(old.tags) === ofTags(member.tags);
+  return isSame ? null : 'changed';
+}
+
+const ofTags = (tags: ClusterMember['tags']): string => JSON.stringify(Object.entries(tags).sort());
+
+const memberEvent = (type: string, { name, address, port, status }: ClusterMember): EventContent => ({
+  topic: 'member',
+  type,
+  job: null,
+  members: `,"member":${jsonString(name)},"address":${jsonString(`${address}:${port}`)},"status":"${status}"`,
+});
+
+export const outputEvent = ({ id, job, node, offset, chunk }: OutputPiece): EventContent => ({
+  topic: 'output',
+  type: 'chunk',
+  job,
+  members:
+    `${ofJob(job)},"execution":${jsonString(id)},"node":${jsonString(node)}` +
+    `,"offset":${offset},"bytes":${chunk.length},"text":${jsonBytes(chunk)}`,
+});
+
+const ofJob = (job: JobName): string => `,"job":${jsonString(job)}`;
+
+const ofLaunch = (job: JobName, group: Digits): string => `${ofJob(job)},"launch":"${group}"`;
+
+const ofExecution = (job: JobName, group: Digits, id: string, node: NodeName, attempt: number): string =>
+  `${ofLaunch(job, group)},"execution":${jsonString(id)},"node":${jsonString(node)},"attempt":${attempt}`;
+
+const ofCause = (cause: Cause, dueAtMs: WallMs): string => `,"cause":"${cause}","due":"${timeOfMs(dueAtMs)}"`;
+
+const ofNote = ({ job, fromMs, toMs, count, reason }: LaunchNote): string =>
+  `${ofJob(job)},"from":"${timeOfMs(fromMs)}","to":"${timeOfMs(toMs)}","count":${count},"reason":${jsonString(describeNoteReason(reason))}`;
+
+export const timeOfMs = (at: WallMs): string => formatInstant(instantOfMs(at));
+const timeOfNs = (at: Digits): string => formatInstant(instantOfNs(wallNs(BigInt(at))));
+
+/** A piece of the output of an execution. */
+export interface OutputPiece {
+  readonly id: ExecutionId;
+  readonly job: JobName;
+  readonly node: NodeName;
+  /** Number of bytes that the execution wrote before this piece. */
+  readonly offset: number;
+  readonly chunk: Uint8Array;
+}

@@ -1,0 +1,258 @@
+import { limits } from '../../../src/common/limits.ts';
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import type { WallMs } from '../../../src/common/units.ts';
+import { jsonString } from '../../../src/encoding/json-writer.ts';
+import { METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
+import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { Measurements } from '../../../src/state/runs/execution-result.ts';
+import { isFailedResult } from '../../../src/state/runs/run-results.ts';
+import { groupRuns, isTrialRun } from '../../../src/state/runs/runs.ts';
+import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';
+import { countSkippedJobs } from '../problems/unwanted-skips.ts';
+import { plainAnswer } from './answers.ts';
+import { answered, jsonOf, textContent } from './documentation.ts';
+import { route } from './route.ts';
+import type { Services } from './services.ts';
+
+/** Metrics of the process, with the usual names of Prometheus clients. */
+interface ProcessFacts {
+  readonly cpuSeconds: number;
+  readonly residentBytes: number;
+  readonly startedAtSeconds: number;
+}
+
+const readProcess = (): ProcessFacts => {
+  const { user, system } = process.cpuUsage();
+  return {
+    cpuSeconds: (user + system) / 1e6,
+    residentBytes: process.memoryUsage.rss(),
+    startedAtSeconds: Math.round(Date.now() / 1_000 - process.uptime()),
+  };
+};
+
+interface Family {
+  readonly name: string;
+  readonly type: 'counter' | 'gauge';
+  /** The labels of each value, including their braces, and the value itself. */
+  readonly samples: readonly (readonly [labels: string, value: number])[];
+}
+
+interface JobFacts {
+  /** Null if the number is unknown, so that the metric is missing instead of claiming that all jobs start. */
+  readonly heldLaunches: number | null;
+  readonly counts: readonly EndCounts[];
+  /** Jobs that have failed, with the most recent failure first. */
+  readonly failed: readonly EndedJob[];
+  /** The CPU time and memory that the latest execution of each job has used. */
+  readonly usage: readonly (readonly [job: string, measured: Measurements])[];
+}
+
+const noJobFacts: JobFacts = { heldLaunches: null, counts: [], failed: [], usage: [] };
+
+/** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
+function metricsPage(
+  source: MetricsSource,
+  { heldLaunches, counts: jobs, failed, usage }: JobFacts,
+  facts: ProcessFacts,
+): string {
+  const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
+    // Names of jobs contain no characters that must be escaped.
+    jobs.map((job) => [`{job_name="${job.name}"}`, count(job)]);
+  const usageOf = (read: (measured: Measurements) => number | undefined): Family['samples'] =>
+    usage.flatMap(([job, measured]) => {
+      const value = read(measured);
+      return value === undefined ? [] : [[`{job_name="${job}"}`, value] as const];
+    });
+  const failures = byJob((job) => job.failures);
+  const successes = byJob((job) => job.successes);
+  const events = [...source.readCounters()].flatMap(([name, value]) => {
+    const event = /^member_events_total\{event="(\w+)"\}$/.exec(name)?.[1];
+    return event === undefined ? [] : [counter(`dkron_agent_event_received_member_${event}`, [['', value]])];
+  });
+  const families: readonly Family[] = [
+    counter('carillon_job_failures_total', failures),
+    counter('carillon_job_successes_total', successes),
+    counter('dkron_job_executions_failed_total', failures),
+    counter('dkron_job_executions_succeeded_total', successes),
+    {
+      name: 'carillon_job_last_failure_timestamp_seconds',
+      type: 'gauge',
+      samples: failed.map(({ name, at }) => [`{job_name="${name}"}`, at]),
+    },
+    {
+      name: 'carillon_job_last_cpu_seconds',
+      type: 'gauge',
+      samples: usageOf(({ cpuMs }) => (cpuMs === undefined ? undefined : cpuMs / 1_000)),
+    },
+    { name: 'carillon_job_last_memory_bytes', type: 'gauge', samples: usageOf(({ memoryBytes }) => memoryBytes) },
+    { name: 'carillon_launches_held', type: 'gauge', samples: heldLaunches === null ? [] : [['', heldLaunches]] },
+    ...events,
+    counter('process_cpu_seconds_total', [['', facts.cpuSeconds]]),
+    { name: 'process_resident_memory_bytes', type: 'gauge', samples: [['', facts.residentBytes]] },
+    { name: 'process_start_time_seconds', type: 'gauge', samples: [['', facts.startedAtSeconds]] },
+  ];
+  return metricsText(withZeros(source)) + families.map(familyText).join('');
+}
+
+/**
+ * These counters are shown even if they are 0. Alerts use their increase, which can only be computed if there is a
+ * value before the first failure.
+ */
+const zeroCounters = [
+  'executions_failed_total{outcome="failed"}',
+  'executions_failed_total{outcome="lost"}',
+  'journal_full',
+  'launches_not_run_total{kind="missed"}',
+  'launches_not_run_total{kind="skipped"}',
+  'notifications_total{result="failed"}',
+  'notifications_total{result="sent"}',
+  'runtime_actor_failures_total',
+];
+
+const withZeros = (source: MetricsSource): MetricsSource => ({
+  readCounters: () => new Map([...zeroCounters.map((name) => [name, 0] as const), ...source.readCounters()]),
+  readGauges: () => source.readGauges(),
+});
+
+const counter = (name: string, samples: Family['samples']): Family => ({ name, type: 'counter', samples });
+
+function familyText({ name, type, samples }: Family): string {
+  if (samples.length === 0) return '';
+  return `# TYPE ${name} ${type}\n${samples.map(([labels, value]) => `${name}${labels} ${value}\n`).join('')}`;
+}
+
+/** Number of jobs whose latest execution is read in one slice, which takes about a millisecond. */
+const READ_JOBS = 50;
+/** The same for the search for the last failure, which reads more executions. */
+const SEARCHED_JOBS = 10;
+
+function* latestUsage(state: StateReads, jobs: readonly EndCounts[]): TimeSliced<JobFacts['usage']> {
+  const found: (readonly [string, Measurements])[] = [];
+  for (const [index, { name }] of jobs.entries()) {
+    if (index % READ_JOBS === READ_JOBS - 1) yield;
+    const ended = state.latestExecutions(name, 2).find(({ outcome }) => outcome !== 'running');
+    if (ended?.measured !== undefined) found.push([name, ended.measured]);
+  }
+  return found;
+}
+
+/** Alerts are about recent failures. Older ones aren't checked, because that would require reading many executions. */
+const CHECKED_SECONDS = 3_600;
+/** The failed execution is usually among this number of latest executions. Otherwise, all are read. */
+const USUALLY_READ = 5;
+
+/**
+ * Returns the last failed run of a job. The job itself only stores when an execution last ended without a success, even if
+ * it was stopped, or succeeded on another node. Null if no run has failed.
+ */
+function findLastFailure(state: StateReads, job: EndedJob, nowMs: WallMs): EndedJob | null {
+  if (nowMs / 1_000 - job.at > CHECKED_SECONDS) return job;
+  const endOf = ({ finishedAtNs }: ExecutionRecord): number => Math.floor(Number(finishedAtNs) / 1e9);
+  let latest: readonly ExecutionRecord[] = [];
+  for (const count of [USUALLY_READ, limits.executionsPerJob]) {
+    latest = state.latestExecutions(job.name, count);
+    const failure = groupRuns(latest).findLast(
+      ({ result, executions }) => isFailedResult(result) && !executions.some(isTrialRun),
+    );
+    if (failure !== undefined) return { ...job, at: Math.max(...failure.executions.map(endOf)) };
+  }
+  // If the execution is no longer stored, it isn't known whether the run has failed.
+  return latest.some((execution) => endOf(execution) === job.at) ? null : job;
+}
+
+function* lastFailures(state: StateReads, jobs: readonly EndedJob[], nowMs: WallMs): TimeSliced<readonly EndedJob[]> {
+  const found: EndedJob[] = [];
+  for (const [index, job] of jobs.entries()) {
+    if (index % SEARCHED_JOBS === SEARCHED_JOBS - 1) yield;
+    const failure = findLastFailure(state, job, nowMs);
+    if (failure !== null) found.push(failure);
+  }
+  return found;
+}
+
+function* readJobFacts(
+  state: StateReads,
+  counts: readonly EndCounts[],
+  failed: readonly EndedJob[],
+  nowMs: WallMs,
+): TimeSliced<Pick<JobFacts, 'usage' | 'failed'>> {
+  return { usage: yield* latestUsage(state, counts), failed: yield* lastFailures(state, failed, nowMs) };
+}
+
+const JOBS_WAIT_MS = 1_000;
+
+/** GET /metrics, for Prometheus. */
+const getMetrics = route('GET /metrics', {
+  id: 'getMetrics',
+  tag: 'default',
+  summary: 'Get metrics for Prometheus.',
+  access: 'viewer of all jobs',
+  needsCurrentState: false,
+  isVital: true,
+  responses: answered(200, 'The metrics in the text format of Prometheus, version 0.0.4.', textContent),
+  handle:
+    (
+      { call },
+      {
+        metrics,
+        cluster,
+        jobIndex,
+        activeWork,
+        after,
+        nowMs,
+        state,
+      }: Pick<Services, 'metrics' | 'cluster' | 'jobIndex' | 'activeWork' | 'after' | 'nowMs' | 'state'>,
+    ) =>
+    () => {
+      let isAnswered = false;
+      const answer = (jobs: JobFacts): void => {
+        if (isAnswered) return;
+        isAnswered = true;
+        cancel();
+        call.answer(plainAnswer(200, METRICS_TYPE, metricsPage(metrics, jobs, readProcess())));
+      };
+      // If the node has not finished reading its jobs after this time, the response only contains the other metrics.
+      const cancel = after(JOBS_WAIT_MS, () => answer(noJobFacts));
+      // Only the leader reports the counters of jobs. Otherwise, a sum over all nodes would count them several times.
+      activeWork.unstarted(null, ({ length: unstarted }) => {
+        const heldLaunches = unstarted + countSkippedJobs(state, nowMs());
+        if (!cluster.isLeader()) answer({ ...noJobFacts, heldLaunches });
+        else {
+          jobIndex((jobs) => {
+            const counts = jobs.endCounts(limits.jobsInMetrics);
+            const ended = jobs.latestEnded('last_error', limits.jobsInMetrics);
+            // If a server's clock was ahead, a failure may have a time in the future. It is left out, because an alert
+            // based on it would not end until then.
+            const failed = ended.filter(({ at }) => at * 1_000 <= nowMs());
+            runInSlices(readJobFacts(state, counts, failed, nowMs()), after, (facts) =>
+              answer({ heldLaunches, counts, ...facts }),
+            );
+          });
+        }
+      });
+    },
+});
+
+/** The variables that Dkron provides with Go's expvar, as far as they exist in Carillon. */
+const getVariables = route('GET /debug/vars', {
+  id: 'getVariables',
+  tag: 'default',
+  summary: 'Get metrics and additional values as JSON.',
+  access: 'viewer',
+  needsCurrentState: false,
+  responses: answered(200, 'The values, by name.', jsonOf({ type: 'object' })),
+  handle:
+    ({ call }, { node, cluster, metrics }: Pick<Services, 'node' | 'cluster' | 'metrics'>) =>
+    () => {
+      const variables: readonly (readonly [string, string])[] = [
+        ...[...metrics.readCounters(), ...metrics.readGauges()].map(([name, value]) => [name, String(value)] as const),
+        ['node', jsonString(node.name)],
+        ['scheduler_started', cluster.isLeader() ? '1' : '0'],
+      ];
+      const lines = variables.map(([name, value]) => `${jsonString(name)}: ${value}`);
+      call.answer(plainAnswer(200, 'application/json; charset=utf-8', `{\n${lines.sort().join(',\n')}\n}\n`));
+    },
+});
+
+export const metricsRoutes = [getMetrics, getVariables];

@@ -1,0 +1,175 @@
+import { limits } from '../../../src/common/limits.ts';
+import { type ExecutionId, type Instant, type JobName, jobName, type NodeName } from '../../../src/common/units.ts';
+import type { CalendarReader } from '../../../src/importers/calendars/calendar-reader.ts';
+import type { MetricsSource } from '../../../src/runtime/counters.ts';
+import type { SecretKeys } from '../../../src/security/secret-keys.ts';
+import { jobJson } from '../../../src/state/jobs/definition/job-json.ts';
+import { isJobName, type JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { JobRecord, SubmittedJob, UntaggedRule } from '../../../src/state/jobs/records.ts';
+import type { EventId } from '../../../src/state/machine/change-messages.ts';
+import type { JobPage, JobQuery, StateReads } from '../../../src/state/machine/reads.ts';
+import type { Table } from '../../../src/state/machine/tables.ts';
+import type { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
+import type { Sessions } from '../access/sso/sessions.ts';
+import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
+import type { JobListing } from '../jobs/job-index/listing.ts';
+import type { JobJsonCache } from '../jobs/job-json-cache.ts';
+import type { ClusterRequests } from '../nodes/cluster-requests.ts';
+import type { ClusterView } from '../nodes/cluster-view.ts';
+import type { OpenOutputs } from '../outputs/open-outputs.ts';
+import type { StoredOutput, StoredOutputQuery } from '../outputs/output-finder.ts';
+import type { FailureReader } from '../problems/failures.ts';
+import type { Problems } from '../problems/problems.ts';
+import type { RunReports } from '../runs/report/reports.ts';
+import type { ActiveWork } from '../runs/running.ts';
+import type { DueForecast } from '../schedules/due-forecast.ts';
+import type { JobLoads } from '../schedules/job-loads.ts';
+import type { AccessView, TokenRateLimiter } from './authentication.ts';
+import type { Clock } from './clock.ts';
+import type { EventFilter } from './events/event-texts.ts';
+import type { AnswerStream, WebSocketListener } from './http.ts';
+import type { Failure } from './outcomes.ts';
+import { Refusal, refuse } from './refusals.ts';
+import type { PacedReads } from './shared-reads.ts';
+import type { FollowOptions } from './subscriptions.ts';
+import type { Writes } from './writes.ts';
+
+interface NodeFacts {
+  readonly name: NodeName;
+  readonly version: string;
+  readonly region: string;
+  /** Whether gossip is encrypted. */
+  readonly encrypted: boolean;
+  /** Whether `--ui` is on, so that `/` and `/ui/` exist. */
+  readonly ui: boolean;
+}
+
+/** The events that clients can subscribe to. */
+interface EventSource {
+  /** Whether the event belongs to a log entry that this server has not applied yet. */
+  isAhead(id: EventId): boolean;
+  /** `from` is the last event that the client has received. Returns null if there are too many clients. */
+  connect(filter: EventFilter, from: EventId | null): WebSocketListener | null;
+}
+
+/** The live output of executions. */
+interface OutputSource {
+  /** True if no further client can follow an execution, because there are too many already. */
+  readonly isFull: boolean;
+  /**
+   * Sends the output so far and everything that follows until the execution ends. Returns a function that stops this.
+   */
+  begin(job: JobName, id: ExecutionId, options: FollowOptions, stream: AnswerStream): () => void;
+}
+
+/** A file of the web interface, uncompressed and in each available compression. */
+export interface WebFile {
+  readonly plain: Uint8Array;
+  readonly encoded: ReadonlyMap<'br' | 'gzip', Uint8Array>;
+}
+
+/** Everything that the routes need. */
+export interface Services extends Clock {
+  readonly node: NodeFacts;
+  readonly state: StateReads;
+  /** Passes a page of the job list to `done`, immediately or later. */
+  readonly jobPage: (query: JobQuery, done: (page: JobPage) => void) => void;
+  /** Passes the index of all jobs, which is kept in memory, to `done`, immediately or later. */
+  readonly jobIndex: JobListing['index'];
+  readonly runReports: RunReports;
+  readonly failures: FailureReader;
+  /** Jobs that need attention, cached by the prefix of job names to which they are limited. */
+  readonly problems: PacedReads<Problems>;
+  readonly forecast: DueForecast;
+  readonly jobLoads: JobLoads;
+  readonly activeWork: ActiveWork;
+  readonly jobJsonCache: JobJsonCache;
+  readonly writes: Writes;
+  readonly requests: ClusterRequests;
+  readonly cluster: ClusterView;
+  readonly crontabs: HostCrontabs;
+  readonly access: AccessView;
+  readonly tokenRateLimiter: TokenRateLimiter;
+  /** Null if single sign-on is not configured. */
+  readonly sessions: Sessions | null;
+  /**
+   * Calls `done` with true when this server's state includes all changes that any server had acknowledged before this
+   * call. Calls `done` with false if no leader was found in time.
+   */
+  readonly whenConsistent: (done: (isReached: boolean) => void) => void;
+  readonly rules: JobRules;
+  readonly secrets: JobSecrets;
+  readonly secretKeys: SecretKeys;
+  /** Calls `done` when this server can encrypt secrets, or after a time limit. */
+  readonly provideSecretsKey: (done: () => void) => void;
+  readonly metrics: MetricsSource;
+  readonly events: EventSource;
+  readonly outputs: OutputSource;
+  readonly openOutputs: OpenOutputs;
+  /** The files by their path below `/ui/`. Empty if the web interface was not built. */
+  readonly webFiles: ReadonlyMap<string, WebFile>;
+  /** Reads the days in a calendar file and passes them to `done`, but never before this function has returned. */
+  readonly readCalendar: CalendarReader['read'];
+  /** Finds the whole output of an execution in S3-compatible storage. */
+  readonly findStoredOutput: (query: StoredOutputQuery, done: (found: StoredOutput) => void) => void;
+  /**
+   * Whether this node refuses new jobs. This is not stored, so the node accepts jobs again after a restart, as in
+   * Dkron.
+   */
+  readonly pause: { isPaused: boolean };
+  /** Number of backups and searches that are in progress. */
+  readonly running: { backups: number; searches: number };
+  /** Whether the server can accept another request. If it is overloaded, requests should be refused. */
+  readonly hasCapacity: () => boolean;
+  /**
+   * True if this process was suspended until a moment ago. In that case, the clients of newly arriving requests may
+   * have given up long ago, because the server only learns later that their connections are closed.
+   */
+  readonly hasStoodStill: () => boolean;
+  /** A random UUID. Dkron creates one for each member in each response. */
+  readonly uuid: () => string;
+  /** Logs failures that happen after the response was sent. */
+  readonly warn: (message: string, fields: Readonly<Record<string, string>>) => void;
+}
+
+/** Returns where jobs without tags run. */
+export const untaggedRule = ({ state, cluster }: Pick<Services, 'state' | 'cluster'>): UntaggedRule =>
+  state.untagged() ?? cluster.defaultUntagged();
+
+/** Returns the job that a request names. If it doesn't exist, the request is refused. */
+export const findJob = ({ state }: Pick<Services, 'state'>, name: string): JobRecord =>
+  (isJobName(name) ? state.job(jobName(name)) : undefined) ?? refuseJob(name);
+
+export const jobNotFound = (name: string): Failure => ({
+  code: 'job_not_found',
+  message: `job ${name} does not exist`,
+});
+
+export const refuseJob = (name: string): never => {
+  throw new Refusal(jobNotFound(name));
+};
+
+/** Returns a job in the format of the API. Its secrets are hidden. */
+export const shownJob = ({ secrets }: Pick<Services, 'secrets'>, job: JobRecord): string => jobJson(secrets.hide(job));
+
+/**
+ * Refuses a request that would add a record to a full table. Only for tables that have no separate limit.
+ */
+export function checkCapacity({ state }: Pick<Services, 'state'>, table: Table, key: string): void {
+  const most = limits.recordsPerTable;
+  if (state.get(table, key) === undefined && state.list(table, '', most).length >= most)
+    refuse('limit_reached', `there are already ${most} ${table}: delete one of them first`);
+}
+
+/**
+ * Computes the next run of a job, which is stored with the job. If its schedule has not changed, the intervals of
+ * `@every` still begin at the original start.
+ */
+export function computeNextRun(
+  { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  job: SubmittedJob,
+): Instant | null {
+  const now = nowMs();
+  const stored = job.schedule.includes('@every') ? state.job(job.name) : undefined;
+  return rules.next(job, stored?.schedule === job.schedule ? stored.anchorMs : now, now);
+}

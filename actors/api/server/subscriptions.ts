@@ -1,0 +1,490 @@
+import { limits } from '../../../src/common/limits.ts';
+import {
+  type ExecutionId,
+  type JobName,
+  type NodeName,
+  stamp,
+  type Term,
+  wallMsOf,
+} from '../../../src/common/units.ts';
+import type { Context } from '../../../src/runtime/types.ts';
+import { decodeChanges, type EncodedChange } from '../../../src/state/machine/change-messages.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { marksOf, type OutputMark, TimedLines, unpackMarks } from '../../../src/state/outputs/outputs.ts';
+import type { DispatcherCommand, OutputEvent } from '../../dispatcher/protocol.ts';
+import type { LeadershipEvent } from '../../log/protocol.ts';
+import type { StateTextsChanged } from '../../state/protocol.ts';
+import type { JobListing } from '../jobs/job-index/listing.ts';
+import type { JobJsonCache } from '../jobs/job-json-cache.ts';
+import { OutputSnapshots } from '../outputs/output-snapshots.ts';
+import type { ApiCommand } from '../protocol.ts';
+import type { ExecutionWaiters, LaunchWaiters } from '../runs/waiting-requests.ts';
+import type { JobLoads } from '../schedules/job-loads.ts';
+import type { Clock } from './clock.ts';
+import type { EventHub } from './events/event-hub.ts';
+import type { AnswerStream } from './http.ts';
+
+interface StateSubscribers {
+  readonly listing: JobListing;
+  readonly jobLoads: JobLoads;
+  readonly jobTexts: JobJsonCache;
+  readonly launches: LaunchWaiters;
+  readonly executions: ExecutionWaiters;
+  readonly follows: OutputFollowers;
+}
+
+/**
+ * Passes the changes that the `state` actor reports to the parts of the API that need them. The names of the changed
+ * jobs are often sufficient. The changes themselves are only decoded if a client waits for the end of a run, or reads
+ * the output of a running one.
+ */
+export class StateSubscription {
+  readonly #state: StateReads;
+  readonly #subscribers: StateSubscribers;
+
+  constructor(state: StateReads, subscribers: StateSubscribers) {
+    this.#state = state;
+    this.#subscribers = subscribers;
+  }
+
+  changed({ changes, jobs }: StateTextsChanged): void {
+    const { listing, jobLoads, jobTexts, launches, executions, follows } = this.#subscribers;
+    if (launches.size > 0 || executions.size > 0 || follows.size > 0) {
+      for (const change of changes.flatMap(decodeChanges)) this.#endWaits(change);
+    }
+    const names = JSON.parse(jobs) as readonly JobName[];
+    listing.changed(names);
+    jobLoads.changed(names);
+    jobTexts.invalidate(names);
+  }
+
+  /**
+   * Called when this actor may have missed changes of the state. Clears the caches, and checks for each waiting request
+   * whether its run has already ended.
+   */
+  changesMissed(): void {
+    const { listing, jobLoads, jobTexts, launches, executions, follows } = this.#subscribers;
+    listing.changesMissed();
+    jobLoads.changesMissed();
+    jobTexts.clear();
+    launches.recheck();
+    const runs = (name: JobName, id: ExecutionId): boolean => this.#state.execution(name, id)?.outcome === 'running';
+    executions.recheck(runs);
+    follows.recheck(runs);
+  }
+
+  #endWaits(change: EncodedChange): void {
+    const { launches, executions, follows } = this.#subscribers;
+    if (change[0] === 'launchEnded') {
+      const [, job, group] = change;
+      launches.launchEnded(job, stamp(BigInt(group)));
+    } else if (change[0] === 'executionEnded') {
+      const [, , id] = change;
+      executions.executionEnded(id);
+      follows.executionEnded(id);
+    } else if (change[0] === 'executionDropped') {
+      const [, , id] = change;
+      executions.executionEnded(id);
+      follows.executionEnded(id);
+    } else if (change[0] === 'jobDeleted') {
+      const [, job] = change;
+      launches.jobDeleted(job);
+      follows.jobDeleted(job);
+      executions.jobDeleted(job);
+    } else if (change[0] === 'jobRenamed') {
+      const [, job, to] = change;
+      launches.jobRenamed(job, to);
+      follows.jobRenamed(job, to);
+      executions.jobRenamed(job, to);
+    }
+  }
+}
+
+/**
+ * Requests the live output of running executions from the leader's dispatcher, for clients that read the output of an
+ * execution while it runs, or listen to events. An agent is only connected to the leader, so all other servers receive
+ * its output through the leader.
+ */
+export class OutputSubscription {
+  readonly follows: OutputFollowers;
+  readonly snapshots: OutputSnapshots;
+  readonly #context: Context<ApiCommand>;
+  #wantsAll = false;
+  #leader: NodeName | null = null;
+  #term: Term | null = null;
+
+  constructor(context: Context<ApiCommand>, state: StateReads, after: Clock['after']) {
+    this.#context = context;
+    this.snapshots = new OutputSnapshots((id, isWanted) => {
+      if (isWanted || !this.follows.has(id)) this.#subscribe(id, isWanted);
+    }, after);
+    this.follows = new OutputFollowers(
+      (id, isWanted) => this.#subscribe(id, isWanted),
+      (job, id) => storedOutput(state, job, id),
+    );
+  }
+
+  /** Subscribes to the output of all executions if `isWanted` is true, and otherwise cancels that subscription. */
+  subscribeToAll(isWanted: boolean): void {
+    this.#wantsAll = isWanted;
+    this.#send({ type: 'followAllOutput', isWanted, watcher: this.#context.self });
+  }
+
+  /**
+   * Called when the leader has changed. Cancels all subscriptions at the previous leader, and sends them to the new
+   * one.
+   */
+  leadershipChanged({ leader, term }: LeadershipEvent, events: EventHub): void {
+    if (leader === this.#leader && term === this.#term) return;
+    if (this.#wantsAll) this.#send({ type: 'followAllOutput', isWanted: false, watcher: this.#context.self });
+    for (const id of this.follows.ids) this.#subscribe(id, false);
+    const isFirstLeader = this.#leader === null;
+    this.#leader = leader;
+    this.#term = term;
+    // If this actor has restarted, the leader may still have the subscription to all output that the actor made before
+    // the restart. If nobody needs that output now, the subscription is cancelled.
+    if (isFirstLeader && !this.#wantsAll) this.subscribeToAll(false);
+    this.#resubscribe(events);
+  }
+
+  /** Called when the dispatcher of a node has restarted or is connected again. It may have lost all subscriptions. */
+  dispatcherConnected(node: NodeName, events: EventHub): void {
+    if (node === this.#leader) this.#resubscribe(events);
+  }
+
+  #resubscribe(events: EventHub): void {
+    if (this.#wantsAll) this.subscribeToAll(true);
+    events.outputInterrupted();
+    this.follows.resubscribe();
+  }
+
+  arrived(event: OutputEvent, events: EventHub): void {
+    const { id } = event;
+    // If this actor has restarted, the leader still has the subscriptions that the actor made before the restart. Those
+    // that no client needs are cancelled when their output arrives.
+    if (!this.#wantsAll && !this.follows.has(id) && !this.snapshots.isWaitingFor(id)) this.#subscribe(id, false);
+    this.follows.arrived(id, event);
+    this.snapshots.arrived(event);
+    if (event.part === 'soFar' || event.chunk.length === 0) return;
+    // The last part contains all remaining output. If that is more than an event can hold, only its end is sent.
+    const cutBytes = Math.max(0, event.chunk.length - limits.liveOutputBytes);
+    events.output({ ...event, offset: event.offset + cutBytes, chunk: event.chunk.subarray(cutBytes) });
+  }
+
+  /** Subscribes to the output of one execution if `isWanted` is true, and otherwise cancels that subscription. */
+  #subscribe(id: ExecutionId, isWanted: boolean): void {
+    this.#send({ type: isWanted ? 'followOutput' : 'unfollowOutput', id, watcher: this.#context.self });
+  }
+
+  #send(message: DispatcherCommand): void {
+    if (this.#leader !== null) this.#context.send({ actor: 'dispatcher', node: this.#leader }, message);
+  }
+}
+
+const encoder = new TextEncoder();
+const NEWLINE = 0x0a;
+/** Stored output is sent in pieces of this size, so that a slow client never needs more memory than that. */
+const PIECE_BYTES = 64 << 10;
+
+/** A piece of the output of an execution. */
+export interface FollowedPart {
+  readonly part: 'live' | 'soFar' | 'last';
+  readonly offset: number;
+  readonly chunk: Uint8Array;
+  readonly closing: Uint8Array;
+  readonly times?: Uint8Array;
+}
+
+/** The stored output of an execution that has ended. */
+export interface StoredOutput {
+  readonly output: Uint8Array;
+  /** Number of bytes before this output that were not stored. */
+  readonly droppedBytes: number;
+  /** True if Carillon has added a first line with the reason for the failure. */
+  readonly hasErrorLine: boolean;
+  readonly marks: readonly OutputMark[];
+  readonly endedAtMs: number;
+}
+
+/** The position of some output bytes within the whole output, and the time at which they were written. */
+interface Place {
+  readonly offset: number;
+  readonly marks: readonly OutputMark[];
+}
+
+interface Waiting extends Place {
+  /** Number of bytes before this piece that were skipped. */
+  skippedBytes: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Which output a client wants, and in which form. */
+export interface FollowOptions {
+  /** Skips this number of bytes at the beginning. */
+  readonly from: number;
+  /** Whether each line begins with the time at which it was written. */
+  readonly isTimed: boolean;
+}
+
+/**
+ * Sends the output of an execution to a client while the execution runs. If the client is slow, up to
+ * `limits.followerBytes` bytes wait for it in memory. Beyond that, the oldest bytes are dropped, and the client
+ * receives a line that says how many.
+ */
+export class OutputFollower {
+  readonly #stream: AnswerStream;
+  readonly #lines: TimedLines | null;
+  /** Number of output bytes that were sent to the client or reported to it as skipped. */
+  #position: number;
+  /**
+   * Whether the pieces that have arrived so far form an output without gaps. False at the beginning, and after pieces
+   * may have been lost. Live pieces that would leave a gap are then ignored, because the whole output so far will also
+   * arrive.
+   */
+  #isContiguous = false;
+  /** True if the complete output has arrived. */
+  #isWhole = false;
+  #waiting: Waiting[] = [];
+  #waitingBytes = 0;
+  #endsWithNewline = true;
+  #isPumping = false;
+  /** Sends the rest of the output. Null if the execution has not ended. */
+  #ending: (() => void) | null = null;
+
+  constructor(stream: AnswerStream, { from, isTimed }: FollowOptions) {
+    this.#stream = stream;
+    this.#position = from;
+    this.#lines = isTimed ? new TimedLines() : null;
+  }
+
+  /** Number of bytes that wait in memory for the client. */
+  get waitingBytes(): number {
+    return this.#waitingBytes;
+  }
+
+  arrived({ part, offset, chunk, closing, times }: FollowedPart): void {
+    if (this.#isWhole || this.#ending !== null) return;
+    if (part === 'live' && !this.#isContiguous && offset > this.#position) return;
+    this.#isContiguous = true;
+    const end = offset + chunk.length;
+    const skippedBytes = Math.max(0, offset - this.#position);
+    const fresh = chunk.subarray(Math.max(0, this.#position - offset));
+    this.#position = Math.max(this.#position, end);
+    const marks = this.#lines === null || times === undefined ? [] : unpackMarks(times);
+    if (skippedBytes > 0 || fresh.length > 0) this.#add(skippedBytes, fresh, { offset: end - fresh.length, marks });
+    if (part !== 'last') return;
+    this.#isWhole = true;
+    if (closing.length > 0) this.#add(0, closing, { offset: end, marks });
+  }
+
+  /** Called when pieces of the output may have been lost. The whole output so far will then arrive again. */
+  interrupted(): void {
+    this.#isContiguous = false;
+  }
+
+  /**
+   * Called when the execution has ended. The part of the output that the client has not received yet is then read from
+   * the store. `read` returns null if no output is stored.
+   */
+  ended(read: () => StoredOutput | null): void {
+    if (this.#ending !== null) return;
+    let next: number | null = null;
+    this.#ending = () => {
+      const stored = this.#isWhole ? null : read();
+      if (stored === null) {
+        this.#stream.end();
+        return;
+      }
+      next ??= this.#storedStart(stored);
+      const piece = stored.output.subarray(next, next + PIECE_BYTES);
+      if (piece.length === 0) this.#isWhole = true;
+      else this.#write(piece, placeIn(stored, next));
+      next += piece.length;
+      this.#pump();
+    };
+    this.#pump();
+  }
+
+  /**
+   * Returns the position in the stored output from which to continue. If some of the following bytes were not stored,
+   * the client is notified that they are skipped.
+   */
+  #storedStart(stored: StoredOutput): number {
+    if (this.#position === 0) return 0;
+    const start = errorBytesOf(stored) + this.#position - stored.droppedBytes;
+    if (start < 0) this.#writeSkipped(-start, placeIn(stored, 0));
+    return Math.max(0, start);
+  }
+
+  #add(skippedBytes: number, bytes: Uint8Array, place: Place): void {
+    // Copied, because the bytes may belong to a larger message.
+    this.#waiting.push({ skippedBytes, bytes: bytes.slice(), ...place });
+    this.#waitingBytes += bytes.length;
+    while (this.#waitingBytes > limits.followerBytes) {
+      const oldest = this.#waiting.shift();
+      const next = this.#waiting[0];
+      if (oldest === undefined) break;
+      this.#waitingBytes -= oldest.bytes.length;
+      const gone = oldest.skippedBytes + oldest.bytes.length;
+      if (next === undefined) this.#waiting.push({ ...oldest, skippedBytes: gone, bytes: new Uint8Array(0) });
+      else next.skippedBytes += gone;
+    }
+    this.#pump();
+  }
+
+  /** Sends waiting pieces as fast as the client reads them, followed by the stored output. */
+  #pump(): void {
+    if (this.#isPumping) return;
+    while (!this.#stream.isBehind) {
+      const next = this.#waiting.shift();
+      if (next === undefined) break;
+      this.#waitingBytes -= next.bytes.length;
+      if (next.skippedBytes > 0) this.#writeSkipped(next.skippedBytes, next);
+      this.#write(next.bytes, next);
+    }
+    if (this.#waiting.length === 0 && this.#ending === null) return;
+    this.#isPumping = true;
+    this.#stream.whenReady(() => {
+      this.#isPumping = false;
+      if (this.#waiting.length > 0) this.#pump();
+      else this.#ending?.();
+    });
+  }
+
+  #writeSkipped(bytes: number, place: Place): void {
+    const line = `${this.#endsWithNewline ? '' : '\n'}[carillon: ${bytes} bytes were skipped]\n`;
+    this.#write(encoder.encode(line), place);
+  }
+
+  #write(bytes: Uint8Array, { offset, marks }: Place): void {
+    if (bytes.length === 0) return;
+    this.#endsWithNewline = bytes.at(-1) === NEWLINE;
+    this.#stream.write(this.#lines?.write(bytes, offset, marks) ?? bytes);
+  }
+}
+
+/**
+ * Length of the line in which Carillon gives the reason for a failure, or 0 if the output doesn't begin with such a
+ * line. If the start of the output was dropped, the line is missing.
+ */
+export const errorBytesOf = ({ output, droppedBytes, hasErrorLine }: StoredOutput): number =>
+  hasErrorLine && droppedBytes === 0 ? output.indexOf(NEWLINE) + 1 : 0;
+
+function placeIn(stored: StoredOutput, at: number): Place {
+  const ofErrorLine = { offset: Number.NEGATIVE_INFINITY, atMs: stored.endedAtMs };
+  const marks = errorBytesOf(stored) === 0 ? stored.marks : [ofErrorLine, ...stored.marks];
+  return { offset: stored.droppedBytes + at - errorBytesOf(stored), marks };
+}
+
+type ReadStored = (job: JobName, id: ExecutionId) => StoredOutput | null;
+
+interface Followed {
+  readonly job: JobName;
+  readonly followers: Set<OutputFollower>;
+}
+
+/** The clients that receive the output of executions while these are running. */
+export class OutputFollowers {
+  readonly #followed = new Map<ExecutionId, Followed>();
+  readonly #wanted: (id: ExecutionId, isWanted: boolean) => void;
+  readonly #read: ReadStored;
+  #size = 0;
+
+  /**
+   * `wanted` is called with true each time a client begins to read the output of an execution, and with false when the
+   * last client of that execution has stopped.
+   */
+  constructor(wanted: (id: ExecutionId, isWanted: boolean) => void, read: ReadStored) {
+    this.#wanted = wanted;
+    this.#read = read;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get isFull(): boolean {
+    return this.#size >= limits.outputFollowers;
+  }
+
+  /** The executions whose live output at least one client is reading. */
+  get ids(): Iterable<ExecutionId> {
+    return this.#followed.keys();
+  }
+
+  has(id: ExecutionId): boolean {
+    return this.#followed.has(id);
+  }
+
+  /**
+   * Adds a client. Returns a function that removes the client again. It does no harm to call that function repeatedly.
+   */
+  begin(job: JobName, id: ExecutionId, options: FollowOptions, stream: AnswerStream): () => void {
+    const follower = new OutputFollower(stream, options);
+    const known = this.#followed.get(id);
+    const followers = known?.followers ?? new Set();
+    followers.add(follower);
+    this.#size += 1;
+    this.#followed.set(id, { job, followers });
+    // Called even if other clients already read this output, because only the response to a new subscription contains
+    // the output so far.
+    this.#wanted(id, true);
+    return () => this.#forget(id, follower);
+  }
+
+  arrived(id: ExecutionId, part: FollowedPart): void {
+    for (const follower of this.#followed.get(id)?.followers ?? []) follower.arrived(part);
+  }
+
+  executionEnded(id: ExecutionId): void {
+    const followed = this.#followed.get(id);
+    for (const follower of [...(followed?.followers ?? [])]) {
+      this.#forget(id, follower);
+      follower.ended(() => (followed === undefined ? null : this.#read(followed.job, id)));
+    }
+  }
+
+  jobDeleted(job: JobName): void {
+    for (const [id, followed] of [...this.#followed]) if (followed.job === job) this.executionEnded(id);
+  }
+
+  jobRenamed(from: JobName, to: JobName): void {
+    for (const [id, followed] of this.#followed)
+      if (followed.job === from) this.#followed.set(id, { ...followed, job: to });
+  }
+
+  /**
+   * Called when this actor may have missed the end of executions. Checks for each execution whether it is still
+   * running.
+   */
+  recheck(runs: (job: JobName, id: ExecutionId) => boolean): void {
+    for (const [id, { job }] of [...this.#followed]) if (!runs(job, id)) this.executionEnded(id);
+  }
+
+  /** Called when the leader may have lost the subscriptions. Subscribes again to the output of each execution. */
+  resubscribe(): void {
+    for (const [id, { followers }] of this.#followed) {
+      for (const follower of followers) follower.interrupted();
+      this.#wanted(id, true);
+    }
+  }
+
+  #forget(id: ExecutionId, follower: OutputFollower): void {
+    const followed = this.#followed.get(id);
+    if (followed?.followers.delete(follower) !== true) return;
+    this.#size -= 1;
+    if (followed.followers.size > 0) return;
+    this.#followed.delete(id);
+    this.#wanted(id, false);
+  }
+}
+
+/** The output of an execution that has ended. Null if it is no longer stored. */
+export function storedOutput(state: StateReads, job: JobName, id: ExecutionId): StoredOutput | null {
+  const execution = state.execution(job, id);
+  if (execution === undefined || execution.outcome === 'running') return null;
+  const { droppedBytes, outcome, finishedAtNs } = execution;
+  const endedAtMs = wallMsOf(finishedAtNs);
+  const marks = marksOf(execution);
+  return { output: state.output(execution), droppedBytes, hasErrorLine: outcome !== 'success', marks, endedAtMs };
+}

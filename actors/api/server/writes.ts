@@ -1,0 +1,341 @@
+import { assert, assertNever } from '../../../src/common/assert.ts';
+import { limits } from '../../../src/common/limits.ts';
+import { executionId, type Instant, type JobName, type Stamp } from '../../../src/common/units.ts';
+import type { Context } from '../../../src/runtime/types.ts';
+import type { AccessChange, Requester } from '../../../src/state/access/access.ts';
+import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
+import type { ExecutionRecord, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import type { Command, CommandResult, ImportItem, ImportRefusal } from '../../../src/state/machine/command-results.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { ManualRun } from '../../dispatcher/protocol.ts';
+import type { ProposalOutcome, Proposer } from '../../log/client.ts';
+import type { ExecutionWaiters, LaunchWaiters } from '../runs/waiting-requests.ts';
+import { type ApiErrorCode, isApiErrorCode } from './errors.ts';
+import { type Done, failure, type Outcome } from './outcomes.ts';
+import { WritePacer } from './write-pacer.ts';
+
+/** A request to run a job now. */
+export type ManualRunRequest = Pick<ManualRun, 'name' | 'tags' | 'input' | 'key' | 'nodes' | 'series'>;
+
+/**
+ * Makes changes of the replicated state. When `done` is called, this server has applied the change, so that `state`
+ * contains it.
+ */
+export interface Writes {
+  /**
+   * Returns an object that makes changes in the name of a client, which is recorded with each change. `whenGone`
+   * registers a listener, which is called when the client has closed the connection. Changes that have not reached the
+   * log by then are dropped.
+   */
+  onBehalfOf(by: Requester, whenGone: (listener: () => void) => void): Writes;
+  /**
+   * Adds an entry to the audit log for an action that isn't a change of the replicated state, such as draining a node.
+   */
+  recordAuditEntry(action: string, about: string): void;
+  /**
+   * `replaces`: the stored job that the client's change is based on. If somebody else has changed the job since then,
+   * nothing is changed, and the error is `job_changed`. `jobId`: the permanent ID of a deleted job that is restored.
+   */
+  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, jobId?: string): void;
+  /**
+   * Deletes a job and returns it. With `stopsRunning`, its running executions are stopped. Otherwise they continue, and
+   * are listed until they end.
+   */
+  deleteJob(name: JobName, stopsRunning: boolean, done: Done<JobRecord>): void;
+  /** Like `setJob`, this fails if somebody else has changed the job since it was read. */
+  setDisabled(job: JobRecord, disabled: boolean, next: Instant | null, done: Done<JobRecord>): void;
+  /** Deletes the history and the counters of a job. Returns the job without them. */
+  deleteExecutions(name: JobName, done: Done<JobRecord>): void;
+  /**
+   * Runs a job. `done` is called when the launch is committed or, with `awaitEnd`, when the launch has ended, including
+   * retries. The returned function cancels waiting, but not the run.
+   */
+  run(wish: ManualRunRequest, awaitEnd: boolean, done: Done<Stamp>): () => void;
+  /** Imports one batch of a backup. Returns the jobs that were refused. */
+  importRecords(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void;
+  /**
+   * Stops an execution. `done` is called when the stop request is committed or, with `awaitEnd`, when the execution has
+   * ended or its job was deleted. The returned function cancels waiting, but not the stop request.
+   */
+  stop(execution: ExecutionRecord, awaitEnd: boolean, done: Done<null>): () => void;
+  changeAccess(change: AccessChange, done: Done<null>): void;
+  /** Makes any other change. `command` must be one that all servers support and that returns no result. */
+  propose(command: Command, done: Done<null>): void;
+}
+
+export function resultOf(outcome: ProposalOutcome): Outcome<CommandResult> {
+  switch (outcome.type) {
+    case 'refused':
+      return failure(toApiErrorCode(outcome.reason));
+    case 'unknown':
+      return failure('outcome_unknown');
+    case 'applied': {
+      const { result } = outcome;
+      if (result.type === 'refused') return failure(toApiErrorCode(result.code), result.message);
+      return { ok: true, value: result };
+    }
+    default:
+      return assertNever(outcome);
+  }
+}
+
+/**
+ * The error codes with which the API responds if the log or the dispatcher refuses a command, by the reason for the
+ * refusal.
+ */
+const reasons: ReadonlyMap<string, ApiErrorCode> = new Map<string, ApiErrorCode>([
+  ['not_leader', 'no_leader'],
+  ['too_large', 'job_too_large'],
+  ['unknown', 'outcome_unknown'],
+  ['not_a_member', 'server_not_found'],
+  ['no_majority', 'server_needed'],
+]);
+
+export const toApiErrorCode = (reason: string): ApiErrorCode =>
+  reasons.get(reason) ?? (isApiErrorCode(reason) ? reason : 'internal_error');
+
+export interface CompletionWaiters {
+  readonly launches: LaunchWaiters;
+  readonly executions: ExecutionWaiters;
+}
+
+interface SharedWrites {
+  readonly pacer?: WritePacer;
+  readonly by?: Requester;
+  /** Registers a listener that is called when the client has closed the connection. */
+  readonly whenGone?: (listener: () => void) => void;
+}
+
+/** Makes changes for the API's routes, by proposing commands to the log. */
+export class ActorWrites<Message> implements Writes {
+  readonly #context: Context<Message>;
+  readonly #proposer: Proposer;
+  readonly #state: StateReads;
+  readonly #waits: LaunchWaiters;
+  readonly #executionWaits: ExecutionWaiters;
+  readonly #pacer: WritePacer;
+  /** Who makes the changes. Null for changes by the server itself. */
+  readonly #by: Requester | null;
+  /**
+   * True if the client has closed the connection. Its changes that still wait are then dropped. Otherwise, they could
+   * overwrite a newer change that the client has made on another server in the meantime.
+   */
+  #isGone = false;
+  readonly #giveUps: (() => void)[] = [];
+
+  constructor(
+    context: Context<Message>,
+    proposer: Proposer,
+    state: StateReads,
+    waits: CompletionWaiters,
+    { pacer, by, whenGone }: SharedWrites = {},
+  ) {
+    this.#context = context;
+    this.#proposer = proposer;
+    this.#state = state;
+    this.#waits = waits.launches;
+    this.#executionWaits = waits.executions;
+    this.#pacer = pacer ?? new WritePacer(() => context.monoNow());
+    this.#by = by ?? null;
+    whenGone?.(() => {
+      this.#isGone = true;
+      for (const giveUp of this.#giveUps) giveUp();
+    });
+  }
+
+  onBehalfOf(by: Requester, whenGone: (listener: () => void) => void): Writes {
+    const waits = { launches: this.#waits, executions: this.#executionWaits };
+    const shared = { pacer: this.#pacer, by, whenGone };
+    return new ActorWrites(this.#context, this.#proposer, this.#state, waits, shared);
+  }
+
+  recordAuditEntry(action: string, about: string): void {
+    const signature = this.#signature;
+    if (signature.by !== undefined)
+      this.#proposer.propose({ type: 'note', action, about, ...signature }, () => undefined);
+  }
+
+  /** Number of changes that wait because too many others are in progress. */
+  get waiting(): number {
+    return this.#pacer.waiting;
+  }
+
+  /** Refuses changes that have waited too long. Must be called every second. */
+  sweep(): void {
+    this.#pacer.sweep();
+  }
+
+  check(): void {
+    this.#pacer.check();
+  }
+
+  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, jobId?: string): void {
+    const nowMs = this.#context.wallNow();
+    const former = replaces === undefined ? {} : { replaces: definitionChecksum(replaces) };
+    const restored = jobId === undefined ? {} : { jobId };
+    this.#propose({ type: 'setJob', nowMs, job, next, ...former, ...restored }, doneOf, done);
+  }
+
+  propose(command: Command, done: Done<null>): void {
+    this.#propose(command, doneOf, done);
+  }
+
+  changeAccess(change: AccessChange, done: Done<null>): void {
+    this.#propose({ type: 'changeAccess', change }, doneOf, done);
+  }
+
+  deleteJob(name: JobName, stopsRunning: boolean, done: Done<JobRecord>): void {
+    this.#propose({ type: 'deleteJob', name, running: stopsRunning ? 'stopped' : 'kept' }, jobOf, done);
+  }
+
+  setDisabled(job: JobRecord, disabled: boolean, next: Instant | null, done: Done<JobRecord>): void {
+    const change = { nowMs: this.#context.wallNow(), name: job.name, disabled, next };
+    this.#propose({ type: 'setDisabled', ...change, replaces: definitionChecksum(job) }, jobOf, done);
+  }
+
+  deleteExecutions(name: JobName, done: Done<JobRecord>): void {
+    this.#propose({ type: 'deleteExecutions', name }, jobOf, done);
+  }
+
+  run(wish: ManualRunRequest, awaitEnd: boolean, done: Done<Stamp>): () => void {
+    if (!awaitEnd) {
+      this.#run(wish, done);
+      return () => undefined;
+    }
+    if (this.#hasTooManyWaits(done)) return () => undefined;
+    const wait = this.#waits.begin(wish.name, (group) => done({ ok: true, value: group }));
+    this.#run(wish, (outcome) => {
+      if (outcome.ok) {
+        this.#waits.launched(wait, outcome.value);
+      } else {
+        this.#waits.forget(wait);
+        done(outcome);
+      }
+    });
+    return () => this.#waits.forget(wait);
+  }
+
+  importRecords(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {
+    const command: Command = { type: 'import', nowMs: this.#context.wallNow(), lastStamp, items };
+    this.#proposer.propose({ ...command, ...this.#signatureWithFormer }, (outcome) =>
+      done(refusalsOf(resultOf(outcome))),
+    );
+  }
+
+  stop({ job, stamp, node }: ExecutionRecord, awaitEnd: boolean, done: Done<null>): () => void {
+    let isGivenUp = false;
+    let giveUp = (): void => {
+      isGivenUp = true;
+    };
+    if (awaitEnd && this.#hasTooManyWaits(done)) return giveUp;
+    const nowNs = this.#context.wallNowNs();
+    this.#proposer.propose({ type: 'stop', nowNs, job, stamp, node, ...this.#signature }, (outcome) => {
+      const stopped = doneOf(outcome);
+      const id = executionId(stamp, node);
+      // The execution may have ended already. Its end is only reported once, so a request that only begins to wait now
+      // would wait forever.
+      const runs = this.#state.execution(job, id)?.outcome === 'running';
+      if (!stopped.ok || !awaitEnd || !runs) done(stopped);
+      else if (!isGivenUp) giveUp = this.#executionWaits.begin(job, id, () => done(stopped));
+    });
+    return () => giveUp();
+  }
+
+  /**
+   * The name and IP address of the client that changes a job. `keepsFormer` means that the previous settings of the job
+   * are stored too.
+   */
+  get #signatureWithFormer(): Pick<Command, 'by' | 'keepsFormer'> {
+    const signature = this.#signature;
+    return signature.by === undefined ? signature : { ...signature, keepsFormer: true };
+  }
+
+  /** The name and IP address of the client that makes the change. Empty if the server itself makes it. */
+  get #signature(): { readonly by?: Requester } {
+    return this.#by === null ? {} : { by: this.#by };
+  }
+
+  #hasTooManyWaits(done: Done<never>): boolean {
+    if (this.#waits.size + this.#executionWaits.size < limits.maxLaunchWaiters) return false;
+    done(failure('overloaded', 'Too many requests are waiting for the end of a run.'));
+    return true;
+  }
+
+  #run({ name, tags, input, key, nodes, series }: ManualRunRequest, done: Done<Stamp>): void {
+    const given = {
+      ...(input === undefined ? {} : { input }),
+      ...(key === undefined ? {} : { key }),
+      ...(nodes === undefined ? {} : { nodes }),
+      ...(series === undefined ? {} : { series }),
+    };
+    this.#pace(
+      (ended) => this.#proposer.run({ name, tags, ...this.#signature, notesRefusal: true, ...given }, ended),
+      groupOf,
+      done,
+    );
+  }
+
+  #propose<Value>(command: Command, read: (outcome: ProposalOutcome) => Outcome<Value>, done: Done<Value>): void {
+    const changesJobs = jobCommands.has(command.type);
+    const signature = changesJobs ? this.#signatureWithFormer : this.#signature;
+    this.#pace(
+      (ended) => {
+        if (this.#isGone) ended({ type: 'refused', reason: 'overloaded' });
+        else this.#giveUps.push(this.#proposer.propose({ ...command, ...signature }, ended));
+      },
+      read,
+      done,
+    );
+  }
+
+  /** Calls `begin` to propose a command, when there is capacity. */
+  #pace<Value>(
+    begin: (ended: (outcome: ProposalOutcome) => void) => void,
+    read: (outcome: ProposalOutcome) => Outcome<Value>,
+    done: Done<Value>,
+  ): void {
+    const attempt = (ended: () => void): void =>
+      begin((outcome) => {
+        ended();
+        done(read(outcome));
+      });
+    this.#pacer.submit(attempt, () => done(tooManyWrites));
+  }
+}
+
+/** The commands that change jobs, so that the previous settings of these jobs are stored too. */
+const jobCommands: ReadonlySet<Command['type']> = new Set([
+  'setJob',
+  'setDisabled',
+  'deleteJob',
+  'renameJob',
+  'beginCrontabSwitch',
+  'endCrontabSwitch',
+]);
+
+const tooManyWrites = failure('overloaded', 'Too many changes are waiting: try again in a moment.');
+
+function jobOf(outcome: ProposalOutcome): Outcome<JobRecord> {
+  const applied = resultOf(outcome);
+  if (!applied.ok) return applied;
+  assert(applied.value.type === 'job', 'the result of a job command must contain the job');
+  return { ok: true, value: applied.value.job };
+}
+
+function groupOf(outcome: ProposalOutcome): Outcome<Stamp> {
+  const applied = resultOf(outcome);
+  if (!applied.ok) return applied;
+  assert(applied.value.type === 'launched', 'the result of a run command must contain the launch');
+  return { ok: true, value: applied.value.group };
+}
+
+function refusalsOf(outcome: Outcome<CommandResult>): Outcome<readonly ImportRefusal[]> {
+  if (!outcome.ok) return outcome;
+  assert(outcome.value.type === 'imported', 'the result of an import must list the rejected items');
+  return { ok: true, value: outcome.value.refusals };
+}
+
+function doneOf(outcome: ProposalOutcome): Outcome<null> {
+  const applied = resultOf(outcome);
+  return applied.ok ? { ok: true, value: null } : applied;
+}

@@ -1,0 +1,132 @@
+import { randomBytes } from 'node:crypto';
+import type { Command } from 'commander';
+import { goDurationMs } from '../../encoding/go-text.ts';
+import { roles } from '../../state/access/access.ts';
+import type { Listed } from '../client/answer-types.ts';
+import { type ApiClient, objectIn, objectsIn, storeLogin, textOf, withApi } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
+import { CliError, type CliHost } from '../program/types.ts';
+import { type Column, painter, renderTable, visible } from '../show/table.ts';
+
+const columns: readonly Column[] = [
+  { title: 'TOKEN' },
+  { title: 'ROLE' },
+  { title: 'JOBS' },
+  { title: 'CREATED' },
+  { title: 'EXPIRES' },
+];
+
+const dayMs = 24 * 3_600_000;
+
+interface CreateOptions extends ApiOptions {
+  readonly role: string;
+  readonly jobs?: string;
+  readonly expires: string;
+}
+
+export function addTokensCommand(program: Command, host: CliHost): void {
+  const tokens = program.command('tokens').description('Manage access tokens for people and programs');
+  addApiOptions(
+    tokens
+      .command('create <name>')
+      .description('Create a token and print it. It cannot be shown again')
+      .usage('<name> [options]')
+      .option('--role <role>', `Role of the token: ${roles.join(', ')}`, 'viewer')
+      .option('--jobs <prefix>', 'Limit the token to jobs whose names start with this', nonEmpty('--jobs'))
+      .option('--expires <time>', 'Time until the token expires, such as 90d or 12h, or `never`', '365d'),
+  ).action((name: string, options: CreateOptions) => createToken(name, options, host));
+  addApiOptions(
+    tokens.command('list').description('List the tokens, without their secret values').usage('[options]'),
+  ).action((options: ApiOptions) => listTokens(options, host));
+  addApiOptions(tokens.command('revoke <name>').description('Revoke a token').usage('<name> [options]')).action(
+    (name: string, options: ApiOptions) => revokeToken(name, options, host),
+  );
+  addApiOptions(
+    tokens
+      .command('require')
+      .description('Make all servers require a token, except on loopback addresses')
+      .usage('[options]')
+      .option('--everywhere', 'Also require a token on loopback addresses'),
+  ).action((options: ApiOptions & { readonly everywhere?: true }) => requireTokens(options, host));
+}
+
+async function createToken(name: string, { api, json, ...options }: CreateOptions, host: CliHost): Promise<void> {
+  const { role, jobs = '' } = options;
+  if (!roles.some((known) => known === role))
+    throw new CliError(`--role: "${role}" must be one of ${roles.join(', ')}`);
+  const forMs = lifeOf(options.expires);
+  const expires = forMs === null ? null : new Date(host.clock.nowMs() + forMs).toISOString();
+  const body = JSON.stringify({ name, role, jobs, expires_at: expires });
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'POST', path: 'v1/tokens', body, about: `the token ${name}` });
+    host.output.out(`${json ? answer.text : textOf(objectIn(answer), 'token')}\n`);
+    if (!json)
+      host.output.error(
+        `Store this token now: it cannot be shown again. ${expires === null ? 'It never expires' : `It expires at ${expires}`}\n`,
+      );
+  });
+}
+
+/** Parses the lifetime of a token. Null if it never expires. */
+function lifeOf(text: string): number | null {
+  if (text === 'never') return null;
+  const days = /^(\d{1,5})d$/.exec(text)?.[1];
+  const ms = days === undefined ? goDurationMs(text) : Number(days) * dayMs;
+  if (ms === null || ms <= 0)
+    throw new CliError(`--expires: "${text}" is not valid: expected a duration such as 90d or 12h, or never`);
+  return ms;
+}
+
+async function listTokens({ api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'GET', path: 'v1/tokens', about: 'the tokens' });
+    if (json) host.output.out(`${answer.text}\n`);
+    else host.output.out(renderTable(columns, objectsIn(answer).map(rowOf), painter(host)));
+  });
+}
+
+const rowOf = (token: Listed<'GET /v1/tokens'>) => [
+  { text: textOf(token, 'name') },
+  { text: textOf(token, 'role') },
+  { text: textOf(token, 'jobs') === '' ? 'all' : `${textOf(token, 'jobs')}…` },
+  { text: textOf(token, 'created_at').slice(0, 10) },
+  { text: textOf(token, 'expires_at').slice(0, 10) || 'never' },
+];
+
+async function revokeToken(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const path = `v1/tokens/${encodeURIComponent(name)}`;
+    const answer = await client.ask({ method: 'DELETE', path, about: `the token ${name}` });
+    host.output.out(json ? `${answer.text}\n` : `Token ${visible(name)} revoked\n`);
+  });
+}
+
+async function requireTokens(
+  { api, json, everywhere }: ApiOptions & { readonly everywhere?: true },
+  host: CliHost,
+): Promise<void> {
+  await withApi(api, host, async (client) => {
+    if (everywhere) await keepAccess(client, host);
+    const body = `{"tokens":"${everywhere ? 'everywhere' : 'reachable'}"}`;
+    const answer = await client.ask({ method: 'PUT', path: 'v1/settings', body, about: 'the settings' });
+    const where = everywhere ? 'everywhere' : 'except on loopback addresses';
+    host.output.out(
+      json
+        ? `${answer.text}\n`
+        : `All servers now require a token ${where}. The user who runs a server needs none on that machine. To create tokens for others: carillon tokens create\n`,
+    );
+  });
+}
+
+/**
+ * Creates and saves a token for a caller who has none. Otherwise, the caller would lose access as soon as tokens are
+ * required everywhere. This could happen to root, for example, if the server's data directory isn't in the usual place.
+ */
+async function keepAccess(client: ApiClient, host: CliHost): Promise<void> {
+  if (client.hasToken) return;
+  const name = `login-${randomBytes(4).toString('hex')}`;
+  const body = JSON.stringify({ name, role: 'admin', jobs: '', expires_at: null });
+  const answer = await client.ask({ method: 'POST', path: 'v1/tokens', body, about: `the token ${name}` });
+  const path = storeLogin(client, textOf(objectIn(answer), 'token'), host.config);
+  host.output.error(`You had no token, so the new token ${name} was created for you and saved in ${path}\n`);
+}

@@ -1,0 +1,115 @@
+import type { Command } from 'commander';
+import { type ApiClient, objectIn, textOf, withApi } from '../client/api-client.ts';
+import { standardInput } from '../jobs/apply/job-files.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { visible } from '../show/table.ts';
+import { takeOverAgents } from './take-over.ts';
+import { downloadBackup, type Restored, uploadBackup, withSeekableFile } from './transfer.ts';
+
+interface BackupOptions extends ApiOptions {
+  readonly output?: string;
+}
+
+interface RestoreOptions extends ApiOptions {
+  readonly disabled?: true;
+  readonly takeOver?: true;
+  readonly fromCluster?: string;
+}
+
+const maxFailures = 20;
+
+export function addBackupCommands(program: Command, host: CliHost): void {
+  const backup = program
+    .command('backup')
+    .description('Write jobs, counters and history of a running server to a file')
+    .option(
+      '-o, --output <file>',
+      'File to write, or - for standard output (default: a file in the working directory, named after the node and the time)',
+    );
+  addApiOptions(backup).action((options: BackupOptions) => makeBackup(options, host));
+  const restore = program
+    .command('restore <file>')
+    .description('Restore a backup, or the jobs of a JSON list; - reads standard input')
+    .usage('<file> [options]');
+  restore
+    .option(
+      '--disabled',
+      'Restore all jobs as disabled, because another system still runs them. To enable them later: carillon jobs enable --backup <file>',
+    )
+    .option(
+      '--take-over',
+      "After restoring, move the agents of the backup's cluster to this one. Use this if that cluster no longer exists",
+    )
+    .option(
+      '--from-cluster <id>',
+      'With --take-over: id of the former cluster, if an older backup does not contain it',
+    );
+  addApiOptions(restore).action((file: string, options: RestoreOptions) => restoreFile(file, options, host));
+}
+
+async function makeBackup({ api, json, output }: BackupOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const { path, bytes, header, isStream } = await downloadBackup(client, output ?? null, host);
+    const { jobs, node, appliedIndex } = header;
+    const tell = isStream ? host.output.error : host.output.out;
+    if (json) tell(`${JSON.stringify({ file: path, bytes, jobs, node, index: appliedIndex })}\n`);
+    else tell(`Wrote ${jobs} jobs and their history to ${visible(path)} (${bytes} bytes)\n`);
+  });
+}
+
+async function restoreFile(file: string, options: RestoreOptions, host: CliHost): Promise<void> {
+  const { api, json, takeOver } = options;
+  await withApi(api, host, async (client) => {
+    const name = file === standardInput ? 'standard input' : file;
+    const restored = await withSeekableFile(file, host, (path) =>
+      uploadBackup(client, path, { name, isDisabled: options.disabled === true }, host),
+    );
+    const { agents = null, ...result } = restored;
+    const { jobs, executions, notes, cluster: ofBackup } = result;
+    const cluster = options.fromCluster ?? ofBackup;
+    if (json) host.output.out(`${JSON.stringify(result)}\n`);
+    else
+      host.output.out(
+        `Restored ${jobs} jobs, ${executions} executions, and ${notes} records of missed or skipped runs\n`,
+      );
+    if (options.disabled)
+      host.output.error(
+        `All restored jobs are disabled. To enable those that are enabled in the backup: carillon jobs enable --backup ${file === standardInput ? 'FILE' : visible(file)}\n`,
+      );
+    const refused = refusedJobs(restored);
+    try {
+      if (takeOver && cluster === undefined) {
+        throw new CliError(
+          `${name} does not contain the id of its cluster, so no agents were moved. Pass the id with --from-cluster; the log of an agent shows it as ownCluster`,
+        );
+      }
+      if (takeOver && cluster !== undefined) await takeOverAgents(client, { id: cluster, agents }, host);
+      else if (cluster !== undefined)
+        await nameTakeOver(client, cluster, `${options.disabled ? '--disabled ' : ''}${visible(file)}`, host);
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      throw new CliError([...refused, ...error.problems], error.exitCode);
+    }
+    if (refused.length > 0) throw new CliError(refused, exitCodes.refused);
+  });
+}
+
+/**
+ * If the backup is from another cluster, prints the command that moves the agents of that cluster to this one. Agents
+ * don't join a new cluster on their own.
+ */
+async function nameTakeOver(client: ApiClient, cluster: string, args: string, host: CliHost): Promise<void> {
+  const answer = await client.send({ method: 'GET', path: 'v1/servers', about: 'the servers' });
+  if (answer.status !== 200 || textOf(objectIn(answer), 'cluster_id') === cluster) return;
+  host.output.error(
+    `This backup is from another cluster. If that cluster no longer exists, move its agents to this one: carillon restore --take-over ${args}\n`,
+  );
+}
+
+/** Returns an error message for each job that the server has rejected. */
+function refusedJobs({ failed }: Restored): readonly string[] {
+  const problems = failed.slice(0, maxFailures).map(({ job, message }) => `job ${visible(job)}: ${message}`);
+  if (failed.length > problems.length) problems.push(`and ${failed.length - problems.length} more`);
+  return problems;
+}

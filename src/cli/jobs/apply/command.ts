@@ -1,0 +1,428 @@
+import type { Command } from 'commander';
+import { cronExtensions } from '../../../schedule/cron-extensions.ts';
+import { IntlZones } from '../../../schedule/time-zones.ts';
+import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
+import {
+  type ApiAnswer,
+  type ApiClient,
+  codeOf,
+  connections,
+  objectsIn,
+  parentsIn,
+  refusalOf,
+  sentenceOf,
+  textOf,
+  withApi,
+} from '../../client/api-client.ts';
+import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
+import { type ApiOptions, addApiOptions, addSelector, answersYes } from '../../program/shared.ts';
+import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
+import { Progress, painter, visible } from '../../show/table.ts';
+import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
+import { refuseFormerNames } from '../rename.ts';
+import { type JobFiles, readJobs, standardInput } from './job-files.ts';
+import { countsOf, makePlan, type Plan, type PlannedWrite, planJson, planText } from './plan.ts';
+import { type Rehearsals, rehearsePlan } from './rehearsals.ts';
+
+interface DiffOptions extends ApiOptions {
+  readonly file?: string;
+  readonly prune?: true;
+  readonly selector?: ReadonlyMap<string, string>;
+  readonly strict?: true;
+  readonly exitCode?: true;
+}
+
+interface ApplyOptions extends DiffOptions {
+  readonly dryRun?: true;
+  readonly yes?: true;
+}
+
+/**
+ * Maximum number of lines that are shown before the confirmation question. With more lines, important ones would scroll
+ * off the screen.
+ */
+const linesBeforeQuestion = 60;
+const maxRefusals = 20;
+const maxListedNames = 20;
+
+export function addApplyCommand(parent: Command, host: CliHost): void {
+  const apply = parent
+    .command('apply [path]')
+    .description('Create, update and optionally delete jobs to match a file, a folder or standard input');
+  addPlanOptions(apply)
+    .option('--dry-run', 'Only show the changes')
+    .option('--yes', 'Apply the changes without asking for confirmation')
+    .action((path: string | undefined, options: ApplyOptions) => applyFiles(path, options, host));
+}
+
+export function addDiffCommand(parent: Command, host: CliHost): void {
+  const diff = parent
+    .command('diff [path]')
+    .description('Show the changes that apply would make')
+    .option('--exit-code', `Exit with code ${exitCodes.differences} if there are any`);
+  addPlanOptions(diff).action((path: string | undefined, options: DiffOptions) =>
+    applyFiles(path, { ...options, dryRun: true }, host),
+  );
+}
+
+const fileTexts = [
+  '-f, --file <path>',
+  'YAML or JSON file with one or more jobs, a folder with such files, or - for standard input',
+] as const;
+const strictTexts = ['--strict', 'Treat warnings as errors'] as const;
+
+interface CheckOptions {
+  readonly file?: string;
+  readonly strict?: true;
+}
+
+export function addCheckCommand(parent: Command, host: CliHost): void {
+  parent
+    .command('check [path]')
+    .description('Check files with jobs, without a server')
+    .usage('-f <path> [options]')
+    .option(...fileTexts)
+    .option(...strictTexts)
+    .action((path: string | undefined, options: CheckOptions) => checkFiles(path, options, host));
+}
+
+async function checkFiles(path: string | undefined, options: CheckOptions, host: CliHost): Promise<void> {
+  const files = await readJobs(fileIn(path, options), host);
+  const jobs = files.jobs.map(({ job }) => job);
+  const names = new Set(jobs.map((job) => textOf(job, 'name')));
+  // Parents that aren't in the files may exist on the server.
+  const others = [...new Set(jobs.flatMap(parentsIn))].filter((name) => !names.has(name));
+  makePlan({ files, stored: others.map((name) => ({ name })), prune: null, rules: plainRules() });
+  report(warningsWithoutServer(jobs, host), options, host);
+  if (others.length > 0) host.output.error(`Note: these parent jobs must exist on the server: ${listed(others)}\n`);
+  host.output.out(
+    `${countOf(
+      jobs.map((job) => textOf(job, 'name')),
+      'job',
+    )} checked\n`,
+  );
+}
+
+/** Prints warnings, or throws them as an error with `--strict`. */
+function report(warnings: string, { strict }: Pick<DiffOptions, 'strict'>, host: CliHost): void {
+  const lines = warnings.split('\n').filter((line) => line !== '');
+  const serious = lines.filter((line) => line.startsWith('Warning: '));
+  if (strict && serious.length > 0)
+    throw new CliError(
+      serious.map((line) => line.replace('Warning: ', '')),
+      exitCodes.refused,
+    );
+  host.output.error(warnings);
+}
+
+export const plainRules = (): ScheduleRules => new ScheduleRules(new IntlZones('UTC'), cronExtensions);
+
+function fileIn(path: string | undefined, { file = path }: { readonly file?: string }): string {
+  if (file === undefined) throw new CliError('give the file or folder with the jobs, such as -f jobs.yaml');
+  if (path !== undefined && path !== file) throw new CliError(`give either ${path} or --file, but not both`);
+  return file;
+}
+
+function addPlanOptions(command: Command): Command {
+  command
+    .usage('-f <path> [options]')
+    .option(...fileTexts)
+    .option(...strictTexts)
+    .option(
+      '--prune',
+      'Also delete jobs that are missing from the files. If all files are imported crontabs, this only deletes jobs of these crontabs',
+    )
+    .option(
+      '--selector <key=value>',
+      'With --prune: only delete jobs with this metadata; can be repeated',
+      addSelector,
+    );
+  return addApiOptions(command);
+}
+
+async function applyFiles(path: string | undefined, options: ApplyOptions, host: CliHost): Promise<void> {
+  const { api, prune, selector, dryRun, json } = options;
+  const file = fileIn(path, options);
+  if (selector !== undefined && !prune)
+    throw new CliError('--selector limits what --prune deletes, so it requires --prune');
+  // If jobs are piped into the command, only deletions require confirmation.
+  const yes = options.yes === true || (file === standardInput && !prune);
+  if (!yes && !dryRun) checkThatItCanAsk(file, host);
+  if (file === standardInput && host.terminal.ask !== null)
+    host.output.error('Reading jobs from standard input; end with Ctrl-D\n');
+  const read = await readJobs(file, host);
+  await withApi(api, host, async (client) => {
+    const answer = await storedJobs(client, !dryRun);
+    const stored = objectsIn(answer);
+    const { files, maybeOutdated } = withStoredIds(read, stored);
+    const plan = makePlan({
+      files,
+      stored,
+      prune: prune ? (selector ?? new Map()) : null,
+      rules: plainRules(),
+    });
+    await refuseFormerNames(plan, client);
+    const rehearsals = await rehearsePlan(plan, client);
+    showPlan(plan, rehearsals, yes ? { ...options, yes } : options, host);
+    noteScopes(plan, files, options, host);
+    noteOutdated(maybeOutdated, host);
+    const unsupported = new UnsupportedJobs();
+    const jobs = files.jobs.map(({ job }) => job);
+    for (const job of jobs) unsupported.addJson(job);
+    report(unsupported.notes + (await warningsOf(client, jobs, host)), options, host);
+    if (!dryRun && options.yes !== true) warnOfRunCounts(rehearsals, host);
+    if (dryRun || !(yes || (await isConfirmed(plan, host)))) {
+      if (json) host.output.out(`${planJson(plan, rehearsals, false, [])}\n`);
+      if (options.exitCode && steps(plan) > 0) throw new CliError([], exitCodes.differences);
+      return;
+    }
+    const refused = await execute(plan, client, host);
+    if (json) host.output.out(`${planJson(plan, rehearsals, true, refused)}\n`);
+    else if (refused.length === 0 && steps(plan) > 0) host.output.out('Applied\n');
+    failOnRefused(plan, refused);
+  });
+}
+
+/**
+ * Requests all jobs, including their secrets, so that these can be compared too. If the token isn't allowed to see
+ * secrets, requests the jobs without them. Then jobs with secrets always count as changed. `isLatest`: whether the
+ * response must include all acknowledged changes, which requires a leader.
+ */
+export async function storedJobs(client: ApiClient, isLatest: boolean): Promise<ApiAnswer> {
+  const request = { method: 'GET', about: 'list of jobs', timeoutMs: 0 } as const;
+  const answer = await client.send({ ...request, path: `v1/jobs?secrets=shown${isLatest ? '&consistent' : ''}` });
+  if (answer.status === 403) return await client.ask({ ...request, path: `v1/jobs${isLatest ? '?consistent' : ''}` });
+  if (answer.status >= 300) throw refusalOf(answer, request.about);
+  return answer;
+}
+
+function checkThatItCanAsk(file: string, { terminal }: CliHost): void {
+  const advice = 'use --yes to apply the changes without confirmation, or --dry-run to only show them';
+  if (file === standardInput)
+    throw new CliError(`can't ask for confirmation, because standard input contains the jobs: ${advice}`);
+  if (terminal.ask === null) throw new CliError(`can't ask for confirmation without a terminal: ${advice}`);
+}
+
+const countOf = ({ length }: readonly string[], noun: string): string => `${length} ${noun}${length === 1 ? '' : 's'}`;
+
+const listed = (names: readonly string[]): string => {
+  const more = names.length - maxListedNames;
+  return `${names.slice(0, maxListedNames).map(visible).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+};
+
+/**
+ * Prints notes about jobs of imported crontabs: those that are missing from the files, those that stay enabled or
+ * will be disabled, and those whose line neither cron nor Carillon runs, now or after the changes.
+ */
+function noteScopes(plan: Plan, { scopes, hasOtherFiles }: JobFiles, options: ApplyOptions, host: CliHost): void {
+  const { missingInFiles: missing, linesWithoutJob: lines, otherCrontabs, stayEnabled, willBeDisabled } = plan;
+  const { prunedImports } = plan;
+  const declared = scopes
+    .filter(({ isComplete }) => isComplete)
+    .map(({ selector }) => [...selector].map((pair) => pair.join('=')).join(', '));
+  if (missing.length > 0) {
+    const are = missing.length === 1 ? 'is' : 'are';
+    host.output.error(
+      `Note: ${countOf(missing, 'job')} of ${listed(declared)} ${are} missing from the input, but ${are} not deleted: ${listed(missing)}. ` +
+        'If Carillon runs them instead of cron now, keep them. Otherwise, delete them with --prune\n',
+    );
+  }
+  if (stayEnabled.length > 0) {
+    host.output.error(
+      `Note: ${countOf(stayEnabled, 'job')} with "disabled: true" in the input ${stayEnabled.length === 1 ? 'was' : 'were'} enabled after the import, and will stay enabled: ${listed(stayEnabled)}. ` +
+        'If cron still runs their lines, disable the jobs: carillon jobs disable NAME\n',
+    );
+  }
+  if (willBeDisabled.length > 0) {
+    host.output.error(
+      `Warning: ${countOf(willBeDisabled, 'imported job')} will be disabled, as in the input: ${listed(willBeDisabled)}. ` +
+        'If --switch has commented out their lines in cron, nothing will run them. To enable the jobs again: carillon jobs enable NAME\n',
+    );
+  }
+  if (prunedImports.length > 0) {
+    host.output.error(
+      `Warning: --prune will delete ${countOf(prunedImports, 'enabled imported job')}: ${listed(prunedImports)}. ` +
+        'If cron no longer runs their lines, nothing will run them. To keep the jobs, add them to the files, or limit --prune with --selector. ' +
+        'To restore a deleted job: carillon jobs undo NAME\n',
+    );
+  }
+  if (lines.length > 0) {
+    host.output.error(
+      `Warning: neither cron nor Carillon runs ${countOf(lines, 'crontab line')}, because --switch commented out the lines and their jobs don't exist: ${listed(lines)}. ` +
+        'To return the lines to cron: carillon jobs import --machine --switch --undo\n',
+    );
+  }
+  const isLimited = options.prune && options.selector === undefined && scopes.length > 0 && hasOtherFiles;
+  if (isLimited && otherCrontabs.length > 0) {
+    host.output.error(
+      `Note: --prune doesn't delete jobs of other crontabs: ${listed(otherCrontabs)}. ` +
+        'To delete those of one crontab, add --selector crontab=NAME\n',
+    );
+  }
+}
+
+/** Prints a note about stored jobs that may come from an older version of an imported crontab. */
+function noteOutdated(names: readonly string[], host: CliHost): void {
+  if (names.length === 0) return;
+  host.output.error(
+    "Note: a crontab that was piped into 'jobs import' has no line in common with earlier ones, so it counts as a new crontab. " +
+      "If it is an edited version of an earlier one, delete the outdated jobs with 'carillon jobs delete', because they continue to run. " +
+      `Jobs of earlier crontabs: ${listed(names)}\n`,
+  );
+}
+
+function showPlan(
+  plan: Plan,
+  rehearsals: Rehearsals,
+  { json, dryRun, yes, selector }: ApplyOptions,
+  host: CliHost,
+): void {
+  if (!json) host.output.out(planText(plan, rehearsals, dryRun || yes ? null : linesBeforeQuestion, painter(host)));
+  if (selector !== undefined && plan.unselected > 0) {
+    host.output.error(
+      `Note: ${plan.unselected} jobs in the files don't match --selector, so --prune with this selector won't delete them later\n`,
+    );
+  }
+}
+
+/** Warns about jobs that would run much more often than before. The usual cause is a mistake in the schedule. */
+function warnOfRunCounts(rehearsals: Rehearsals, host: CliHost): void {
+  const names = [...rehearsals].filter(([, { needsConfirmation }]) => needsConfirmation).map(([name]) => name);
+  if (names.length === 0) return;
+  host.output.error(
+    `Warning: ${countOf(names, 'job')} will run at least 10 times as often as before: ${listed(names)}\n`,
+  );
+}
+
+function steps(plan: Plan): number {
+  const { created, changed, pruned } = countsOf(plan);
+  return created + changed + pruned;
+}
+
+const isConfirmed = async (plan: Plan, host: CliHost): Promise<boolean> =>
+  steps(plan) === 0 || (await answersYes('Apply these changes?', host));
+
+export async function execute(plan: Plan, client: ApiClient, host: CliHost): Promise<readonly Refused[]> {
+  const progress = new Progress(host, 'Applying', steps(plan));
+  try {
+    // After Ctrl-C, the connections are closed, which aborts the pending requests.
+    return await untilInterrupted(host, (signal) =>
+      Promise.race([executePlan(plan, client, progress), failAtSignal(signal, progress)]),
+    );
+  } finally {
+    progress.end();
+  }
+}
+
+const failAtSignal = (signal: AbortSignal, progress: Progress): Promise<never> =>
+  new Promise((_, reject) => {
+    const fail = (): void => reject(new CliError(`interrupted; ${goOnAdvice(progress)}`, exitCodes.interrupted));
+    signal.addEventListener('abort', fail, { once: true });
+  });
+
+function failOnRefused(plan: Plan, refused: readonly Refused[]): void {
+  if (refused.length === 0) return;
+  const problems = refused.slice(0, maxRefusals).map(({ name, message }) => `job ${name}: ${message}`);
+  const more = refused.length - problems.length;
+  if (more > 0) problems.push(`and ${more} more`);
+  const isAboutWrites = refused.some(({ name }) => !plan.prunes.flat().includes(name));
+  if (plan.prunes.length > 0 && isAboutWrites)
+    problems.push(
+      'no jobs were deleted, because some changes were rejected. Correct the errors above, and repeat the command',
+    );
+  throw new CliError(problems, exitCodes.refused);
+}
+
+/** A job that the server has rejected. */
+interface Refused {
+  readonly name: string;
+  readonly message: string;
+}
+
+/**
+ * Applies the plan. If the server rejects a job, its children aren't written and no jobs are deleted, but all other
+ * jobs are written. Throws if the server can't be reached or accepts no changes at all. Changes that were already made
+ * remain, and repeating the command makes the rest.
+ */
+async function executePlan(plan: Plan, client: ApiClient, progress: Progress): Promise<readonly Refused[]> {
+  const refused = new Map<string, string>();
+  for (const wave of plan.writes) {
+    await eachAtOnce(wave, async (write) => {
+      const parent = write.parents.find((name) => refused.has(name));
+      const message =
+        parent === undefined ? await writeJob(write, client, progress) : `its parent ${parent} was rejected`;
+      if (message !== null) refused.set(write.name, message);
+      progress.advance();
+    });
+  }
+  if (refused.size === 0) {
+    for (const wave of plan.prunes) {
+      await eachAtOnce(wave, async (name) => {
+        const message = await deleteJob(name, client, progress);
+        if (message !== null) refused.set(name, message);
+        progress.advance();
+      });
+    }
+  }
+  return [...refused].map(([name, message]) => ({ name, message }));
+}
+
+/** Creates or updates a job. Returns the error message if the server rejects it, and otherwise null. */
+async function writeJob({ name, body }: PlannedWrite, client: ApiClient, progress: Progress): Promise<string | null> {
+  return await change(
+    progress,
+    async () => await client.send({ method: 'POST', path: 'v1/jobs', body, about: `job ${name}` }),
+  );
+}
+
+/** Deletes a job. If the job no longer exists, this counts as a success. */
+async function deleteJob(name: string, client: ApiClient, progress: Progress): Promise<string | null> {
+  return await change(progress, async () => {
+    const path = `v1/jobs/${encodeURIComponent(name)}`;
+    const answer = await client.send({ method: 'DELETE', path, about: `job ${name}` });
+    const isGone = answer.status === 404 && codeOf(answer) === 'job_not_found';
+    return isGone ? { ...answer, status: 200 } : answer;
+  });
+}
+
+type Sent = Awaited<ReturnType<ApiClient['send']>>;
+
+const goOnAdvice = ({ done, total }: Progress): string =>
+  `${done} of ${total} changes were made. Repeat the command to make the rest`;
+
+async function change(progress: Progress, send: () => Promise<Sent>): Promise<string | null> {
+  let answer: Sent;
+  try {
+    answer = await send();
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    throw new CliError(`${error.message}; ${goOnAdvice(progress)}`, error.exitCode);
+  }
+  if (answer.status < 300) return null;
+  // An error of the server itself, such as a missing leader, also affects all other jobs, so they aren't sent.
+  if (answer.status >= 500) {
+    throw new CliError(`${sentenceOf(answer).replace(/\.$/, '')}; ${goOnAdvice(progress)}`, exitCodes.refused);
+  }
+  return sentenceOf(answer);
+}
+
+/**
+ * Runs `work` on all items, concurrently up to the number of connections. After the first error, no further items are
+ * started.
+ */
+export async function eachAtOnce<Item>(items: readonly Item[], work: (item: Item) => Promise<void>): Promise<void> {
+  const queue = items.values();
+  let isStopped = false;
+  const worker = async (): Promise<void> => {
+    for (const item of queue) {
+      if (isStopped) return;
+      try {
+        await work(item);
+      } catch (error) {
+        isStopped = true;
+        throw error;
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(connections, items.length) }, worker));
+}

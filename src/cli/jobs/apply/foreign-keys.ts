@@ -1,0 +1,194 @@
+import { stringify } from 'yaml';
+import { findNearest } from '../../../state/jobs/definition/job-warnings.ts';
+import { namedFields } from '../../../state/jobs/job-fields.ts';
+import { isJsonObject, type JsonObject } from '../../client/api-client.ts';
+
+/** Names that keys of Carillon have in other tools. They are compared in lower case, without `-` and `_`. */
+const renames: Readonly<Record<string, string>> = {
+  cron: 'schedule',
+  crontab: 'schedule',
+  cronexpression: 'schedule',
+  scheduleinterval: 'schedule',
+  oncalendar: 'schedule',
+  tz: 'timezone',
+  startdate: 'starts_at',
+  enddate: 'expires_at',
+  suspend: 'disabled',
+  suspended: 'disabled',
+  paused: 'disabled',
+  dependson: 'after',
+  needs: 'after',
+  upstream: 'after',
+  maxretries: 'retries',
+  backofflimit: 'retries',
+  maxconsecutivefaileddagruns: 'pause_after_failures',
+  maxactiveruns: 'max_executions',
+  maxinstances: 'max_executions',
+  title: 'displayname',
+  labels: 'metadata',
+  dagid: 'name',
+};
+
+/** What a key of another tool means: the settings that replace it. Null if the value makes no sense for the key. */
+type Meaning = (value: unknown) => JsonObject | null;
+
+const setting =
+  (key: string, convert: (value: unknown) => unknown = (value) => value): Meaning =>
+  (value) => {
+    const converted = convert(value);
+    return converted === null ? null : { [key]: converted };
+  };
+const config =
+  (key: string, convert?: (value: unknown) => unknown): Meaning =>
+  (value) => {
+    const inner = setting(key, convert)(value);
+    return inner === null ? null : { executor_config: inner };
+  };
+
+/** A number without a unit. */
+const inUnit =
+  (unit: string) =>
+  (value: unknown): unknown =>
+    typeof value === 'number' || (typeof value === 'string' && /^\d+$/.test(value)) ? `${value}${unit}` : value;
+const seconds = inUnit('s');
+const negated = (value: unknown): unknown => ({ true: false, false: true })[String(value)] ?? null;
+const lower = (value: unknown): unknown => (typeof value === 'string' ? value.toLowerCase() : value);
+const every = (value: unknown): unknown => `@every ${seconds(value)}`;
+
+/** Keys of other tools that have exactly one meaning, but a different form. */
+const meanings: Readonly<Record<string, Meaning>> = {
+  // What the job does
+  command: config('command'),
+  cmd: config('command'),
+  script: config('command'),
+  run: config('command'),
+  bashcommand: config('command'),
+  execstart: config('command'),
+  env: config('env'),
+  environment: config('env'),
+  timeout: config('timeout', seconds),
+  timeoutseconds: config('timeout', seconds),
+  timeoutminutes: config('timeout', inUnit('m')),
+  activedeadlineseconds: config('timeout', seconds),
+  cwd: config('cwd'),
+  workdir: config('cwd'),
+  workingdir: config('cwd'),
+  workingdirectory: config('cwd'),
+  image: config('image'),
+  volumes: config('mounts'),
+  url: config('url'),
+  method: config('method'),
+  headers: config('headers'),
+  body: config('body'),
+  // When it runs
+  interval: setting('schedule', every),
+  every: setting('schedule', every),
+  enabled: setting('disabled', negated),
+  active: setting('disabled', negated),
+  startingdeadlineseconds: (value) => ({ catchup: { policy: 'once', window: seconds(value) } }),
+  // How it runs
+  concurrencypolicy: setting('concurrency', lower),
+  retrydelay: (value) => ({ retry: { interval: seconds(value) } }),
+  retryinterval: (value) => ({ retry: { interval: seconds(value) } }),
+  // About the job
+  description: (value) => ({ metadata: { description: value } }),
+};
+
+/** Keys of other tools for which Carillon needs a decision, with an example of how to write it. */
+const examples: Readonly<Record<string, JsonObject>> = {
+  email: { notify: { on: ['failure'], to: ['mail:ann@example.com'] } },
+  emails: { notify: { on: ['failure'], to: ['mail:ann@example.com'] } },
+  mailto: { notify: { on: ['failure'], to: ['mail:ann@example.com'] } },
+  emailonfailure: { notify: { on: ['failure'], to: ['mail:ann@example.com'] } },
+  onfailure: { notify: { on: ['failure'], to: ['mail:ann@example.com'] } },
+  node: { tags: { role: 'web' } },
+  nodes: { tags: { role: 'web' } },
+  host: { tags: { role: 'web' } },
+  hosts: { tags: { role: 'web' } },
+  runson: { tags: { role: 'web' } },
+  nodeselector: { tags: { role: 'web' } },
+  queue: { pool: 'database' },
+  secrets: { env_secrets: { DB_PASSWORD: 'db-password' } },
+  inputs: { params: [{ name: 'day', default: 'monday' }] },
+  parameters: { params: [{ name: 'day', default: 'monday' }] },
+  args: { executor_config: { command: 'backup --full' } },
+  priorityclassname: { priority: 'high' },
+  priorityweight: { priority: 'high' },
+  nice: { priority: 'low' },
+  user: { executor_config: { su: 'backup' } },
+  on: { schedule: '0 0 6 * * *' },
+  catchupwindow: { catchup: { policy: 'once', window: '6h' } },
+  steps: { executor_config: { command: 'first && second' } },
+  tasks: { name: 'second', after: 'first' },
+};
+
+const plain = (key: string): string => key.toLowerCase().replace(/[-_ ]/g, '');
+const knownKeys: ReadonlyMap<string, string> = new Map([
+  ...namedFields.map(({ key }) => [plain(key), key] as const),
+  ...Object.entries(renames),
+]);
+
+/** Returns Carillon's name of a key, such as `parent_job` for `parentJob`. Undefined if there is none. */
+export const ownName = (key: string): string | undefined => knownKeys.get(plain(key));
+
+export interface OwnKeys {
+  readonly job: JsonObject;
+  /** What is wrong with the keys. Empty if all of them are known. */
+  readonly problems: readonly string[];
+}
+
+/**
+ * Rewrites keys that people know from other tools, such as `command`, `env` or `depends_on`, and keys of Carillon in a
+ * different spelling, such as `parentJob`.
+ */
+export function withOwnKeys(given: JsonObject): OwnKeys {
+  const problems: string[] = [];
+  const job = new Map<string, unknown>();
+  const add = (key: string, members: JsonObject): void => {
+    for (const [name, value] of Object.entries(members)) {
+      const before = job.get(name);
+      const isMerged = isJsonObject(before) && isJsonObject(value) && !Object.keys(value).some((one) => one in before);
+      if (before !== undefined && !isMerged) problems.push(`the key "${key}" sets ${pathOf(members)} a second time`);
+      else job.set(name, isMerged ? { ...before, ...value } : value);
+    }
+  };
+  // The keys of Carillon come first, so that a problem is reported for the other one.
+  for (const [key, value] of Object.entries(given)) {
+    const name = ownName(key);
+    if (name !== undefined) add(key, { [name]: value });
+  }
+  for (const [key, value] of Object.entries(given)) {
+    if (ownName(key) !== undefined) continue;
+    const members = Object.hasOwn(meanings, plain(key)) ? meanings[plain(key)]?.(value) : undefined;
+    if (members !== undefined && members !== null) add(key, members);
+    else problems.push(describeUnknownKey(key));
+  }
+  const isForeign = Object.keys(given).some((key) => ownName(key) === undefined);
+  return { job: isForeign ? withExecutor(Object.fromEntries(job)) : Object.fromEntries(job), problems };
+}
+
+/** For example `executor_config.command`. */
+const pathOf = (members: JsonObject): string =>
+  Object.entries(members)
+    .map(([key, value]) => (isJsonObject(value) ? `${key}.${Object.keys(value).join(', ')}` : key))
+    .join(', ');
+
+function describeUnknownKey(key: string): string {
+  const example = Object.hasOwn(examples, plain(key)) ? examples[plain(key)] : undefined;
+  if (example === undefined) {
+    const nearest = findNearest(key, [...knownKeys.values()]);
+    const advice = nearest === undefined ? 'docs/api/jobs.md lists all keys of a job' : `did you mean ${nearest}?`;
+    return `unknown key ${JSON.stringify(key)}: ${advice}`;
+  }
+  const yaml = stringify(example, { lineWidth: 0 }).trimEnd();
+  return `unknown key ${JSON.stringify(key)}. Write it like this:\n${yaml.replace(/^/gm, '    ')}`;
+}
+
+/** If the job doesn't name its executor, the settings show which one is meant. */
+function withExecutor(job: JsonObject): JsonObject {
+  const { executor, executor_config: settings } = job;
+  if (executor !== undefined || !isJsonObject(settings)) return job;
+  if ('image' in settings) return { ...job, executor: 'container' };
+  if ('url' in settings) return { ...job, executor: 'http', executor_config: { method: 'GET', ...settings } };
+  return 'command' in settings ? { ...job, executor: 'shell' } : job;
+}

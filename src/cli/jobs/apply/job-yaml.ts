@@ -1,0 +1,30 @@
+import { stringify } from 'yaml';
+import { isJsonObject, type JsonObject } from '../../client/api-client.ts';
+import { isComputedKey } from './plan.ts';
+
+/** Formats the settings of a job as YAML. The result only changes if the job is changed. */
+export const jobYaml = (job: JsonObject): string => escaped(stringify(definedPart(job), { lineWidth: 0 }));
+
+/**
+ * Escapes C1 control characters, which some terminals interpret. The YAML library doesn't escape them. But it puts
+ * texts with such characters in double quotes, where escape sequences are allowed.
+ */
+const escaped = (yaml: string): string =>
+  yaml.replace(/[\u007f-\u009f]/g, (control) => `\\x${control.charCodeAt(0).toString(16)}`);
+
+/** Returns the settings of the job without computed values and defaults. */
+function definedPart(job: JsonObject): JsonObject {
+  return Object.fromEntries(
+    Object.entries(job).filter(([key, value]) => {
+      // If `after` is set, `parent_job` only repeats the first job in it.
+      const isTold = key === 'parent_job' && isJsonObject(job.after);
+      return !isComputedKey(key) && !isTold && !isDefault(key, value);
+    }),
+  );
+}
+
+function isDefault(key: string, value: unknown): boolean {
+  if (key === 'concurrency' && value === 'allow') return true;
+  if (isJsonObject(value)) return Object.keys(value).length === 0;
+  return value === null || value === '' || value === false || value === 0;
+}

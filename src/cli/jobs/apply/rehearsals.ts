@@ -1,0 +1,43 @@
+import { type ApiClient, objectIn } from '../../client/api-client.ts';
+import type { Plan, PlannedWrite } from './plan.ts';
+
+/** How a change of a job affects its runs, as computed by the server. */
+export interface Rehearsal {
+  /** Sentences such as "1 → 3,600 runs a day". */
+  readonly effects: readonly string[];
+  readonly needsConfirmation: boolean;
+}
+
+/** The effects of the planned changes, by job name. */
+export type Rehearsals = ReadonlyMap<string, Rehearsal>;
+
+/**
+ * If one of these keys changes, the server is asked for the effects in advance, because the keys determine how often a
+ * job runs, or what happens if runs overlap.
+ */
+const rehearsedKeys =
+  /^(?:schedule|timezone|disabled|concurrency|queue_limit|pool|clock_change|calendars|notify\.done_by)\b/;
+
+/** Maximum number of jobs whose effects are requested, because the server needs up to a second for each. */
+const maxRehearsals = 200;
+
+const isRehearsed = ({ changes }: PlannedWrite): boolean =>
+  changes?.some(({ key }) => rehearsedKeys.test(key)) ?? false;
+
+/**
+ * Requests the effects of the changed schedules from the server. Empty if the server can't compute them, for example
+ * because it has an older release.
+ */
+export async function rehearsePlan(plan: Plan, client: ApiClient): Promise<Rehearsals> {
+  const rehearsals = new Map<string, Rehearsal>();
+  for (const { name, body } of plan.writes.flat().filter(isRehearsed).slice(0, maxRehearsals)) {
+    const answer = await client.send({ method: 'POST', path: 'v1/rehearsals', body, about: `job ${name}` });
+    if (answer.status !== 200) break;
+    const { effects, needs_confirmation: needsConfirmation } = objectIn(answer);
+    rehearsals.set(name, {
+      effects: Array.isArray(effects) ? effects.map(String) : [],
+      needsConfirmation: needsConfirmation === true,
+    });
+  }
+  return rehearsals;
+}

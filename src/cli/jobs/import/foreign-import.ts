@@ -1,0 +1,124 @@
+import { convertCronicleExport, isCronicleExport } from '../../../importers/cronicle/cronicle.ts';
+import {
+  type CronJobDefaults,
+  convertCronJobs,
+  cronJobSource,
+  isManifest,
+  readManifests,
+} from '../../../importers/kubernetes/cronjobs.ts';
+import { optionsText, serverOptions, wordOf } from '../../crontabs/switch-steps.ts';
+import { CliError, type CliHost } from '../../program/types.ts';
+import { standardInput } from '../apply/job-files.ts';
+import { type CronJobSwitchOptions, switchCronJobs } from './cronjob-switch.ts';
+import { type ImportInput, nameOfInput } from './import-inputs.ts';
+import { printImported } from './import-output.ts';
+import { combineForeignJobs, type ForeignJobs, importForeignJobs } from './imported-jobs.ts';
+
+/** Options of `jobs import` for jobs of other schedulers than cron. */
+export interface ForeignOptions extends CronJobSwitchOptions {
+  readonly namespace?: string;
+  readonly kubernetesCluster?: string;
+  readonly timezone?: string;
+  /** The node for jobs that Rundeck runs on its own server. */
+  readonly host?: string;
+  readonly switch?: true;
+}
+
+/** A format of another scheduler that can be imported. */
+interface Format {
+  readonly matches: (text: string) => boolean;
+  readonly convert: (text: string, options: ForeignOptions) => ForeignJobs | Promise<ForeignJobs>;
+}
+
+const defaultsOf = ({ namespace, timezone, kubernetesCluster }: ForeignOptions): CronJobDefaults => ({
+  namespace: namespace ?? 'default',
+  timezone: timezone ?? 'UTC',
+  cluster: kubernetesCluster ?? null,
+});
+
+/**
+ * Whether a text contains job definitions of Rundeck: a `joblist` in XML, or a list in YAML or JSON. The comments before
+ * the list can only be matched in one way. Otherwise, a crontab with many comments could take hours.
+ */
+const isRundeckExport = (text: string): boolean =>
+  (/^\s*</.test(text) && /<joblist\b/.test(text)) ||
+  (/^(?:[ \t]*(?:#.*|---[ \t]*)?\r?\n)*[ \t]*[-[]/.test(text) &&
+    /["']?sequence["']?\s*:/.test(text) &&
+    /["']?commands["']?\s*:/.test(text));
+
+const kubernetes: Format = {
+  matches: isManifest,
+  convert: (text, options) => convertCronJobs(readManifests(text), defaultsOf(options)),
+};
+
+const formats: readonly Format[] = [
+  { matches: isCronicleExport, convert: (text, { timezone }) => convertCronicleExport(text, timezone) },
+  {
+    matches: isRundeckExport,
+    // Loaded only here, because it needs a parser for XML.
+    convert: async (text, { timezone, host }) =>
+      (await import('../../../importers/rundeck/rundeck.ts')).convertRundeckJobs(text, { timezone, host }),
+  },
+  kubernetes,
+];
+
+const formatOf = ({ text }: ImportInput): Format | undefined => formats.find(({ matches }) => matches(text));
+
+/** Whether a text contains jobs of another scheduler, and not a crontab. */
+export const isForeign = (input: ImportInput): boolean => formatOf(input) !== undefined;
+
+/** Prints the jobs in files of other schedulers as YAML. `path`: the argument of the command. */
+export async function importForeign(
+  path: string,
+  inputs: readonly ImportInput[],
+  options: ForeignOptions,
+  host: CliHost,
+): Promise<void> {
+  const found = await convertAll(inputs, options);
+  const cronJobs = found.find(({ source }) => source === cronJobSource(defaultsOf(options)))?.jobs ?? [];
+  if (options.switch) {
+    if (cronJobs.length === 0) throw new CliError(`--switch: ${nameOfInput(path)} contains no Kubernetes CronJobs`);
+    const ids = cronJobs.map(({ id }) => id);
+    return await switchCronJobs(ids, defaultsOf(options), options, host);
+  }
+  const emptyMessage = `${nameOfInput(path)} contains no jobs that can be imported`;
+  if (found.every(({ jobs, refused }) => jobs.length + refused.length === 0)) throw new CliError(emptyMessage);
+  const names = new Set<string>();
+  const written = found.map((jobs) => ({ ...importForeignJobs(jobs, names), prefix: '' }));
+  printImported(written, host, { emptyMessage, notes: [] });
+  if (cronJobs.length > 0)
+    host.output.error(
+      `The jobs are disabled. Apply them, and then switch from Kubernetes to Carillon: ${switchCommand(path, options, host)}\n`,
+    );
+}
+
+/** Converts all files. If one of several files is invalid, it is listed together with the jobs that can't be imported. */
+async function convertAll(inputs: readonly ImportInput[], options: ForeignOptions): Promise<readonly ForeignJobs[]> {
+  const found: ForeignJobs[] = [];
+  for (const input of inputs) {
+    const format = formatOf(input);
+    try {
+      if (format !== undefined) found.push(await format.convert(input.text, options));
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      if (inputs.length === 1) throw new CliError(`${nameOfInput(input.file)}: ${error.message}`);
+      const refused = [{ title: input.file, reason: error.message }];
+      found.push({ source: cronJobSource(defaultsOf(options)), jobs: [], refused, differences: [], notes: [] });
+    }
+  }
+  return combineForeignJobs(found);
+}
+
+/** Returns the command that switches the CronJobs. It needs the same options as the import to find their jobs. */
+const switchCommand = (
+  path: string,
+  { namespace, timezone, kubernetesCluster, ...options }: ForeignOptions,
+  host: CliHost,
+): string =>
+  `${path === standardInput ? 'kubectl get cronjobs -A -o yaml | ' : ''}carillon jobs import ${wordOf(path)}${optionsText(
+    [
+      ['--namespace', namespace],
+      ['--timezone', timezone],
+      ['--kubernetes-cluster', kubernetesCluster],
+    ],
+  )}${serverOptions(options, host)} --switch${path === standardInput ? ' --yes' : ''}`;

@@ -1,0 +1,326 @@
+import { wallMs } from '../../common/units.ts';
+import { isLoopback } from '../../platform/loopback.ts';
+import { dayNumbers } from '../../schedule/calendars.ts';
+import { cronExtensions } from '../../schedule/cron-extensions.ts';
+import { IntlZones } from '../../schedule/time-zones.ts';
+import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
+import {
+  findMailRecipients,
+  jobWarnings,
+  unknownKeyWarnings,
+  type WarningContext,
+} from '../../state/jobs/definition/job-warnings.ts';
+import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
+import { executorNames, processorNames } from '../../state/jobs/executors.ts';
+import { type StringMap, type SubmittedJob, untaggedRules } from '../../state/jobs/records.ts';
+import { tagsWithName } from '../../state/nodes/targets.ts';
+import { isMailbox } from '../../state/notifications/recipients.ts';
+import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
+import type { Answer, AnyExecution, Listed } from '../client/answer-types.ts';
+import {
+  type ApiClient,
+  isJsonObject,
+  type JsonObject,
+  memberOf,
+  numberOf,
+  objectIn,
+  objectsIn,
+  objectsOf,
+  textOf,
+} from '../client/api-client.ts';
+import type { CliHost } from '../program/types.ts';
+import { shownReason, stopText } from '../runs/execution-requests.ts';
+import { visible } from '../show/table.ts';
+
+const NOTE_CHARACTERS = 80;
+
+/**
+ * Returns why jobs fail or never run, when they are retried, or who has stopped their latest run, by job name. Empty if the
+ * server doesn't report this.
+ */
+export async function jobNotes(client: ApiClient): Promise<ReadonlyMap<string, string>> {
+  const problems = await client.send({ method: 'GET', path: 'v1/problems', about: 'problems' });
+  if (problems.status !== 200) return new Map();
+  const retries = (await executionsIn(client, 'state=waiting')).filter(
+    (one) => memberOf(one, 'attempts') !== undefined,
+  );
+  // The latest execution comes first, so it must be added last.
+  const latest = new Map(
+    (await executionsIn(client, '')).reverse().map((one) => [textOf(one, 'job_name'), stopText(one)]),
+  );
+  return new Map([
+    ...[...latest].filter(([, text]) => text !== ''),
+    ...objectsOf(objectIn(problems), 'problems').map((problem) => [textOf(problem, 'job'), reasonOf(problem)] as const),
+    ...retries.map((retry) => [textOf(retry, 'job_name'), textOf(retry, 'reason')] as const),
+  ]);
+}
+
+async function executionsIn(client: ApiClient, query: string): Promise<Listed<'GET /v1/executions'>[]> {
+  const answer = await client.send({ method: 'GET', path: `v1/executions?${query}`, about: 'executions' });
+  return answer.status === 200 ? [...objectsIn(answer)] : [];
+}
+
+/** Returns the error and the last line of output. */
+export function reasonOf(
+  problem: AnyExecution | Listed<'GET /v1/runs'> | Answer<'GET /v1/problems'>['problems'][number],
+): string {
+  const [error, lastLine] = [shownReason(textOf(problem, 'error')), textOf(problem, 'last_line')];
+  const isMore = lastLine !== '' && lastLine !== error;
+  const reason = isMore && error !== '' ? `${error}: ${lastLine}` : error || lastLine;
+  return reason.length > NOTE_CHARACTERS ? `${reason.slice(0, NOTE_CHARACTERS - 1)}…` : reason;
+}
+
+interface ReadJob {
+  readonly job: SubmittedJob;
+  readonly unknownKeys: readonly string[];
+}
+
+function readJobs(jobs: readonly JsonObject[]): readonly ReadJob[] {
+  const decoded = jobs.map((job) => decodeJob(new TextEncoder().encode(JSON.stringify(job))));
+  return decoded.flatMap((one) => (one.ok ? [{ job: submittedJob(one.value), unknownKeys: one.unknownKeys }] : []));
+}
+
+const recipientsOf = (jobs: readonly SubmittedJob[]): readonly string[] => [
+  ...new Set(jobs.flatMap(findMailRecipients)),
+];
+
+const maxWarnings = 20;
+/** Serf's status for a member that is alive. */
+const alive = 1;
+
+/** Returns a warning for each setting in these jobs that has no effect, or probably not the intended one. */
+export async function warningsOf(client: ApiClient, jobs: readonly JsonObject[], host: CliHost): Promise<string> {
+  const read = readJobs(jobs);
+  const all = read.map(({ job }) => job);
+  const calendars = all.some((job) => job.calendars !== null) ? await knownCalendars(client) : null;
+  // If the server's calendars can't be read, the jobs are checked as if they used none. Otherwise, the calendars would
+  // seem to be empty, which would cause wrong warnings.
+  const submitted = calendars === null ? all.map((job) => ({ ...job, calendars: null })) : all;
+  const { timezone, hasMailServer, ...settings } = await settingsOf(client);
+  const mailed = submitted.filter((job) => findMailRecipients(job).length > 0);
+  const nodes = await liveNodes(client);
+  const context = {
+    ...settings,
+    // If several jobs send email, `mailNote` prints a single warning for all of them. Repeating it for each job would
+    // hide the other warnings.
+    hasMailServer: mailed.length > 1 ? undefined : hasMailServer,
+    rules: new ScheduleRules(new IntlZones(timezone), cronExtensions, {
+      days: (name) => dayNumbers(calendars?.get(name) ?? {}),
+    }),
+    nowMs: wallMs(host.clock.nowMs()),
+    nodes,
+    hasSize: submitted.some(({ pool }) => pool !== null) ? await sizedPools(client) : undefined,
+    calendarDays: (name: string) => calendars?.get(name),
+    hasSecret: submitted.some((job) => findReferencedSecrets(job).length > 0) ? await knownSecrets(client) : undefined,
+  };
+  const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
+  return aboutMail + warningLines(read, submitted, context);
+}
+
+/** Returns the warnings that don't depend on the settings, nodes and secrets of a cluster. */
+export function warningsWithoutServer(jobs: readonly JsonObject[], host: CliHost): string {
+  const read = readJobs(jobs);
+  const context = {
+    rules: new ScheduleRules(new IntlZones('UTC'), cronExtensions),
+    nowMs: wallMs(host.clock.nowMs()),
+    nodes: null,
+    hasSize: undefined,
+    calendarDays: undefined,
+    hasSecret: undefined,
+  };
+  const submitted = read.map(({ job }) => ({ ...job, calendars: null }));
+  return warningLines(read, submitted, context);
+}
+
+function warningLines(read: readonly ReadJob[], submitted: readonly SubmittedJob[], context: WarningContext): string {
+  const warnings = submitted.flatMap((job, index) =>
+    [...unknownKeyWarnings(read[index]?.unknownKeys ?? [], job.executor), ...jobWarnings(job, context)].map(
+      (warning) => `Warning: job ${visible(job.name)}: ${visible(warning)}\n`,
+    ),
+  );
+  const more = warnings.length - maxWarnings;
+  return warnings.slice(0, maxWarnings).join('') + (more > 0 ? `Warning: and ${more} more\n` : '');
+}
+
+/**
+ * Returns a note if the emails of the jobs don't arrive, or if they arrive on a different machine than the emails of
+ * cron.
+ */
+async function mailNote(
+  client: ApiClient,
+  jobs: readonly SubmittedJob[],
+  { hasMailServer, isCluster }: { readonly hasMailServer: boolean | undefined; readonly isCluster: boolean },
+): Promise<string> {
+  const recipients = recipientsOf(jobs);
+  if (hasMailServer === false) {
+    if (jobs.length < 2) return '';
+    return `Warning: ${listed(recipients)} will receive no email from ${jobs.length} jobs, because the servers have no mail server: set mail-host on each server\n`;
+  }
+  const users = recipients.filter(isMailbox);
+  if (users.length === 0 || hasMailServer === undefined) return '';
+  const problem = await findLocalMailProblem(client, users);
+  if (problem !== null) return `Warning: ${problem}\n`;
+  return isCluster
+    ? `Note: emails to ${listed(users)} are delivered on the server that sends them, not on the node that runs the job\n`
+    : '';
+}
+
+/** Returns why these local users don't receive emails. Null if the mail server is on the same machine. */
+async function findLocalMailProblem(client: ApiClient, users: readonly string[]): Promise<string | null> {
+  const answer = await client.send({ method: 'GET', path: 'v1/notifications', about: 'the notifications' });
+  const channels = answer.status === 200 ? objectsIn(answer) : [];
+  const server = channels.find((channel) => textOf(channel, 'kind') === 'mail');
+  if (server === undefined || isLoopback(textOf(server, 'place').replace(/:\d+$/, ''))) return null;
+  return `${listed(users)} will receive no email, because the mail server is on another machine: use addresses such as ann@example.com`;
+}
+
+/** Returns why local users don't receive the emails of these jobs. Null if they receive them, or if there are none. */
+export async function findLocalMailProblemOf(client: ApiClient, jobs: readonly JsonObject[]): Promise<string | null> {
+  const users = recipientsOf(readJobs(jobs).map(({ job }) => job)).filter(isMailbox);
+  return users.length === 0 ? null : await findLocalMailProblem(client, users);
+}
+
+interface KnownSettings extends Pick<WarningContext, 'untagged' | 'hasMailServer'> {
+  readonly timezone: string;
+}
+
+/**
+ * Returns the server's settings. Some servers, such as those of Dkron, don't support this request. For these, returns
+ * the defaults.
+ */
+async function settingsOf(client: ApiClient): Promise<KnownSettings> {
+  const answer = await client.send({ method: 'GET', path: 'v1/settings', about: 'settings' });
+  if (answer.status !== 200) return { timezone: 'UTC' };
+  const { untagged_jobs: untagged, mail_server: hasMailServer, timezone } = objectIn(answer);
+  const rule = untaggedRules.find((known) => known === untagged);
+  return {
+    timezone: typeof timezone === 'string' ? timezone : 'UTC',
+    untagged: rule === undefined ? undefined : () => rule,
+    hasMailServer: typeof hasMailServer === 'boolean' ? hasMailServer : undefined,
+  };
+}
+
+type Has = (name: string) => boolean;
+
+/**
+ * Returns a function that checks whether a pool exists and has a size. Undefined if the server doesn't support pools.
+ */
+async function sizedPools(client: ApiClient): Promise<Has | undefined> {
+  const answer = await client.send({ method: 'GET', path: 'v1/pools', about: 'pools' });
+  if (answer.status !== 200) return undefined;
+  const sized = objectsIn(answer).filter(({ size }) => typeof size === 'number');
+  return (name) => sized.some((pool) => textOf(pool, 'name') === name);
+}
+
+/** Returns the days of each calendar by its name. Null if the server doesn't support calendars. */
+async function knownCalendars(client: ApiClient): Promise<ReadonlyMap<string, StringMap> | null> {
+  const answer = await client.send({ method: 'GET', path: 'v1/calendars', about: 'calendars' });
+  if (answer.status !== 200) return null;
+  return new Map(objectsIn(answer).map((calendar) => [textOf(calendar, 'name'), labelledDaysOf(calendar)]));
+}
+
+/** Returns the days of a calendar from the API, as a map from date to label. */
+export function labelledDaysOf({ days }: { readonly days?: unknown }): StringMap {
+  const entries = isJsonObject(days) ? Object.entries(days) : [];
+  return Object.fromEntries(entries.map(([date, label]) => [date, typeof label === 'string' ? label : '']));
+}
+
+/**
+ * Returns a function that checks whether a secret exists. Undefined if the server doesn't support secrets. Secrets that
+ * the token can't list, because it is limited to some jobs, are assumed to exist.
+ */
+async function knownSecrets(client: ApiClient): Promise<Has | undefined> {
+  const answer = await client.send({ method: 'GET', path: 'v1/secrets', about: 'secrets' });
+  const caller = await client.send({ method: 'GET', path: 'v1/whoami', about: 'caller' });
+  if (answer.status !== 200 || caller.status !== 200) return undefined;
+  const names = new Set(objectsIn(answer).map((secret) => textOf(secret, 'name')));
+  const prefix = textOf(objectIn(caller), 'jobs');
+  return (name) => names.has(name) || !name.startsWith(prefix);
+}
+
+/** Returns the tags of all live nodes. Null if the server doesn't report them. */
+async function liveNodes(client: ApiClient): Promise<readonly StringMap[] | null> {
+  const answer = await client.send({ method: 'GET', path: 'v1/members', about: 'members' });
+  if (answer.status !== 200) return null;
+  const region = await regionOf(client);
+  const isOfRegion = (tags: unknown): boolean => region === '' || !isJsonObject(tags) || tags.region === region;
+  const members = objectsIn(answer).filter((member) => numberOf(member, 'Status') === alive && isOfRegion(member.Tags));
+  const tags = members.map((member) => {
+    const announced = Object.entries(isJsonObject(member.Tags) ? member.Tags : {});
+    return tagsWithName(
+      textOf(member, 'Name'),
+      Object.fromEntries(announced.map(([key, value]) => [key, String(value)])),
+    );
+  });
+  return tags.length === 0 ? null : tags;
+}
+
+/**
+ * Returns the server's region. Its jobs only run on nodes in the same region. Empty if the server doesn't report it.
+ */
+async function regionOf(client: ApiClient): Promise<string> {
+  const answer = await client.send({ method: 'GET', path: 'v1/', about: 'the node' });
+  const { tags } = answer.status === 200 ? objectIn(answer) : {};
+  return isJsonObject(tags) ? textOf(tags, 'region') : '';
+}
+
+const maxNames = 20;
+const knownExecutors: ReadonlySet<string> = new Set(executorNames);
+const knownProcessors: ReadonlySet<string> = new Set(processorNames);
+
+interface Needs {
+  readonly name: string;
+  /** The executor of the job. Empty if none is set. */
+  readonly executor: string;
+  readonly processors: Readonly<Record<string, unknown>> | null;
+}
+
+/**
+ * Collects jobs that require an executor or processor of Dkron that Carillon doesn't have. Servers accept these jobs,
+ * but they don't work as in Dkron.
+ */
+export class UnsupportedJobs {
+  /** For each missing executor, the names of the jobs that require it. */
+  readonly #executors = new Map<string, string[]>();
+  readonly #processors = new Map<string, string[]>();
+
+  add({ name, executor, processors }: Needs): void {
+    if (executor !== '' && !knownExecutors.has(executor)) addTo(this.#executors, executor, name);
+    for (const processor of Object.keys(processors ?? {})) {
+      if (!knownProcessors.has(processor)) addTo(this.#processors, processor, name);
+    }
+  }
+
+  addJson(job: JsonObject): void {
+    const { processors } = job;
+    this.add({
+      name: textOf(job, 'name'),
+      executor: textOf(job, 'executor'),
+      processors: isJsonObject(processors) ? processors : null,
+    });
+  }
+
+  /** Returns one line for each missing executor or processor. */
+  get notes(): string {
+    const executors = [...this.#executors].map(
+      ([executor, jobs]) =>
+        `Note: Carillon has no built-in executor ${visible(executor)}. These jobs fail on nodes without a plugin for it: ${listed(jobs)}\n`,
+    );
+    const processors = [...this.#processors].map(
+      ([processor, jobs]) =>
+        `Note: Carillon has no processor ${visible(processor)}. These jobs run without it: ${listed(jobs)}\n`,
+    );
+    return [...executors, ...processors].join('');
+  }
+}
+
+function addTo(jobs: Map<string, string[]>, lacked: string, name: string): void {
+  const names = jobs.get(lacked);
+  if (names === undefined) jobs.set(lacked, [name]);
+  else names.push(name);
+}
+
+function listed(names: readonly string[]): string {
+  const shown = names.slice(0, maxNames).map(visible).join(', ');
+  return names.length > maxNames ? `${shown} and ${names.length - maxNames} more` : shown;
+}

@@ -1,0 +1,233 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { isReservedTag } from '../../state/nodes/targets.ts';
+import type { Listed } from '../client/answer-types.ts';
+import {
+  type ApiClient,
+  ConnectionFailedError,
+  isJsonObject,
+  type JsonObject,
+  numberOf,
+  objectIn,
+  objectsIn,
+  textOf,
+  withApi,
+} from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions, addServerOptions, settingsDifferencesIn } from '../program/shared.ts';
+import { CliError, type CliHost } from '../program/types.ts';
+import { type Cell, type Column, painter, renderTable, type StyleName, visible } from '../show/table.ts';
+
+const columns: readonly Column[] = [
+  { title: 'NAME' },
+  { title: 'ADDRESS' },
+  { title: 'STATUS' },
+  { title: 'ROLE' },
+  { title: 'TAGS' },
+];
+
+const styles: Readonly<Record<string, StyleName>> = { alive: 'green', leaving: 'yellow', failed: 'red', left: 'dim' };
+
+/** Tags that all nodes have, here or in Dkron, aren't shown, because they don't distinguish the nodes. */
+const isShownTag = (key: string, value: string): boolean =>
+  key === 'dc' ||
+  key === 'region' ||
+  !(isReservedTag(key) || key === 'bootstrap' || (key === 'role' && value === 'dkron'));
+
+export function addMembersCommand(program: Command, host: CliHost): void {
+  addApiOptions(
+    program
+      .command('members')
+      .description('List the nodes of the cluster and their status')
+      .usage('[options]')
+      .option(
+        '--untagged-jobs <rule>',
+        'Set whether jobs without tags run on `all` nodes or on `one`, then list the nodes',
+      )
+      .option('--remove <node>', 'Remove a node that is offline and will not return, then list the nodes')
+      .option('--adopt <node>', 'Move this node from a cluster that no longer exists to this one, then list the nodes')
+      .option(
+        '--timezone <zone>',
+        'Set the default time zone of schedules, such as Europe/Berlin, then list the nodes',
+      ),
+  ).action((options: MembersOptions) => listMembers(options, host));
+}
+
+interface MembersOptions extends ApiOptions {
+  readonly untaggedJobs?: string;
+  readonly timezone?: string;
+  readonly adopt?: string;
+  readonly remove?: string;
+}
+
+async function listMembers(options: MembersOptions, host: CliHost): Promise<void> {
+  const { api, json, untaggedJobs: rule, timezone, adopt, remove } = options;
+  if (rule !== undefined && rule !== 'all' && rule !== 'one')
+    throw new CliError(`--untagged-jobs: "${rule}" must be "all" or "one"`);
+  await withApi(api, host, async (client) => {
+    const settings = { path: 'v1/settings', about: 'the settings' };
+    if (adopt !== undefined) await adoptNode(client, adopt, host);
+    if (remove !== undefined) await removeNode(client, remove, host);
+    // Each request to the API can only change one setting.
+    if (timezone !== undefined) await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ timezone }) });
+    if (rule !== undefined) await client.ask({ method: 'PUT', ...settings, body: `{"untagged_jobs":"${rule}"}` });
+    const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
+    const members = objectsIn(answer);
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const leader = await client.send({ method: 'GET', path: 'v1/leader', about: 'the leader' });
+    const rows = members.map((member) => memberRow(member, leader.status === 200 ? leaderOf(leader.text) : ''));
+    host.output.out(renderTable(columns, rows, painter(host)));
+    for (const { node, reason } of (await refusingNodes(client)) ?? []) {
+      const why = `${node} receives no jobs, because it belongs to another cluster`;
+      const advice =
+        reason === 'has_leader'
+          ? ', which still has a leader'
+          : `. If that cluster no longer exists, move the node to this one: carillon members --adopt ${node}`;
+      host.output.out(`\n${visible(why + advice)}\n`);
+    }
+    const problems = await client.send({ method: 'GET', path: 'v1/problems?_end=0', about: 'the problems' });
+    const differences = problems.status === 200 ? settingsDifferencesIn(objectIn(problems)) : '';
+    if (differences !== '') host.output.out(`\n${differences}`);
+    // Dkron doesn't have this route, so the request may fail. Then no settings are printed.
+    const set = await client.send({ method: 'GET', ...settings });
+    if (set.status === 200) {
+      const where = textOf(objectIn(set), 'untagged_jobs') === 'one' ? 'one node' : 'all nodes';
+      const zone = textOf(objectIn(set), 'timezone');
+      host.output.out(`\nJobs without tags run on ${where}\n`);
+      // Servers before 0.4.0 have no default time zone.
+      if (zone !== '') host.output.out(`Schedules without a time zone use ${visible(zone)}\n`);
+    }
+  });
+}
+
+/**
+ * Returns the nodes that don't accept jobs of this cluster, because they belong to another one. Null if the server
+ * doesn't report them.
+ */
+async function refusingNodes(client: ApiClient): Promise<readonly Listed<'GET /v1/members/refusing'>[] | null> {
+  const answer = await client.send({ method: 'GET', path: 'v1/members/refusing', about: 'nodes of other clusters' });
+  if (answer.status !== 200) return null;
+  return objectsIn(answer);
+}
+
+const hasLeader = 'its old cluster still has a leader. Stop the servers of that cluster first';
+
+/**
+ * Moves a node from another cluster to this one. A node belongs to the cluster that is stored in its data directory,
+ * for example because it was a server there.
+ */
+async function adoptNode(client: ApiClient, node: string, host: CliHost): Promise<void> {
+  const found = (await refusingNodes(client))?.find((one) => one.node === node);
+  if (found === undefined) throw new CliError(`--adopt: ${node} is not a running node of another cluster`);
+  const path = `v1/clusters/${encodeURIComponent(found.cluster)}/take-over` as const;
+  const answer = await client.ask({ method: 'POST', path, about: `the node ${node}`, timeoutMs: 0 });
+  const { taken, refused } = objectIn(answer);
+  if (!taken.includes(node)) {
+    const refusal = refused.find((one) => one.node === node);
+    const reason = refusal?.reason === 'has_leader' ? hasLeader : 'the node does not respond';
+    throw new CliError(`--adopt: ${node} was not moved to this cluster: ${reason}`);
+  }
+  host.output.error(`${visible(node)} now runs jobs for this cluster\n`);
+}
+
+async function removeNode(client: ApiClient, node: string, host: CliHost): Promise<void> {
+  const path = `v1/members/${encodeURIComponent(node)}`;
+  await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
+  host.output.error(`${visible(node)} was removed from the list. If it is started again, it rejoins the cluster\n`);
+}
+
+function leaderOf(text: string): string {
+  try {
+    const leader: unknown = JSON.parse(text);
+    return isJsonObject(leader) ? textOf(leader, 'Name') : '';
+  } catch {
+    return '';
+  }
+}
+
+function memberRow(member: Listed<'GET /v1/members'>, leader: string): readonly Cell[] {
+  const tags: JsonObject = isJsonObject(member.Tags) ? member.Tags : {};
+  const name = textOf(member, 'Name');
+  const address = textOf(member, 'Addr');
+  const status = textOf(member, 'statusText');
+  const style = styles[status];
+  const cordoned: Cell = { text: `${status}, cordoned`, style: 'yellow' };
+  const shownStatus = isJsonObject(member.cordon)
+    ? cordoned
+    : { text: status, ...(style === undefined ? {} : { style }) };
+  const role = tags.server === 'true' ? (name === leader ? 'leader' : 'server') : 'agent';
+  const shownTags = Object.keys(tags).filter((key) => isShownTag(key, textOf(tags, key)));
+  return [
+    { text: name },
+    { text: `${address.includes(':') ? `[${address}]` : address}:${numberOf(member, 'Port')}` },
+    shownStatus,
+    { text: role },
+    { text: shownTags.map((key) => `${key}=${textOf(tags, key)}`).join(' ') },
+  ];
+}
+
+const LOOK_AGAIN_MS = 500;
+
+export function addDrainCommand(program: Command, host: CliHost): void {
+  addServerOptions(program.command('drain <node>'))
+    .description('Start no new jobs on a node, wait for its running jobs, and remove it from the cluster')
+    .option('--no-wait', 'Return immediately instead of waiting until the node has left')
+    .action(async (node: string, { api, wait }: { readonly api?: string; readonly wait: boolean }) => {
+      await withApi(api, host, async (client) => {
+        const path = `v1/members/${encodeURIComponent(node)}/drain`;
+        const isAsked = wait && (await nameOfServer(client)) === node;
+        await client.ask({ method: 'POST', path, about: `the node ${node}` });
+        host.output.out(`${node} accepts no new jobs, and will leave the cluster when its running jobs have ended\n`);
+        if (!wait) return;
+        try {
+          while (await isThere(client, node)) await pause(LOOK_AGAIN_MS);
+        } catch (error) {
+          if (!isAsked || !(error instanceof ConnectionFailedError)) throw error;
+          host.output.out(`${node} has left the cluster. Its process exits when its running jobs have ended\n`);
+          return;
+        }
+        host.output.out(`${node} has left the cluster\n`);
+      });
+    });
+}
+
+export function addUndrainCommand(program: Command, host: CliHost): void {
+  addServerOptions(program.command('undrain <node>'))
+    .description('Cancel the drain of an agent that still has running jobs')
+    .action(async (node: string, { api }: { readonly api?: string }) => {
+      await withApi(api, host, async (client) => {
+        const path = `v1/members/${encodeURIComponent(node)}/drain`;
+        await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
+        host.output.out(`${node} accepts new jobs again\n`);
+      });
+    });
+}
+
+/** Returns the name of the node that responds. Empty if it isn't reported. */
+async function nameOfServer(client: ApiClient): Promise<string> {
+  const { agent } = objectIn(await client.ask({ method: 'GET', path: 'v1', about: 'the server' }));
+  return isJsonObject(agent) ? textOf(agent, 'name') : '';
+}
+
+async function isThere(client: ApiClient, node: string): Promise<boolean> {
+  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' }));
+  const member = members.find((each) => textOf(each, 'Name') === node);
+  return member !== undefined && ['alive', 'leaving'].includes(textOf(member, 'statusText'));
+}
+
+export function addLeaveCommand(program: Command, host: CliHost): void {
+  addServerOptions(program.command('leave'))
+    .description('Make a running agent leave its cluster and stop')
+    .action(async ({ api }: { readonly api?: string }) => {
+      await withApi(api, host, (client) =>
+        client.ask({
+          method: 'POST',
+          path: 'v1/leave',
+          about: `the agent at ${client.url.href} has not left the cluster`,
+        }),
+      );
+      host.output.out('Left the cluster successfully\n');
+    });
+}

@@ -1,0 +1,133 @@
+import type { Command } from 'commander';
+import type { Answer, Listed } from '../client/answer-types.ts';
+import {
+  type ApiClient,
+  isJsonObject,
+  numberOf,
+  objectIn,
+  objectsIn,
+  objectsOf,
+  textOf,
+  withApi,
+} from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost, type RecoverOptions } from '../program/types.ts';
+import { type Cell, type Column, painter, renderTable } from '../show/table.ts';
+
+/** The columns of Dkron's command, and two additional ones that show the progress of each server. */
+const columns: readonly Column[] = [
+  { title: 'Node' },
+  { title: 'ID' },
+  { title: 'Address' },
+  { title: 'State' },
+  { title: 'Voter' },
+  { title: 'Behind' },
+  { title: 'Silent' },
+];
+
+/**
+ * Accepted for compatibility, but ignored. Dkron's command connects to the port for communication between nodes, but
+ * this command uses the API.
+ */
+const rpcAddress = [
+  '--rpc-addr <address>',
+  'Accepted for compatibility with Dkron, but ignored: this command uses --api',
+] as const;
+
+export function addRaftCommand(program: Command, host: CliHost): void {
+  const raft = program.command('raft').description('Manage the servers of the Raft cluster');
+  addApiOptions(
+    raft
+      .command('list-peers')
+      .description('List the servers of the cluster')
+      .usage('[options]')
+      .option(...rpcAddress),
+  ).action((options: ApiOptions) => listPeers(options, host));
+  addApiOptions(
+    raft
+      .command('remove-peer')
+      .description('Permanently remove a failed server from the Raft cluster')
+      .usage('--peer-id <id> [options]')
+      .option(...rpcAddress)
+      .option('--peer-id <id>', 'Server to remove: its node name or id', ''),
+  ).action((options: ApiOptions & { readonly peerId: string }) => removePeer(options, host));
+}
+
+async function listPeers({ api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'GET', path: 'v1/servers', about: 'the servers' });
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const addresses = await addressesOf(client);
+    const servers = objectsOf(objectIn(answer), 'servers');
+    host.output.out(
+      renderTable(
+        columns,
+        servers.map((server) => peerRow(server, addresses)),
+        painter(host),
+      ),
+    );
+  });
+}
+
+async function addressesOf(client: ApiClient): Promise<ReadonlyMap<string, string>> {
+  const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
+  const addressOf = ({ Tags }: Listed<'GET /v1/members'>): string =>
+    isJsonObject(Tags) ? textOf(Tags, 'rpc_addr') : '';
+  return new Map(objectsIn(answer).map((member) => [textOf(member, 'Name'), addressOf(member)]));
+}
+
+function peerRow(
+  server: Answer<'GET /v1/servers'>['servers'][number],
+  addresses: ReadonlyMap<string, string>,
+): readonly Cell[] {
+  const name = textOf(server, 'node_name');
+  const shown = (key: 'entries_behind' | 'silent_ms', unit: string): string =>
+    server[key] === null ? 'unknown' : `${numberOf(server, key)}${unit}`;
+  return [
+    { text: name === '' ? '(unknown)' : name },
+    { text: textOf(server, 'id') },
+    { text: addresses.get(name) ?? '(unknown)' },
+    { text: textOf(server, 'state') },
+    { text: String(server.voter === true) },
+    { text: shown('entries_behind', '') },
+    { text: shown('silent_ms', ' ms') },
+  ];
+}
+
+async function removePeer({ api, peerId }: { readonly api?: string; readonly peerId: string }, host: CliHost) {
+  if (peerId === '')
+    throw new CliError(
+      'raft remove-peer: --peer-id is missing. Pass the name or id of a server, as shown by `raft list-peers`',
+    );
+  await withApi(api, host, (client) =>
+    client.ask({ method: 'DELETE', path: `v1/servers/${encodeURIComponent(peerId)}`, about: `the server ${peerId}` }),
+  );
+  host.output.out('Peer removed\n');
+}
+
+export function addRecoverCommand(program: Command, host: CliHost): void {
+  program
+    .command('recover')
+    .description('Diagnose and repair the log or state of a node that does not start')
+    .option('--data-dir <path>', 'Data directory of the node, which must be stopped', 'carillon.data')
+    .option('--skip-index <n>', 'Skip this log entry, so that its change is lost; only for clusters with one server')
+    .option('--rebuild-state', 'Rebuild the state from the log at the next start')
+    .option(
+      '--rebuild-log',
+      'Replace a lost log with a new one that continues from the current state; only for clusters with one server',
+    )
+    .option(
+      '--accept-state',
+      'Accept the current state as correct, and recompute its hash; only for clusters with one server',
+    )
+    .option(
+      '--rejoin',
+      'Move log and state to a separate folder, so that the server rejoins its cluster as a new server',
+    )
+    .option('--alone', 'Make this server the only one of its cluster, if most other servers are lost')
+    .option('--yes', 'Do not ask for confirmation')
+    .action((options: RecoverOptions) => host.recover(options, host));
+}

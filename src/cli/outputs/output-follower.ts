@@ -1,0 +1,225 @@
+import type { Answer, AnyExecution } from '../client/answer-types.ts';
+import {
+  type ApiClient,
+  ConnectionFailedError,
+  numberOf,
+  objectIn,
+  objectsOf,
+  refusalOf,
+  textOf,
+} from '../client/api-client.ts';
+import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
+import { executionPath, executionsOf, idOf, isGone, isRunning, jobPath } from '../runs/execution-requests.ts';
+import { visible } from '../show/table.ts';
+
+const pollMs = 1_000;
+const newline = 10;
+/** Maximum number of attempts to restore a lost connection, one per second. A node needs some seconds to restart. */
+const maxRetries = 60;
+/** The server writes this text in place of output that a slow client has missed (docs/api/routes.md). */
+const skippedNote = /^\[carillon: (\d+) bytes were skipped\]$/gm;
+
+/**
+ * Prints the output of an execution until it ends. `execution`: null for the newest running execution or, if there is
+ * none, the next one that starts. Throws an error if the execution fails.
+ */
+export async function followOutput(
+  client: ApiClient,
+  job: string,
+  execution: string | null,
+  host: CliHost,
+): Promise<void> {
+  const request = { method: 'GET', path: jobPath(job), about: `job ${visible(job)}` } as const;
+  const { ephemeral } = objectIn(await client.ask(request));
+  await untilInterrupted(host, async (signal) => {
+    try {
+      const id = execution ?? (await runningExecution(client, job, host, signal));
+      const ended = id === null ? null : await new Follower(client, job, id, host, signal).untilEnd();
+      if (id === null || ended === null) throw new CliError([], exitCodes.interrupted);
+      if (ended.success !== true) throw new CliError(`execution ${visible(id)} failed`, exitCodes.jobFailed);
+    } catch (error) {
+      // An ephemeral job is deleted after its success, together with its executions.
+      const isNotFound = error instanceof CliError && error.exitCode === exitCodes.notFound;
+      if (ephemeral !== true || !isNotFound || !(await isGone(client, job))) throw error;
+    }
+  });
+}
+
+/**
+ * Prints the output of a run until it ends, including its retries. If it has several executions, their outputs are
+ * printed one after the other. Returns the finished run. Null if interrupted, or if the run is no longer stored.
+ */
+export async function followRun(
+  client: ApiClient,
+  run: string,
+  host: CliHost,
+): Promise<Answer<'GET /v1/runs/{run}'> | null> {
+  const path = `v1/runs/${encodeURIComponent(run)}` as const;
+  const followed = new Set<string>();
+  let told = '';
+  return await untilInterrupted(host, async (signal) => {
+    const retries = new Retries(host);
+    while (!signal.aborted) {
+      try {
+        const answer = await client.send({ method: 'GET', path, about: `run ${visible(run)}` });
+        if (answer.status === 404) return null;
+        if (answer.status !== 200) throw refusalOf(answer, `run ${visible(run)}`);
+        retries.renew();
+        const found = objectIn(answer);
+        const attempts = objectsOf(found, 'attempts');
+        const next = attempts.find((attempt) => idOf(attempt) !== '' && !followed.has(idOf(attempt)));
+        if (next !== undefined) {
+          followed.add(idOf(next));
+          if (attempts.length > 1 || followed.size > 1) host.output.error(`${describeAttempt(next)}\n`);
+          await new Follower(client, textOf(found, 'job'), idOf(next), host, signal).untilEnd();
+          continue;
+        }
+        const isWaiting = attempts.some((attempt) => textOf(attempt, 'state') === 'waiting');
+        if (!isWaiting && !['running', 'waiting'].includes(textOf(found, 'state'))) return found;
+        const answerText = textOf(found, 'answer');
+        if (answerText !== told) host.output.error(`${visible(answerText)}\n`);
+        told = answerText;
+      } catch (error) {
+        // An ephemeral job is deleted after its success, together with its executions. The next request shows whether the
+        // run still exists.
+        if (error instanceof CliError && error.exitCode === exitCodes.notFound) continue;
+        retries.excuse(error);
+        retries.count();
+      }
+      await host.clock.pause(pollMs, signal);
+    }
+    return null;
+  });
+}
+
+const describeAttempt = (attempt: AnyExecution): string =>
+  `Attempt ${numberOf(attempt, 'attempt')} on ${visible(textOf(attempt, 'node_name'))}:`;
+
+/**
+ * Returns the ID of the newest running execution, or waits for the next one. The next one is found even if it starts
+ * and ends between two requests. Null if interrupted.
+ */
+async function runningExecution(
+  client: ApiClient,
+  job: string,
+  host: CliHost,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const atFirst = await executionsOf(client, job);
+  const running = atFirst.find(isRunning);
+  if (running !== undefined) return idOf(running);
+  host.output.error(`${visible(job)} is not running; waiting for the next execution (Ctrl-C to exit)\n`);
+  const known = new Set(atFirst.map(idOf));
+  const retries = new Retries(host);
+  while (!signal.aborted) {
+    await host.clock.pause(pollMs, signal);
+    try {
+      const begun = (await executionsOf(client, job)).findLast((execution) => !known.has(idOf(execution)));
+      if (begun !== undefined) return idOf(begun);
+      retries.renew();
+    } catch (error) {
+      retries.excuse(error);
+      retries.count();
+    }
+  }
+  return null;
+}
+
+/** Counts consecutive attempts to restore a lost connection. */
+class Retries {
+  readonly #host: CliHost;
+  #made = 0;
+
+  constructor(host: CliHost) {
+    this.#host = host;
+  }
+
+  /** Throws the given error if the connection wasn't lost, or if there were too many attempts to restore it. */
+  excuse(error: unknown): void {
+    if (!(error instanceof ConnectionFailedError) || this.#made === maxRetries) throw error;
+  }
+
+  count(): void {
+    if (this.#made === 0) this.#host.output.error('Connection lost; reconnecting\n');
+    this.#made += 1;
+  }
+
+  /** Resets the counter when the connection has been restored. */
+  renew(): void {
+    this.#made = 0;
+  }
+}
+
+/**
+ * Reads the output of one execution while it is written. If the connection is lost, this class reconnects, and
+ * continues at the same byte.
+ */
+class Follower {
+  readonly #client: ApiClient;
+  readonly #path: ReturnType<typeof executionPath>;
+  readonly #about: string;
+  readonly #host: CliHost;
+  readonly #signal: AbortSignal;
+  readonly #query: (from: number) => string;
+  readonly #retries: Retries;
+  #read = 0;
+  #isLineOpen = false;
+
+  constructor(client: ApiClient, job: string, id: string, host: CliHost, signal: AbortSignal) {
+    this.#client = client;
+    this.#path = executionPath(job, id);
+    this.#about = `execution ${visible(id)} of job ${visible(job)}`;
+    this.#query = (from) => executionPath(job, id, `/output?follow&from=${from}`);
+    this.#host = host;
+    this.#signal = signal;
+    this.#retries = new Retries(host);
+  }
+
+  /** Returns the finished execution. Null if interrupted. */
+  async untilEnd(): Promise<Answer<'GET /v1/jobs/{job}/executions/{execution}'> | null> {
+    // If the first request fails, it isn't repeated, because the usual cause is a wrong address or execution ID.
+    await this.#execution();
+    while (!this.#signal.aborted) {
+      try {
+        await this.#readOn();
+        if (this.#signal.aborted) break;
+        const execution = await this.#execution();
+        if (!isRunning(execution)) return execution;
+      } catch (error) {
+        this.#retries.excuse(error);
+      }
+      this.#retries.count();
+      await this.#host.clock.pause(pollMs, this.#signal);
+    }
+    return null;
+  }
+
+  async #readOn(): Promise<void> {
+    const request = { method: 'GET', path: this.#query(this.#read), about: this.#about } as const;
+    for await (const piece of this.#client.follow(request, this.#signal)) {
+      this.#retries.renew();
+      this.#read += piece.length + skippedBy(piece);
+      this.#isLineOpen = piece.at(-1) !== newline;
+      await this.#host.output.outBytes(piece);
+    }
+    // In a terminal, a line break is added, so that the next message starts on a new line. In a pipe, the output must
+    // not be changed.
+    if (this.#isLineOpen && this.#host.terminal.isOutputTty) this.#host.output.out('\n');
+    this.#isLineOpen = false;
+  }
+
+  async #execution(): Promise<Answer<'GET /v1/jobs/{job}/executions/{execution}'>> {
+    return objectIn(await this.#client.ask({ method: 'GET', path: this.#path, about: this.#about }));
+  }
+}
+
+/**
+ * If a client reads too slowly, the server skips output and sends a short notice in its place. Returns how many bytes
+ * were skipped, minus the length of the notices. The caller adds this to the length of `piece` to compute its position
+ * in the complete output.
+ */
+function skippedBy(piece: Uint8Array): number {
+  // Latin-1 has one character per byte, so the lengths of texts are numbers of bytes.
+  const text = Buffer.from(piece).toString('latin1');
+  return [...text.matchAll(skippedNote)].reduce((sum, [note, count]) => sum + Number(count) - note.length - 1, 0);
+}

@@ -1,0 +1,88 @@
+import type { Command } from 'commander';
+import { goDurationMs } from '../../encoding/go-text.ts';
+import type { Answer } from '../client/answer-types.ts';
+import { numberOf, objectIn, objectsOf, textOf, withApi } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
+import { CliError, type CliHost } from '../program/types.ts';
+import { type Column, painter, renderTable, shownTime, visible } from '../show/table.ts';
+
+interface SearchOptions extends ApiOptions {
+  readonly since: string;
+  readonly before?: string;
+  readonly owner?: string;
+  readonly matchCase?: true;
+}
+
+export function addSearchCommand(executions: Command, host: CliHost): void {
+  const search = executions
+    .command('search <text>')
+    .description('Search the stored outputs of all jobs, newest first')
+    .usage('<text> [options]')
+    .option(
+      '--since <time>',
+      'Only runs that started after this time, or within this period before now, such as 90m or 7d',
+      '24h',
+    )
+    .option('--before <time>', 'Only runs that started before this time. Use this to continue an earlier search')
+    .option('--owner <name>', 'Only jobs of this owner', nonEmpty('--owner'))
+    .option('--match-case', 'Distinguish upper and lower case');
+  addApiOptions(search).action((text: string, options: SearchOptions) => searchOutputs(text, options, host));
+}
+
+const columns: readonly Column[] = [
+  { title: 'JOB' },
+  { title: 'ID' },
+  { title: 'STARTED' },
+  { title: 'STATUS' },
+  { title: 'LINE', align: 'right' },
+  { title: 'TEXT' },
+];
+
+async function searchOutputs(text: string, options: SearchOptions, host: CliHost): Promise<void> {
+  const { api, json, since, before, owner, matchCase } = options;
+  if (text === '') throw new CliError('the text to search for is empty');
+  const query = new URLSearchParams({ text, from: timeOf(since, host.clock.nowMs()) });
+  if (before !== undefined) query.set('before', before);
+  if (owner !== undefined) query.set('owner', owner);
+  if (matchCase) query.set('match_case', '1');
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'GET', path: `v1/executions/matches?${query}`, about: 'outputs' });
+    const result = objectIn(answer);
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const matches = objectsOf(result, 'matches');
+    if (matches.length > 0) host.output.out(renderTable(columns, matches.map(rowOf), painter(host)));
+    host.output.error(`${summaryOf(matches.length, result)}\n`);
+  });
+}
+
+const dayMs = 86_400_000;
+
+/**
+ * Converts a duration such as `24h` or `7d` to a time by subtracting it from the current time. Other texts are returned
+ * unchanged, and the server validates them.
+ */
+function timeOf(text: string, nowMs: number): string {
+  const days = /^(\d{1,5})d$/.exec(text)?.[1];
+  const ms = days === undefined ? goDurationMs(text) : Number(days) * dayMs;
+  return ms === null ? text : new Date(nowMs - ms).toISOString();
+}
+
+const rowOf = (match: Answer<'GET /v1/executions/matches'>['matches'][number]) => [
+  { text: textOf(match, 'job') },
+  { text: textOf(match, 'execution') },
+  { text: shownTime(textOf(match, 'started_at')) },
+  { text: textOf(match, 'state') },
+  { text: String(numberOf(match, 'line')) },
+  { text: textOf(match, 'text').trim() },
+];
+
+function summaryOf(found: number, result: Answer<'GET /v1/executions/matches'>): string {
+  const searched = numberOf(result, 'searched');
+  const outputs = searched === 1 ? '1 output' : `${searched} outputs`;
+  const reached = textOf(result, 'reached');
+  const what = `${found === 0 ? 'No matches' : found === 1 ? '1 match' : `${found} matches`} in ${outputs}`;
+  return reached === '' ? what : `${what}. To search earlier runs, add --before ${visible(reached)}`;
+}

@@ -1,0 +1,166 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Command } from 'commander';
+import { type Permissions, prefixesFor } from '../../state/access/sessions.ts';
+import type { Listed } from '../client/answer-types.ts';
+import {
+  type ApiClient,
+  codeOf,
+  type JsonObject,
+  objectIn,
+  objectsIn,
+  refusalOf,
+  textOf,
+  withApi,
+} from '../client/api-client.ts';
+import {
+  type ApiOptions,
+  addApiOptions,
+  addSelectorOptions,
+  type SelectorOptions,
+  selectorOf,
+  showList,
+} from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { jobPath } from '../runs/execution-requests.ts';
+import { type Column, shownTime, visible } from '../show/table.ts';
+
+const columns: readonly Column[] = [
+  { title: 'ID' },
+  { title: 'JOBS' },
+  { title: 'UNTIL' },
+  { title: 'ON RESUME' },
+  { title: 'BY' },
+  { title: 'REASON' },
+];
+
+type SelectedOptions = ApiOptions & SelectorOptions;
+
+interface PauseOptions extends SelectedOptions {
+  readonly until?: string;
+  readonly reason?: string;
+  readonly onResume?: string;
+}
+
+export function addPauseCommands(program: Command, host: CliHost): void {
+  const pause = program
+    .command('pause [job]')
+    .description('Pause the schedule of one job, of some jobs or of all jobs, until a given time')
+    .usage('[job] --until <time> [options]')
+    .option('--until <time>', 'When the pause ends: 2h, 06:00 in the time zone of the cluster, or 2026-12-24T06:00:00Z')
+    .option('--reason <text>', 'Reason for the pause, shown to other users')
+    .option(
+      '--on-resume <rule>',
+      'What happens to jobs that were due during the pause: run-once runs each of them once when the pause ends, skip does not run them (default run-once)',
+    );
+  addApiOptions(addSelectorOptions(pause)).action((job: string | undefined, options: PauseOptions) =>
+    begin(job, options, host),
+  );
+  // `pause` and `list` have some options in common. Commander assigns their values to `pause`, even if they follow
+  // `list`.
+  addApiOptions(pause.command('list').description('List the pauses').usage('[options]')).action(
+    (_: ApiOptions, command: Command) =>
+      showList({ path: 'v1/schedule-pauses', about: 'the pauses', columns, rowOf }, command.optsWithGlobals(), host),
+  );
+  const resume = program.command('resume [job]').description('End a pause early').usage('[job or id] [options]');
+  addApiOptions(addSelectorOptions(resume)).action((target: string | undefined, options: SelectedOptions) =>
+    end(target, options, host),
+  );
+}
+
+async function begin(job: string | undefined, options: PauseOptions, host: CliHost): Promise<void> {
+  const { api, json, until, reason, onResume } = options;
+  // The option can't be declared as required, because Commander would then also require it for `pause list`.
+  if (until === undefined) {
+    const advice =
+      job === undefined ? '' : `. To disable the job until further notice: carillon jobs disable ${visible(job)}`;
+    throw new CliError(`pause: --until is required, such as --until 2h or --until 06:00${advice}`);
+  }
+  const names = job === undefined ? {} : { names: [job] };
+  const body = JSON.stringify({ selector: { ...selectorOf(options), ...names }, until, reason, on_resume: onResume });
+  await withApi(api, host, async (client) => {
+    // A pause may also select jobs that don't exist yet, but a wrong name is probably a mistake.
+    if (job !== undefined) await client.ask({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
+    const answer = await client.ask({ method: 'POST', path: 'v1/schedule-pauses', about: 'the pause', body });
+    const pause = objectIn(answer);
+    const then = textOf(pause, 'on_resume') === 'skip' ? 'are skipped' : 'run once when the pause ends';
+    host.output.out(
+      json
+        ? `${answer.text}\n`
+        : `Paused ${describe(pause)} until ${shownTime(textOf(pause, 'until'))}. Jobs that are due in the meantime ${then}.\n` +
+            `To end the pause earlier: carillon resume ${visible(textOf(pause, 'id'))}\n`,
+    );
+  });
+}
+
+const describe = (pause: Listed<'GET /v1/schedule-pauses'>): string => visible(textOf(pause, 'jobs'));
+
+const rowOf = (pause: Listed<'GET /v1/schedule-pauses'>) => [
+  { text: textOf(pause, 'id') },
+  { text: textOf(pause, 'jobs') },
+  { text: pause.ended === true ? 'now' : shownTime(textOf(pause, 'until')) },
+  ...(['on_resume', 'by', 'reason'] as const).map((key) => ({ text: textOf(pause, key) })),
+];
+
+/** Ends the pause of this job or with this ID. Without either, ends all pauses that were created with the same options. */
+async function end(target: string | undefined, options: SelectedOptions, host: CliHost): Promise<void> {
+  const { api, json } = options;
+  await withApi(api, host, async (client) => {
+    if (target !== undefined && (await resumeFailed(target, client))) {
+      host.output.out(json ? `${JSON.stringify({ name: target })}\n` : `Resumed ${visible(target)}\n`);
+      return;
+    }
+    const ids = target === undefined ? await pausesWith(options, client) : await pausesOf(target, client);
+    if (ids.length === 0)
+      throw new CliError("resume: no pause has these options; 'carillon pause list' shows all", exitCodes.notFound);
+    const resumed = new Set<string>();
+    for (const each of ids) {
+      const path = `v1/schedule-pauses/${encodeURIComponent(each)}` as const;
+      const about = `the pause ${visible(each)}`;
+      const ended = await client.send({ method: 'DELETE', path, about });
+      if (codeOf(ended) === 'pause_not_found')
+        throw new CliError(
+          `resume: there is no pause for only the job ${visible(each)}, and none with this ID; 'carillon pause list' shows all`,
+          exitCodes.notFound,
+        );
+      if (ended.status !== 200) throw refusalOf(ended, about);
+      const jobs = describe(objectIn(ended));
+      if (json) host.output.out(`${ended.text}\n`);
+      else if (!resumed.has(jobs)) host.output.out(`Resumed ${jobs}\n`);
+      resumed.add(jobs);
+    }
+  });
+}
+
+/** If the job is paused because of failed runs, continues its schedule. Returns false if it isn't. */
+async function resumeFailed(name: string, client: ApiClient): Promise<boolean> {
+  const about = `job ${visible(name)}`;
+  const found = await client.send({ method: 'GET', path: jobPath(name), about });
+  if (found.status !== 200 || objectIn(found).paused_after_failures === undefined) return false;
+  await client.ask({ method: 'POST', path: jobPath(name, '/resume'), about });
+  return true;
+}
+
+/** Returns the IDs of the pauses of a single job. If there are none, `target` is the ID of a pause. */
+async function pausesOf(target: string, client: ApiClient): Promise<readonly string[]> {
+  const pauses = objectsIn(await client.ask({ method: 'GET', path: 'v1/schedule-pauses', about: 'the pauses' }));
+  const ofJob = pauses.filter(
+    ({ selector, ended }) => ended !== true && isDeepStrictEqual(selector, { names: [target] }),
+  );
+  return ofJob.length > 0 ? ofJob.map((pause) => textOf(pause, 'id')) : [target];
+}
+
+/** Returns the IDs of the pauses that were created with the same options. */
+async function pausesWith(options: SelectorOptions, client: ApiClient): Promise<readonly string[]> {
+  const answer = await client.ask({ method: 'GET', path: 'v1/schedule-pauses', about: 'the pauses' });
+  const pauses = objectsIn(answer).filter((pause) => pause.ended !== true);
+  const idsOf = (wanted: SelectorOptions): readonly string[] =>
+    pauses
+      .filter(({ selector }) => isDeepStrictEqual(selector, selectorOf(wanted)))
+      .map((pause) => textOf(pause, 'id'));
+  // If the caller may pause only some of the selected jobs, the server has added their prefix to the selector.
+  const caller = objectIn(await client.ask({ method: 'GET', path: 'v1/whoami', about: 'your permissions' }));
+  const prefixes = prefixesFor(caller as JsonObject & Permissions, 'operator');
+  const [prefix, other] = prefixes.filter((one) => one.startsWith(options.jobs ?? ''));
+  const limited = prefix !== undefined && other === undefined ? idsOf({ ...options, jobs: prefix }) : [];
+  return limited.length > 0 ? limited : idsOf(options);
+}

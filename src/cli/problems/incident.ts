@@ -1,0 +1,58 @@
+import type { AnyJob } from '../client/answer-types.ts';
+import {
+  type ApiClient,
+  isJsonObject,
+  type JsonObject,
+  objectIn,
+  objectsIn,
+  objectsOf,
+  textOf,
+} from '../client/api-client.ts';
+import type { CliHost } from '../program/types.ts';
+import { jobPath } from '../runs/execution-requests.ts';
+import { painter, renderTable, shownTime, visible } from '../show/table.ts';
+
+const listedActions = 10;
+
+/**
+ * Describes the current problem of a job: since when it exists, who is working on it, and what has been done. Empty if
+ * there is no problem, or if the server doesn't have these routes, like Dkron.
+ */
+export async function incidentText(client: ApiClient, job: AnyJob, host: CliHost): Promise<string> {
+  const name = textOf(job, 'name');
+  const about = `job ${visible(name)}`;
+  const found = await client.send({ method: 'GET', path: `v1/problems?${new URLSearchParams({ job: name })}`, about });
+  if (found.status !== 200) return '';
+  const problem = objectsOf(objectIn(found), 'problems').find((one) => textOf(one, 'job') === name);
+  const [cause] = objectsOf(objectIn(found), 'causes');
+  if (problem === undefined || cause === undefined) return '';
+  const since = textOf(problem, 'since') || textOf(problem, 'at');
+  const { acknowledged } = cause;
+  const { metadata } = job;
+  const runbook = isJsonObject(metadata) ? textOf(metadata, 'runbook') : '';
+  const lines = [
+    `Problem${since === '' ? '' : ` since ${shownTime(since)}`}: ${textOf(cause, 'title')}`,
+    isJsonObject(acknowledged)
+      ? acknowledgementText(acknowledged)
+      : `Not acknowledged. To take over: carillon problems acknowledge ${textOf(cause, 'id')}`,
+    ...(runbook === '' ? [] : [`Runbook: ${runbook}`]),
+  ];
+  const text = `\n${lines.map((line) => `${visible(line)}\n`).join('')}`;
+  // The other times are also in UTC.
+  const query = new URLSearchParams({ timezone: 'UTC', ...(since === '' ? {} : { since }) });
+  const done = await client.send({ method: 'GET', path: jobPath(name, `/actions?${query}`), about });
+  const actions = done.status === 200 ? objectsIn(done).slice(0, listedActions) : [];
+  if (actions.length === 0) return text;
+  const rows = actions.map((action) => [
+    { text: shownTime(textOf(action, 'at')) },
+    { text: textOf(action, 'by') },
+    { text: textOf(action, 'text') },
+  ]);
+  return `${text}\n${renderTable([{ title: 'DONE SO FAR' }, { title: 'BY' }, { title: 'WHAT' }], rows, painter(host))}`;
+}
+
+function acknowledgementText(acknowledged: JsonObject): string {
+  const [until, note] = [textOf(acknowledged, 'until'), textOf(acknowledged, 'note')];
+  const end = until === '' ? '' : `, until ${shownTime(until)}`;
+  return `${textOf(acknowledged, 'who')} is working on it since ${shownTime(textOf(acknowledged, 'at'))}${end}${note === '' ? '' : `: ${note}`}`;
+}

@@ -1,0 +1,81 @@
+import { type Command, Help, type Option } from 'commander';
+import { flags } from '../../config/flag-table.ts';
+
+/** Returns an option as it is shown in the help. As in Go, a value that is optional must be joined with `=`. */
+export function optionTerm(option: Option): string {
+  return option.optional ? `${option.long}[=true|false]` : Help.prototype.optionTerm(option);
+}
+
+/** A command, for documentation and shell completion. */
+export interface CommandEntry {
+  /** The words that select the command, starting with `carillon`, such as `carillon jobs list`. */
+  readonly path: readonly string[];
+  readonly description: string;
+  readonly usage: string;
+  readonly options: readonly OptionEntry[];
+  readonly children: readonly CommandEntry[];
+}
+
+export interface OptionEntry {
+  readonly long: string;
+  /** Short name of the option, such as `-f`. Null if there is none. */
+  readonly short: string | null;
+  /** Text in the help, such as `--node-name <name>`. */
+  readonly term: string;
+  readonly description: string;
+  /** Type of the value, for shell completion: none, one of `choices`, a path, or a text that can't be completed. */
+  readonly value: 'none' | 'choice' | 'file' | 'directory' | 'text';
+  readonly choices: readonly string[];
+}
+
+const pathOptions: ReadonlyMap<string, 'file' | 'directory'> = new Map([
+  ['--config', 'file'],
+  ['--data-dir', 'directory'],
+  ['--dir', 'directory'],
+  ['--file', 'file'],
+  ['--output', 'file'],
+]);
+const choicesByOption = new Map(
+  flags.map(({ name, choices }): [string, readonly string[]] => [`--${name}`, choices ?? []]),
+);
+
+const helpOption: OptionEntry = {
+  long: '--help',
+  short: '-h',
+  term: '-h, --help',
+  description: 'display help for command',
+  value: 'none',
+  choices: [],
+};
+
+/** Describes a command and its subcommands. */
+export function commandTable(command: Command, parents: readonly string[] = []): CommandEntry {
+  const path = [...parents, command.name()];
+  return {
+    path,
+    description: command.description(),
+    usage: `${path.join(' ')} ${command.usage()}`,
+    options: [...command.options.map(describeOption), helpOption],
+    children: command.commands.map((child) => commandTable(child, path)),
+  };
+}
+
+/** Returns the command and all its subcommands, parents first. */
+export function allCommands(entry: CommandEntry): readonly CommandEntry[] {
+  return [entry, ...entry.children.flatMap(allCommands)];
+}
+
+function describeOption(option: Command['options'][number]): OptionEntry {
+  const long = option.long ?? '';
+  const choices = option.argChoices ?? choicesByOption.get(long) ?? [];
+  const path = pathOptions.get(long);
+  const text = choices.length > 0 ? 'choice' : 'text';
+  return {
+    long,
+    short: option.short ?? null,
+    term: optionTerm(option),
+    description: option.description,
+    value: option.required ? (path ?? text) : 'none',
+    choices,
+  };
+}

@@ -1,0 +1,120 @@
+import { Command } from 'commander';
+import { agentProtocol, codename, commit, oldestCompatibleRelease, version } from '../../common/version.ts';
+import { commandLevel } from '../../state/machine/command-levels.ts';
+import { addLoginCommand, addLogoutCommand } from '../access/login.ts';
+import { addTokensCommand } from '../access/tokens.ts';
+import { addBackupCommands } from '../backups/backup.ts';
+import { addCalendarsCommand } from '../calendars/calendars.ts';
+import { addFleetCommand } from '../crontabs/fleet.ts';
+import { addApplyCommand } from '../jobs/apply/command.ts';
+import { addJobsCommand } from '../jobs/jobs.ts';
+import { addMcpCommand } from '../mcp/command.ts';
+import { addCordonCommands } from '../nodes/cordon.ts';
+import { addCertsCommand, addKeygenCommand, addKeysCommand } from '../nodes/keys.ts';
+import { addDrainCommand, addLeaveCommand, addMembersCommand, addUndrainCommand } from '../nodes/members.ts';
+import { addRaftCommand, addRecoverCommand } from '../nodes/raft.ts';
+import { addSummariesCommand } from '../notifications/summaries.ts';
+import { addPauseCommands } from '../pauses/pause.ts';
+import { addPoolsCommand } from '../pools/pools.ts';
+import { addChainCommand } from '../runs/chain.ts';
+import { addEventsCommand } from '../runs/events.ts';
+import { addExecutionsCommand, addLogsCommand, addStopCommand } from '../runs/executions.ts';
+import { addLaunchesCommand, addProblemsCommand } from '../runs/launches.ts';
+import { addRunsCommand } from '../runs/runs.ts';
+import { addRunCommand } from '../runs/start-run.ts';
+import { addStatusCommand } from '../runs/status.ts';
+import { addTopCommand } from '../runs/top.ts';
+import { addWhyCommand } from '../runs/why.ts';
+import { addLoadCommand } from '../schedules/load.ts';
+import { addSecretsCommand } from '../secrets/secrets.ts';
+import { addVarsCommand } from '../variables/variables.ts';
+import { addAgentCommand } from './agent.ts';
+import { optionTerm } from './command-table.ts';
+import { addCompletionCommand } from './completion.ts';
+import { addDocCommand } from './doc.ts';
+import { addAliases } from './other-names.ts';
+import type { ServerOptions } from './shared.ts';
+import type { CliHost } from './types.ts';
+
+/**
+ * Builds the complete command line of `carillon`. It has all commands of Dkron, and additional ones. `host` provides
+ * files, terminal, clock and output to the commands.
+ */
+export function buildProgram(given: Omit<CliHost, keyof ServerOptions>): Command {
+  let server: ServerOptions = {};
+  const host: CliHost = {
+    ...given,
+    caFile: () => server.caFile ?? null,
+    cluster: () => server.cluster ?? null,
+  };
+  const program = new Command('carillon')
+    .description('Carillon, a distributed job scheduler')
+    .exitOverride()
+    .version(version, '--version', 'Print only the version')
+    .configureOutput({
+      writeOut: (text) => host.output.out(text),
+      writeErr: (text) => host.output.error(text),
+      outputError: (text, write) => write(text.replace(/^error: /, 'Error: ')),
+    })
+    .configureHelp({ optionTerm })
+    .hook('preAction', (_, command) => {
+      server = command.optsWithGlobals<ServerOptions>();
+    });
+  addAgentCommand(program, host);
+  addApplyCommand(program, host);
+  addBackupCommands(program, host);
+  addCalendarsCommand(program, host);
+  addCertsCommand(program, host);
+  addChainCommand(program, host);
+  addCompletionCommand(program, host);
+  addCordonCommands(program, host);
+  addDocCommand(program, host);
+  addEventsCommand(program, host);
+  addExecutionsCommand(program, host);
+  addFleetCommand(program, host);
+  addJobsCommand(program, host);
+  addKeygenCommand(program, host);
+  addKeysCommand(program, host);
+  addLaunchesCommand(program, host);
+  addLeaveCommand(program, host);
+  addLoadCommand(program, host);
+  addLoginCommand(program, host);
+  addLogoutCommand(program, host);
+  addLogsCommand(program, host);
+  addMcpCommand(program, host);
+  addMembersCommand(program, host);
+  addPauseCommands(program, host);
+  addPoolsCommand(program, host);
+  addProblemsCommand(program, host);
+  addRaftCommand(program, host);
+  addDrainCommand(program, host);
+  addUndrainCommand(program, host);
+  addRecoverCommand(program, host);
+  addRunCommand(program, host);
+  addRunsCommand(program, host);
+  addSecretsCommand(program, host);
+  addStatusCommand(program, host);
+  addStopCommand(program, host);
+  addSummariesCommand(program, host);
+  addTokensCommand(program, host);
+  addTopCommand(program, host);
+  addVarsCommand(program, host);
+  addVersionCommand(program, host);
+  addWhyCommand(program, host);
+  addAliases(program);
+  return program.helpCommand('help [command]', 'Help about any command');
+}
+
+function addVersionCommand(program: Command, host: CliHost): void {
+  program
+    .command('version')
+    .description('Show the version')
+    .action(() => {
+      const { speaks, understandsBackTo } = agentProtocol;
+      host.output.out(
+        `Name: Carillon\nVersion: ${version}\nCodename: ${codename}\n` +
+          `Agent Protocol: ${speaks} (compatible back to: ${understandsBackTo})\n` +
+          `Commit: ${commit}\nData Format: ${commandLevel} (readable by: ${oldestCompatibleRelease} or newer)\n`,
+      );
+    });
+}

@@ -1,0 +1,284 @@
+import type { Command } from 'commander';
+import { limits } from '../../common/limits.ts';
+import type { Answer, Listed } from '../client/answer-types.ts';
+import {
+  type ApiClient,
+  isJsonObject,
+  listOf,
+  numberOf,
+  objectIn,
+  objectsIn,
+  objectsOf,
+  textOf,
+  withApi,
+} from '../client/api-client.ts';
+import {
+  type ApiOptions,
+  addApiOptions,
+  addSelectorOptions,
+  type SelectorOptions,
+  selectorOf,
+} from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { shownReason } from '../runs/execution-requests.ts';
+import { type Column, Progress, painter, renderTable, shownTime, visible } from '../show/table.ts';
+
+interface RerunOptions extends ApiOptions, SelectorOptions {
+  readonly from?: string;
+  readonly to?: string;
+  readonly state: string;
+  readonly skipRecovered?: true;
+  /** Value of `--run [plan]`: the ID of a plan, or true if the option has no value. */
+  readonly run?: string | true;
+  readonly atOnce: string;
+  readonly stop?: true;
+  readonly wait?: true;
+}
+
+export function addRerunCommand(jobs: Command, host: CliHost): void {
+  const rerun = jobs
+    .command('rerun [id]')
+    .description(
+      'List the failed, lost and missed runs of a period, and repeat them. Without --from, lists existing reruns and backfills',
+    )
+    .summary('Repeat the failed, lost and missed runs of a period')
+    .usage('[id] [options]')
+    .option(
+      '--from <time>',
+      'Earliest scheduled time of the runs: a time such as 2026-12-24T01:00:00Z, or only 01:00 for the latest 01:00 in the time zone of the cluster',
+    )
+    .option('--to <time>', 'Latest scheduled time of the runs (default: now)')
+    .option('--state <states>', 'Results of the runs to repeat: failed, lost, missed, skipped', 'failed,lost,missed')
+    .option(
+      '--skip-recovered',
+      'Skip runs whose job has succeeded since then, even if that run had a different scheduled time',
+    )
+    .option(
+      '--run [plan]',
+      'Start the rerun. With the ID of a plan, only if the plan has not changed since it was shown',
+    )
+    .option('--at-once <number>', 'Maximum number of concurrent runs', String(limits.concurrentRerunSteps))
+    .option('--wait', 'Wait until the rerun has ended. The exit code is 5 if a run has failed or was cancelled')
+    .option('--stop', 'Start no further runs of the rerun; running ones continue');
+  addApiOptions(addSelectorOptions(rerun)).action((id: string | undefined, options: RerunOptions) =>
+    runRerun(id, options, host),
+  );
+}
+
+async function runRerun(id: string | undefined, options: RerunOptions, host: CliHost): Promise<void> {
+  await withApi(options.api, host, async (client) => {
+    if (options.stop) await stopRerun(client, id, options, host);
+    else if (options.from !== undefined) await planOrRun(client, options, host);
+    else if (id === undefined) await listReruns(client, options, host);
+    else if (options.wait) await awaitRerun(client, id, options.json, host);
+    else await showRerun(client, id, options, host);
+  });
+}
+
+const path = (id: string) => `v1/reruns/${encodeURIComponent(id)}` as const;
+
+type Plan = Answer<'POST /v1/reruns/plan'>;
+type Rerun = Listed<'GET /v1/reruns'>;
+
+/** Columns of the table of runs that a rerun would repeat. The last columns are omitted if they would be empty. */
+const stepColumns: readonly Column[] = [
+  { title: 'SCHEDULED' },
+  { title: 'JOB' },
+  { title: 'OUTCOME' },
+  { title: 'PARAMETERS' },
+  { title: 'TRIGGERS' },
+];
+const leftOutColumns: readonly Column[] = [
+  { title: 'LEFT OUT' },
+  { title: 'RUNS', align: 'right' },
+  { title: 'FIRST' },
+  { title: 'REASON' },
+];
+
+function stepRow(
+  step: Plan['steps'][number] | Answer<'GET /v1/reruns/{rerun}'>['steps'][number],
+): readonly { readonly text: string }[] {
+  const params = isJsonObject(step.params) ? Object.entries(step.params) : [];
+  const texts = [
+    shownTime(textOf(step, 'scheduled_at')),
+    textOf(step, 'job'),
+    textOf(step, 'outcome'),
+    params.map(([name, value]) => `${name}=${String(value)}`).join(' '),
+    listOf(step, 'triggers').join(' '),
+  ];
+  return texts.map((text) => ({ text }));
+}
+
+const leftOutRow = (runs: Plan['left_out'][number]) =>
+  [
+    textOf(runs, 'job'),
+    String(numberOf(runs, 'runs')),
+    shownTime(textOf(runs, 'from')),
+    shownReason(textOf(runs, 'reason')),
+  ].map((text) => ({ text }));
+
+async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost): Promise<void> {
+  const { from, to, state, skipRecovered, run, atOnce, json, wait } = options;
+  const about = 'the rerun';
+  const wish = {
+    ...{ from, to, states: state.split(','), selector: selectorOf(options) },
+    ...{ skip_recovered: skipRecovered === true, at_once: Number(atOnce) },
+  };
+  const answer = await client.ask({ method: 'POST', path: 'v1/reruns/plan', about, body: JSON.stringify(wish) });
+  const plan = objectIn(answer);
+  const steps = objectsOf(plan, 'steps');
+  if (json && (run === undefined || steps.length === 0)) host.output.out(`${answer.text}\n`);
+  else if (!json) showPlan(plan, host);
+  const id = textOf(plan, 'id');
+  if (steps.length === 0) host.output.error('There is nothing to repeat\n');
+  else if (run === undefined) {
+    const runs = steps.length === 1 ? 'this run' : `these ${steps.length} runs`;
+    host.output.error(`To repeat ${runs}, add --run ${id}\n`);
+  } else if (run !== true && run !== id) {
+    const advice = `to start the plan as it is now, use --run ${id}`;
+    throw new CliError(`the plan has changed since ${visible(run)}: ${advice}`, exitCodes.refused);
+  } else {
+    // The request contains the exact times from the plan. A relative time such as `01:00` could meanwhile refer to
+    // another day.
+    const times = { from: textOf(plan, 'from'), to: textOf(plan, 'to') };
+    const body = JSON.stringify({ ...wish, ...times, plan: id });
+    const started = await client.ask({ method: 'POST', path: 'v1/reruns', about, body });
+    const number = numberOf(objectIn(started), 'id');
+    if (!json) host.output.error(`Started rerun ${number}. To see its progress: carillon jobs rerun ${number}\n`);
+    if (wait) await awaitRerun(client, String(number), json, host);
+    else if (json) host.output.out(`${started.text}\n`);
+  }
+}
+
+function showPlan(plan: Plan, host: CliHost): void {
+  const paint = painter(host);
+  const steps = objectsOf(plan, 'steps').map(stepRow);
+  const isShown = stepColumns.map((_, at) => at < 3 || steps.some((row) => row[at]?.text !== ''));
+  const leftOut = objectsOf(plan, 'left_out').map(leftOutRow);
+  const tables = [
+    {
+      columns: stepColumns.filter((_, at) => isShown[at]),
+      rows: steps.map((row) => row.filter((_, at) => isShown[at])),
+    },
+    { columns: leftOutColumns, rows: leftOut },
+  ];
+  const shown = tables
+    .filter(({ rows }) => rows.length > 0)
+    .map(({ columns, rows }) => renderTable(columns, rows, paint));
+  host.output.out(shown.join('\n'));
+  for (const note of objectsOf(plan, 'notes'))
+    host.output.error(`${visible(textOf(note, 'job'))}: ${visible(textOf(note, 'message'))}\n`);
+}
+
+const rerunColumns: readonly Column[] = [
+  { title: 'ID', align: 'right' },
+  { title: 'KIND' },
+  { title: 'STARTED' },
+  { title: 'BY' },
+  { title: 'STATE' },
+  { title: 'RUNS', align: 'right' },
+  { title: 'SUCCEEDED', align: 'right' },
+  { title: 'FAILED', align: 'right' },
+  { title: 'CANCELLED', align: 'right' },
+  { title: 'RUNNING', align: 'right' },
+  { title: 'WAITING', align: 'right' },
+];
+
+const rerunRow = (rerun: Rerun) =>
+  [
+    String(numberOf(rerun, 'id')),
+    textOf(rerun, 'kind'),
+    shownTime(textOf(rerun, 'started_at')),
+    textOf(rerun, 'started_by'),
+    textOf(rerun, 'state'),
+    ...(['total', 'succeeded', 'failed', 'cancelled', 'running', 'waiting'] as const).map((key) =>
+      String(numberOf(rerun, key)),
+    ),
+  ].map((text) => ({ text }));
+
+async function listReruns(client: ApiClient, { json }: RerunOptions, host: CliHost): Promise<void> {
+  // Scripts expect that all entries in the JSON output are reruns of the kind that `--run` starts.
+  const list = json ? 'v1/reruns' : 'v1/reruns?kind=all';
+  const answer = await client.ask({ method: 'GET', path: list, about: 'the reruns' });
+  const reruns = objectsIn(answer);
+  if (json) host.output.out(`${answer.text}\n`);
+  else if (reruns.length > 0) host.output.out(renderTable(rerunColumns, reruns.map(rerunRow), painter(host)));
+  else host.output.error('There are no reruns. To plan one, use --from\n');
+}
+
+const pollMs = 1_000;
+
+/** Shows the progress until the rerun has ended. Ctrl-C ends only this command, and the rerun continues. */
+async function awaitRerun(client: ApiClient, id: string, json: true | undefined, host: CliHost): Promise<void> {
+  const read = () => client.ask({ method: 'GET', path: path(id), about: `rerun ${visible(id)}` });
+  const doneIn = (rerun: Rerun): number =>
+    (['succeeded', 'failed', 'cancelled'] as const).reduce((sum, key) => sum + numberOf(rerun, key), 0);
+  let answer = await read();
+  const progress = new Progress(host, 'Repeating runs', numberOf(objectIn(answer), 'total'));
+  try {
+    while (textOf(objectIn(answer), 'ended_at') === '') {
+      while (progress.done < doneIn(objectIn(answer))) progress.advance();
+      await host.clock.pause(pollMs, new AbortController().signal);
+      answer = await read();
+    }
+  } finally {
+    progress.end();
+  }
+  const rerun = objectIn(answer);
+  const [succeeded, failed, cancelled] = (['succeeded', 'failed', 'cancelled'] as const).map((key) =>
+    numberOf(rerun, key),
+  );
+  if (json) host.output.out(`${answer.text}\n`);
+  const result = `rerun ${visible(id)}: ${succeeded} succeeded, ${failed} failed, ${cancelled} cancelled`;
+  if (doneIn(rerun) > (succeeded ?? 0))
+    throw new CliError(`${result}; to see the results: carillon jobs rerun ${visible(id)}`, exitCodes.jobFailed);
+  if (!json) host.output.out(`${result.replace('rerun', 'Rerun')}\n`);
+}
+
+/** Returns the state of a step and, while it runs on several nodes, its progress. */
+function stepState(step: Answer<'GET /v1/reruns/{rerun}'>['steps'][number]): string {
+  const state = textOf(step, 'state');
+  const { nodes } = step;
+  if (!isJsonObject(nodes)) return state;
+  const ended = numberOf(nodes, 'succeeded') + numberOf(nodes, 'failed');
+  const total = ended + numberOf(nodes, 'pending');
+  return total > 1 ? `${state}, ended on ${ended} of ${total} nodes` : state;
+}
+
+async function showRerun(client: ApiClient, id: string, { json }: RerunOptions, host: CliHost): Promise<void> {
+  const answer = await client.ask({ method: 'GET', path: path(id), about: `rerun ${visible(id)}` });
+  const rerun = objectIn(answer);
+  if (json) {
+    host.output.out(`${answer.text}\n`);
+    return;
+  }
+  const paint = painter(host);
+  const rows = objectsOf(rerun, 'steps').map((step) => [
+    ...stepRow(step).slice(0, 2),
+    { text: stepState(step) },
+    { text: shownReason(textOf(step, 'reason')) },
+  ]);
+  const columns = [{ title: 'SCHEDULED' }, { title: 'JOB' }, { title: 'STATE' }, { title: 'REASON' }];
+  host.output.out(`${renderTable(rerunColumns, [rerunRow(rerun)], paint)}\n${renderTable(columns, rows, paint)}`);
+}
+
+async function stopRerun(
+  client: ApiClient,
+  id: string | undefined,
+  { json }: RerunOptions,
+  host: CliHost,
+): Promise<void> {
+  const wanted = id ?? (await onlyActive(client));
+  const answer = await client.ask({ method: 'DELETE', path: path(wanted), about: `rerun ${visible(wanted)}` });
+  if (json) host.output.out(`${answer.text}\n`);
+  else host.output.out(`Stopped rerun ${visible(wanted)}; its running jobs continue\n`);
+}
+
+async function onlyActive(client: ApiClient): Promise<string> {
+  const reruns = objectsIn(await client.ask({ method: 'GET', path: 'v1/reruns', about: 'the reruns' }));
+  const [one, ...others] = reruns.filter((rerun) => textOf(rerun, 'state') === 'running');
+  if (one === undefined) throw new CliError('no rerun is in progress', exitCodes.notFound);
+  if (others.length > 0)
+    throw new CliError("several reruns are in progress: 'carillon jobs rerun' lists them; add the ID of one");
+  return String(numberOf(one, 'id'));
+}

@@ -1,0 +1,75 @@
+import { isManualRunReason, manualRunWords } from '../../state/runs/note-reasons.ts';
+import type { AnyExecution, AnyJob, Listed } from '../client/answer-types.ts';
+import { type ApiClient, codeOf, objectsIn, refusalOf, textOf } from '../client/api-client.ts';
+import { shownTime, visible } from '../show/table.ts';
+
+/** Returns the API path of a job. `rest` starts with a slash. */
+export const jobPath = <const Rest extends string = ''>(name: string, rest: Rest = '' as Rest) =>
+  `v1/jobs/${encodeURIComponent(name)}${rest}` as const;
+
+/** Returns the API path of an execution. `rest` starts with a slash or a question mark. */
+export const executionPath = <const Rest extends string = ''>(job: string, id: string, rest: Rest = '' as Rest) =>
+  jobPath(job, `/executions/${encodeURIComponent(id)}${rest}` as const);
+
+/** Whether the job was deleted. The server deletes an ephemeral job after its first success. */
+export async function isGone(client: ApiClient, name: string): Promise<boolean> {
+  const request = { method: 'GET', path: jobPath(name), about: `job ${visible(name)}` } as const;
+  const answer = await client.send(request);
+  if (answer.status === 404) return codeOf(answer) === 'job_not_found' || codeOf(answer) === '';
+  if (answer.status !== 200) throw refusalOf(answer, request.about);
+  return false;
+}
+
+/** Returns the stored executions of a job without their outputs, newest first. */
+export async function executionsOf(
+  client: ApiClient,
+  job: string,
+): Promise<readonly Listed<'GET /v1/jobs/{job}/executions'>[]> {
+  const path = jobPath(job, '/executions?_sort=started_at&output_size_limit=0&run');
+  return objectsIn(await client.ask({ method: 'GET', path, about: `job ${visible(job)}` }));
+}
+
+export const isRunning = (execution: AnyExecution): boolean => shownTime(textOf(execution, 'finished_at')) === '';
+
+/** Says who has stopped an execution, in the same words as the list of runs. Empty if it wasn't stopped. */
+export function stopText(execution: AnyExecution): string {
+  const stop = textOf(execution, 'stop');
+  if (stop === '') return '';
+  return stop === 'replaced' ? 'replaced by a newer run' : `stopped by ${textOf(execution, 'stopped_by') || 'a user'}`;
+}
+
+/**
+ * Converts the reason why a run was missed or skipped from the text in the API to the text that the web interface shows.
+ * The text in the API must not change, because programs search for it.
+ */
+export const shownReason = (reason: string): string =>
+  isManualRunReason(reason) ? `started manually${reason.slice(manualRunWords.length)}` : reason;
+
+export const idOf = (execution: AnyExecution): string => textOf(execution, 'id');
+
+/**
+ * Tolerance for differences between the clocks of nodes, in ms. The node that started the launch may have a faster
+ * clock than the node that recorded its end.
+ */
+const clockToleranceMs = 60_000;
+
+/**
+ * Returns the status that a job had after a run that is no longer stored, or null if nothing was executed. `executions`: the
+ * stored executions of the job.
+ */
+export function statusAfter(job: AnyJob, executions: readonly AnyExecution[], launch: string): string | null {
+  // The oldest finished executions are deleted first. So if executions from before this run are still stored, the run never
+  // had an execution.
+  const hasOlder = executions.some((execution) => !isRunning(execution) && stampOf(execution) < BigInt(launch));
+  return hasOlder || !hasEndedSince(job, launch) ? null : textOf(job, 'status') || null;
+}
+
+function hasEndedSince(job: AnyJob, launch: string): boolean {
+  const beganMs = Number(BigInt(launch) / 1_000_000n);
+  return (['last_success', 'last_error'] as const).some(
+    (key) => Date.parse(textOf(job, key)) > beganMs - clockToleranceMs,
+  );
+}
+
+/** Returns the number at the start of an execution's ID. Later executions have higher numbers. */
+const stampOf = (execution: AnyExecution): bigint => BigInt(/^\d+/.exec(idOf(execution))?.[0] ?? 0);

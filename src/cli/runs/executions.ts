@@ -1,0 +1,419 @@
+import type { Command } from 'commander';
+import { limits } from '../../common/limits.ts';
+import type { Answer, AnyExecution } from '../client/answer-types.ts';
+import {
+  type ApiAnswer,
+  type ApiClient,
+  codeOf,
+  isJsonObject,
+  memberOf,
+  numberOf,
+  objectIn,
+  objectsIn,
+  objectsOf,
+  refusalOf,
+  textOf,
+  withApi,
+} from '../client/api-client.ts';
+import { reasonOf } from '../jobs/job-notes.ts';
+import { followOutput } from '../outputs/output-follower.ts';
+import { addSearchCommand } from '../outputs/search.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { type Cell, type Column, painter, renderTable, shownDuration, shownTime, visible } from '../show/table.ts';
+import { executionPath, executionsOf, idOf, isRunning, jobPath, stopText } from './execution-requests.ts';
+
+interface ListOptions extends ApiOptions {
+  readonly failed?: true;
+  readonly since?: string;
+  readonly before?: string;
+}
+
+export function addListCommand(executions: Command, host: CliHost): void {
+  addApiOptions(
+    executions
+      .command('list [job]')
+      .description('List the executions of a job, or the latest executions of all jobs, newest first')
+      .usage('[job] [options]')
+      .option('--failed', 'Show failed and lost executions first')
+      .option(
+        '--since <time>',
+        'Only executions that ended after this time, such as 22:00, 12h or 2026-12-24T22:00:00Z',
+      )
+      .option('--before <time>', 'Only executions that ended before this time'),
+  ).action((job: string | undefined, options: ListOptions) =>
+    job === undefined || options.since !== undefined || options.before !== undefined
+      ? listAll(job, options, host)
+      : listOfJob(job, options, host),
+  );
+}
+
+async function listOfJob(job: string, { api, json, failed }: ListOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    // The outputs aren't requested, because the table doesn't contain them.
+    const path = jobPath(job, `/executions?_sort=started_at&run${json ? '' : '&output_size_limit=0'}`);
+    const answer = await client.ask({ method: 'GET', path, about: `job ${visible(job)}` });
+    const executions = objectsIn(answer);
+    if (json) host.output.out(`${answer.text}\n`);
+    else if (executions.length === 0) host.output.error(`${visible(job)} has no executions yet\n`);
+    else {
+      const hasFailed = (execution: AnyExecution): boolean =>
+        !isRunning(execution) && memberOf(execution, 'success') !== true;
+      const first = failed ? executions.filter(hasFailed) : [];
+      const rows = [...first, ...executions.filter((execution) => !first.includes(execution))];
+      const nowMs = host.clock.nowMs();
+      host.output.out(
+        renderTable(
+          executionColumns,
+          rows.map((execution) => executionRow(execution, nowMs)),
+          painter(host),
+        ),
+      );
+    }
+  });
+}
+
+const failuresFirst = ['failed', 'lost', 'running', 'succeeded'] as const;
+
+/** Lists the executions of all jobs, or those that ended in a period. */
+async function listAll(job: string | undefined, options: ListOptions, host: CliHost): Promise<void> {
+  const { api, json, failed, since, before } = options;
+  const isPeriod = since !== undefined || before !== undefined;
+  const selection = {
+    ...(job && { job }),
+    ...(since && { from: since }),
+    ...(before && { to: before }),
+    ...(isPeriod && { _end: String(limits.listedLaunches) }),
+  };
+  const states = failuresFirst.filter((state) => !isPeriod || state !== 'running');
+  const queries = failed ? states.map((state) => ({ state, ...selection })) : [selection];
+  await withApi(api, host, async (client) => {
+    const lists = await listsOf(
+      client,
+      queries.map((query) => String(new URLSearchParams(query))),
+    );
+    const executions = lists.flatMap((answer) => objectsIn(answer));
+    if (json) {
+      // The `group` of an execution has too many digits for a JavaScript number. So the JSON lists are joined as text,
+      // without parsing them.
+      const members = lists.map(({ text }) => text.trim().slice(1, -1).trim()).filter((text) => text !== '');
+      host.output.out(`[${members.join(',')}]\n`);
+    } else if (executions.length === 0)
+      host.output.error(isPeriod ? 'No execution ended in this period\n' : 'No job has run yet\n');
+    else {
+      const nowMs = host.clock.nowMs();
+      const rows = executions.map((execution) => [
+        { text: textOf(execution, 'job_name') },
+        ...executionRow(execution, nowMs),
+        whyCell(execution),
+      ]);
+      host.output.out(renderTable([{ title: 'JOB' }, ...executionColumns, { title: 'WHY' }], rows, painter(host)));
+    }
+  });
+}
+
+/** The planned retry of a failed execution, such as `failed, attempt 2 of 3 at 14:16`. */
+function retryText(execution: AnyExecution): string {
+  const next = memberOf(execution, 'next_attempt');
+  return isJsonObject(next) ? textOf(next, 'text') : '';
+}
+
+/** HTTP status of the response to an `http` job. */
+function statusText(execution: AnyExecution): string {
+  const values = memberOf(execution, 'values');
+  const status = isJsonObject(values) ? textOf(values, 'http_status') : '';
+  return status === '' ? '' : `status ${status}`;
+}
+
+async function listsOf(
+  client: ApiClient,
+  queries: readonly string[],
+): Promise<ApiAnswer<Answer<'GET /v1/executions'>>[]> {
+  const lists = [];
+  for (const query of queries) {
+    lists.push(await client.ask({ method: 'GET', path: `v1/executions?${query}`, about: 'list of executions' }));
+  }
+  return lists;
+}
+
+export const executionColumns: readonly Column[] = [
+  { title: 'ID' },
+  { title: 'STARTED' },
+  { title: 'DURATION', align: 'right' },
+  { title: 'STATUS' },
+  { title: 'NODE' },
+  { title: 'ATTEMPT', align: 'right' },
+  { title: 'RUN' },
+  { title: 'TRIGGER' },
+];
+
+/** If the execution is still running, its duration is the time since its start. */
+export function executionRow(execution: AnyExecution, nowMs: number): readonly Cell[] {
+  const startedAt = textOf(execution, 'started_at');
+  const end = isRunning(execution) ? new Date(nowMs).toISOString() : textOf(execution, 'finished_at');
+  return [
+    { text: textOf(execution, 'id') },
+    { text: shownTime(startedAt) },
+    { text: shownDuration(startedAt, end) },
+    statusCell(execution),
+    { text: textOf(execution, 'node_name') },
+    { text: String(numberOf(execution, 'attempt')) },
+    { text: textOf(execution, 'run') },
+    { text: textOf(execution, 'trigger') },
+  ];
+}
+
+function statusCell(execution: AnyExecution): Cell {
+  if (isRunning(execution)) return { text: 'running', style: 'cyan' };
+  if (memberOf(execution, 'success') === true) return { text: 'success', style: 'green' };
+  if (textOf(execution, 'state') === 'lost') return { text: 'lost', style: 'red' };
+  return { text: textOf(execution, 'stop') === '' ? 'failed' : 'stopped', style: 'red' };
+}
+
+function addShowCommand(executions: Command, host: CliHost): void {
+  addApiOptions(
+    executions
+      .command('show <run>')
+      .description('Show a run with all its attempts, including a retry that is still to come')
+      .usage('<run> [options]'),
+  ).action((run: string, options: ApiOptions) => showRun(run, options, host));
+}
+
+async function showRun(run: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const path = `v1/runs/${encodeURIComponent(run)}` as const;
+    const answer = await client.ask({ method: 'GET', path, about: `run ${visible(run)}` });
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const found = objectIn(answer);
+    const about = [textOf(found, 'job'), shownTime(textOf(found, 'scheduled_at')), textOf(found, 'trigger')];
+    const attempts = objectsOf(found, 'attempts');
+    const nowMs = host.clock.nowMs();
+    host.output.out(
+      `${visible(about.filter((part) => part !== '').join(', '))}\n${visible(textOf(found, 'answer'))}.\n\n` +
+        renderTable(
+          attemptColumns,
+          attempts.map((attempt) => attemptRow(attempt, nowMs)),
+          painter(host),
+        ),
+    );
+  });
+}
+
+const attemptColumns: readonly Column[] = [
+  { title: 'ATTEMPT', align: 'right' },
+  { title: 'STATUS' },
+  { title: 'STARTED' },
+  { title: 'DURATION', align: 'right' },
+  { title: 'ID' },
+  { title: 'WHY' },
+];
+
+/** For an attempt that hasn't started yet, `STARTED` is its earliest start time. */
+function attemptRow(attempt: AnyExecution, nowMs: number): readonly Cell[] {
+  const number = { text: String(numberOf(attempt, 'attempt')) };
+  if (textOf(attempt, 'state') === 'waiting') {
+    const due = { text: shownTime(textOf(attempt, 'due_at')) };
+    return [
+      number,
+      { text: 'waiting', style: 'yellow' },
+      due,
+      { text: '' },
+      { text: '' },
+      { text: textOf(attempt, 'reason') },
+    ];
+  }
+  const [id = { text: '' }, started = id, duration = id, status = id] = executionRow(attempt, nowMs);
+  return [number, status, started, duration, id, whyCell(attempt)];
+}
+
+const whyCell = (execution: AnyExecution): Cell => ({
+  text:
+    stopText(execution) ||
+    [retryText(execution), statusText(execution), reasonOf(execution)].filter((part) => part !== '').join(': '),
+});
+
+interface StopOptions extends ApiOptions {
+  readonly all?: true;
+  readonly wait?: true;
+}
+
+export function addStopCommand(parent: Command, host: CliHost): void {
+  const stop = parent
+    .command('stop <job> [execution]')
+    .description(
+      'Stop an execution and all of its processes, or a run that waits. The id is optional if there is only one',
+    )
+    .usage('<job> [execution] [options]')
+    .option('--all', 'Stop all running executions of the job or, if there are none, all waiting runs')
+    .option('--wait', 'Wait until all processes have ended');
+  addApiOptions(stop).action((job: string, execution: string | undefined, options: StopOptions) =>
+    stopExecutions(job, execution, options, host),
+  );
+}
+
+async function stopExecutions(
+  job: string,
+  execution: string | undefined,
+  { api, all, wait, json }: StopOptions,
+  host: CliHost,
+): Promise<void> {
+  if (all && execution !== undefined)
+    throw new CliError("--all stops every running execution of the job, so it can't be combined with an execution id");
+  await withApi(api, host, async (client) => {
+    const ids = execution !== undefined ? [execution] : await activeIds(client, job, all === true);
+    const stopped = await Promise.all(ids.map((id) => stopOne(client, job, id, wait === true, all === true)));
+    for (const [index, text] of stopped.entries()) {
+      const id = visible(ids[index] ?? '');
+      if (json && text !== null) host.output.out(`${text}\n`);
+      else if (!json) host.output.out(stopMessage(id, text === null, wait === true));
+    }
+  });
+}
+
+function stopMessage(id: string, hadEnded: boolean, wait: boolean): string {
+  if (hadEnded) return `${id} had already ended\n`;
+  return wait ? `${id} was stopped\n` : `Stopping ${id}\n`;
+}
+
+/** Returns the running executions of a job or, if there are none, its waiting runs. */
+async function activeIds(client: ApiClient, job: string, all: boolean): Promise<readonly string[]> {
+  const running = (await executionsOf(client, job)).filter(isRunning).map(idOf);
+  const ids = running.length > 0 ? running : await waitingRuns(client, job);
+  if (ids.length === 0) throw new CliError(`job ${visible(job)} has no running executions`, exitCodes.notFound);
+  if (ids.length > 1 && !all) {
+    const list = ids.map((id) => `  ${visible(id)}`).join('\n');
+    const what = running.length > 0 ? 'running executions' : 'waiting runs';
+    throw new CliError(
+      `job ${visible(job)} has ${ids.length} ${what}. Pass the id of one, or use --all to stop all of them\n${list}`,
+    );
+  }
+  return ids;
+}
+
+async function waitingRuns(client: ApiClient, job: string): Promise<readonly string[]> {
+  const path = `v1/executions?state=waiting&job=${encodeURIComponent(job)}` as const;
+  const waiting = objectsIn(await client.ask({ method: 'GET', path, about: `job ${visible(job)}` }));
+  // A run that no server has launched yet has no ID, and can't be stopped.
+  return [...new Set(waiting.map((run) => textOf(run, 'run')).filter((run) => run !== ''))];
+}
+
+/**
+ * Stops an execution and returns the server's response. With `mayHaveEnded`, returns null if the execution has already
+ * ended. Otherwise, this is an error.
+ */
+async function stopOne(
+  client: ApiClient,
+  job: string,
+  id: string,
+  wait: boolean,
+  mayHaveEnded: boolean,
+): Promise<string | null> {
+  const about = `execution ${visible(id)} of job ${visible(job)}`;
+  const path = executionPath(job, id, wait ? '/stop?wait' : '/stop');
+  const request = { method: 'POST', path, about, ...(wait ? { timeoutMs: 0 } : {}) } as const;
+  if (!mayHaveEnded) return (await client.ask(request)).text;
+  const answer = await client.send(request);
+  if (codeOf(answer) === 'execution_ended') return null;
+  if (answer.status >= 300) throw refusalOf(answer, about);
+  return answer.text;
+}
+
+interface LogsOptions extends ApiOptions {
+  readonly follow?: true;
+}
+
+export function addExecutionsCommand(program: Command, host: CliHost): void {
+  const executions = program
+    .command('executions')
+    .description('List executions, show and search their output, and stop them');
+  addListCommand(executions, host);
+  addLogsCommand(executions, host);
+  addShowCommand(executions, host);
+  addSearchCommand(executions, host);
+  addStopCommand(executions, host);
+}
+
+export function addLogsCommand(parent: Command, host: CliHost): void {
+  addApiOptions(
+    parent
+      .command('logs <job> [execution]')
+      .description('Show the output of an execution (default: the latest one)')
+      .usage('<job> [execution] [options]')
+      .option('-f, --follow', 'Show new output until the execution ends. The exit code is 5 if it fails'),
+  ).action((job: string, execution: string | undefined, options: LogsOptions) =>
+    showOutput(job, execution, options, host),
+  );
+}
+
+async function showOutput(
+  job: string,
+  execution: string | undefined,
+  { api, json, follow }: LogsOptions,
+  host: CliHost,
+): Promise<void> {
+  if (follow && json) throw new CliError('--follow and --json cannot be used together');
+  await withApi(api, host, async (client) => {
+    if (follow) {
+      await followOutput(client, job, execution ?? null, host);
+      return;
+    }
+    const id = execution ?? (await newestExecution(client, job));
+    const answer = await client.ask({
+      method: 'GET',
+      path: executionPath(job, id),
+      about: `execution ${visible(id)} of job ${visible(job)}`,
+    });
+    const found = objectIn(answer);
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const output = textOf(found, 'output');
+    const bytes = output.includes(replacementCharacter) ? await bytesOf(client, job, id) : null;
+    if (bytes !== null) await host.output.outBytes(bytes);
+    else host.output.out(output === '' || output.endsWith('\n') ? output : `${output}\n`);
+    if (isRunning(found)) {
+      host.output.error(
+        `${visible(id)} is still running. To follow its output: carillon executions logs -f ${visible(job)}\n`,
+      );
+    } else if (output === '') host.output.error(`${visible(id)} has no output\n`);
+    host.output.error(missingOutput(found));
+  });
+}
+
+/** Says which part of a long output is missing, and where more of it is. Empty if the output is complete. */
+function missingOutput(execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): string {
+  const { dropped_bytes: droppedBytes, longer_output: longer } = execution;
+  if (typeof droppedBytes !== 'number') return '';
+  const advice =
+    typeof longer === 'string'
+      ? visible(longer)
+      : 'To keep more of such outputs, use the processor files, or set --output-limit on the nodes';
+  return `The first ${droppedBytes.toLocaleString('en')} bytes of the output are missing, because it was too long. ${advice}\n`;
+}
+
+/** The replacement character of Unicode. In JSON, the output contains it in place of bytes that aren't valid UTF-8. */
+const replacementCharacter = '\ufffd';
+
+/** Returns the output as the original bytes. Null if the execution is still running, or if the server is Dkron. */
+async function bytesOf(client: ApiClient, job: string, id: string): Promise<Uint8Array | null> {
+  const pieces: Uint8Array[] = [];
+  const request = { method: 'GET', path: executionPath(job, id, '/output'), about: 'output' } as const;
+  try {
+    for await (const piece of client.follow(request, new AbortController().signal)) pieces.push(piece);
+    return Buffer.concat(pieces);
+  } catch (error) {
+    if (error instanceof CliError && error.exitCode !== exitCodes.unreachable) return null;
+    throw error;
+  }
+}
+
+async function newestExecution(client: ApiClient, job: string): Promise<string> {
+  const [newest] = await executionsOf(client, job);
+  if (newest !== undefined) return idOf(newest);
+  const shown = visible(job);
+  throw new CliError(`job ${shown} has no executions yet. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
+}

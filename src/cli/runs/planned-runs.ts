@@ -1,0 +1,126 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Command } from 'commander';
+import type { Listed } from '../client/answer-types.ts';
+import {
+  type ApiClient,
+  isJsonObject,
+  type JsonObject,
+  objectIn,
+  objectsIn,
+  parentsIn,
+  textOf,
+  withApi,
+} from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions, showList } from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { type Column, shownTime, visible } from '../show/table.ts';
+import { jobPath } from './execution-requests.ts';
+
+/** Plans a run of a job for a later time. Used by `jobs run --at`. */
+export async function planRun(
+  client: ApiClient,
+  name: string,
+  run: JsonObject,
+  { json }: ApiOptions,
+  host: CliHost,
+): Promise<void> {
+  const about = `job ${visible(name)}`;
+  const path = jobPath(name, '/planned-runs');
+  const answer = await client.ask({ method: 'POST', path, about, body: JSON.stringify(run) });
+  const planned = objectIn(answer);
+  host.output.out(
+    json
+      ? `${answer.text}\n`
+      : `${visible(name)} will run at ${shownTime(textOf(planned, 'at'))}, with the definition that it has at that time.\n` +
+          `To cancel the run: carillon jobs planned ${visible(name)} --cancel ${visible(textOf(planned, 'id'))}\n`,
+  );
+}
+
+interface PlannedOptions extends ApiOptions {
+  readonly cancel?: string;
+}
+
+const columns: readonly Column[] = [
+  { title: 'ID' },
+  { title: 'JOB' },
+  { title: 'AT' },
+  { title: 'PARAMETERS' },
+  { title: 'BY' },
+  { title: 'NOT RUN BECAUSE' },
+];
+
+export function addPlannedCommand(jobs: Command, host: CliHost): void {
+  const planned = jobs
+    .command('planned [name]')
+    .description('List runs that are planned for a later time, or cancel one')
+    .usage('[name] [options]')
+    .option('--cancel <id>', 'Cancel this run of the job');
+  addApiOptions(planned).action((name: string | undefined, options: PlannedOptions) =>
+    listOrCancel(name, options, host),
+  );
+}
+
+async function listOrCancel(name: string | undefined, options: PlannedOptions, host: CliHost): Promise<void> {
+  const { api, json, cancel } = options;
+  if (cancel !== undefined && name === undefined) throw new CliError('--cancel requires the name of the job');
+  const path = name === undefined ? 'v1/planned-runs' : jobPath(name, '/planned-runs');
+  if (cancel === undefined) {
+    await showList({ path, about: 'planned runs', columns, rowOf }, options, host);
+    return;
+  }
+  await withApi(api, host, async (client) => {
+    const about = `planned run ${visible(cancel)}`;
+    const answer = await client.ask({ method: 'DELETE', path: `${path}/${encodeURIComponent(cancel)}`, about });
+    host.output.out(json ? `${answer.text}\n` : `Cancelled the planned run of ${visible(name ?? '')}\n`);
+  });
+}
+
+export function addSkipCommand(jobs: Command, host: CliHost): void {
+  const skip = jobs
+    .command('skip <name>')
+    .description("Skip the next scheduled run. 'carillon resume' undoes this")
+    .usage('<name> [options]');
+  addApiOptions(skip).action((name: string, options: ApiOptions) => skipNext(name, options, host));
+}
+
+/** Pauses the schedule of the job until just after its next due time. */
+async function skipNext(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  const shown = visible(name);
+  await withApi(api, host, async (client) => {
+    const job = objectIn(await client.ask({ method: 'GET', path: jobPath(name), about: `job ${shown}` }));
+    const next = textOf(job, 'next');
+    if (job.disabled === true || parentsIn(job).length > 0 || shownTime(next) === '')
+      throw new CliError(`${shown} has no next run: carillon jobs next ${shown}`, exitCodes.refused);
+    const untilMs = Date.parse(next) + 1;
+    const selector = { names: [name] };
+    // If the command is repeated, the run is already skipped, and another pause would have no effect.
+    const pauses = objectsIn(await client.ask({ method: 'GET', path: 'v1/schedule-pauses', about: 'the pauses' }));
+    const existing = pauses.find(
+      (pause) =>
+        pause.ended !== true &&
+        pause.on_resume === 'skip' &&
+        isDeepStrictEqual(pause.selector, selector) &&
+        Date.parse(textOf(pause, 'until')) >= untilMs,
+    );
+    const until = new Date(untilMs).toISOString();
+    const body = JSON.stringify({ selector, until, reason: 'one run is skipped', on_resume: 'skip' });
+    const pause =
+      existing ??
+      objectIn(await client.ask({ method: 'POST', path: 'v1/schedule-pauses', about: `job ${shown}`, body }));
+    const told = `${shown} will not run at ${shownTime(next)}. To undo: carillon resume ${shown}`;
+    host.output.out(`${json ? JSON.stringify(pause) : told}\n`);
+  });
+}
+
+const rowOf = (run: Listed<'GET /v1/planned-runs'>) => [
+  { text: textOf(run, 'id') },
+  { text: textOf(run, 'job') },
+  { text: shownTime(textOf(run, 'at')) },
+  {
+    text: Object.entries(isJsonObject(run.params) ? run.params : {})
+      .map((pair) => pair.join('='))
+      .join(' '),
+  },
+  { text: textOf(run, 'by') },
+  { text: textOf(run, 'reason') },
+];

@@ -1,0 +1,102 @@
+import type { Command } from 'commander';
+import type { Answer, Listed } from '../client/answer-types.ts';
+import { isJsonObject, numberOf, objectIn, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { reasonOf } from '../jobs/job-notes.ts';
+import { type ApiOptions, addApiOptions, nonEmpty, parseCount } from '../program/shared.ts';
+import type { CliHost } from '../program/types.ts';
+import { type Cell, type Column, painter, renderTable, type StyleName, shownTime, visible } from '../show/table.ts';
+
+interface RunsOptions extends ApiOptions {
+  readonly since: string;
+  readonly before?: string;
+  readonly owner?: string;
+  readonly reason?: string;
+  readonly status?: string;
+  readonly all?: true;
+  readonly count: number;
+}
+
+/** Statuses of runs that somebody may have to look at. */
+const notable = 'failed,recovered,stopped,missed';
+
+export function addRunsCommand(program: Command, host: CliHost): void {
+  const runs = program
+    .command('runs')
+    .description(
+      'Show how the runs of a period went, by default of the last 24 hours: what failed and what did not run',
+    )
+    .usage('[options]')
+    .option(
+      '--since <time>',
+      'Only runs that were due after this time, such as 22:00, 12h or 2026-12-24T22:00:00Z',
+      '24h',
+    )
+    .option('--before <time>', 'Only runs that were due before this time')
+    .option('--owner <name>', 'Only jobs of this owner', nonEmpty('--owner'))
+    .option('--reason <text>', 'Only runs that were stopped, missed or skipped for a reason that contains this text')
+    .option('--status <list>', `succeeded, failed, recovered, stopped, missed or skipped (default: ${notable})`)
+    .option('--all', 'List all runs, also successful and skipped ones')
+    .option('-n, --count <number>', 'Maximum number of listed runs', parseCount, 100);
+  addApiOptions(runs).action((options: RunsOptions) => showRuns(options, host));
+}
+
+const columns: readonly Column[] = [
+  { title: 'JOB' },
+  { title: 'DUE' },
+  { title: 'STATUS' },
+  { title: 'RUN' },
+  { title: 'WHY' },
+];
+const styles: Readonly<Record<string, StyleName>> = { failed: 'red', missed: 'red', succeeded: 'green' };
+/** The server returns at most this number of runs per request. */
+const pageLength = 100;
+
+async function showRuns(options: RunsOptions, host: CliHost): Promise<void> {
+  const { api, json, since, before, owner, reason, all, count } = options;
+  const period = new URLSearchParams({ from: since, ...(before && { to: before }), ...(owner && { owner }) });
+  const filter = { status: options.status ?? (all || reason !== undefined ? '' : notable), ...(reason && { reason }) };
+  await withApi(api, host, async (client) => {
+    const runs: Listed<'GET /v1/runs'>[] = [];
+    let total = 0;
+    for (let start = 0; start < count; start += pageLength) {
+      const page = { _start: String(start), _end: String(Math.min(count, start + pageLength)) };
+      const query = new URLSearchParams([...period, ...Object.entries({ ...filter, ...page })]);
+      const answer = await client.ask({ method: 'GET', path: `v1/runs?${query}`, about: 'the runs' });
+      runs.push(...objectsIn(answer));
+      total = answer.total;
+      if (runs.length >= total) break;
+    }
+    if (json) {
+      host.output.out(`${JSON.stringify(runs)}\n`);
+      return;
+    }
+    const { runs: counts } = objectIn(
+      await client.ask({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' }),
+    );
+    host.output.out(`${isJsonObject(counts) ? summaryOf(counts) : ''}\n`);
+    if (runs.length > 0) host.output.out(`\n${renderTable(columns, runs.map(rowOf), painter(host))}`);
+    if (total > runs.length) host.output.error(`${total - runs.length} more; use --count to show them\n`);
+  });
+}
+
+/** For example `1,200 succeeded, 3 failed, 2 missed`. */
+function summaryOf(counts: Answer<'GET /v1/runs/summary'>['runs']): string {
+  const parts = (['succeeded', 'failed', 'stopped', 'missed', 'skipped'] as const)
+    .map((key) => [numberOf(counts, key), key] as const)
+    .filter(([count]) => count > 0)
+    .map(([count, key]) => `${count.toLocaleString('en')} ${key}`);
+  return parts.length === 0 ? 'No runs in this period' : parts.join(', ');
+}
+
+function rowOf(run: Listed<'GET /v1/runs'>): readonly Cell[] {
+  const status = textOf(run, 'status');
+  const style = styles[status];
+  const repeated = isJsonObject(run.repeated_by) ? textOf(run.repeated_by, 'text') : '';
+  return [
+    { text: textOf(run, 'job') },
+    { text: shownTime(textOf(run, 'scheduled_at')) },
+    { text: status, ...(style === undefined ? {} : { style }) },
+    { text: textOf(run, 'run') },
+    { text: visible([textOf(run, 'reason') || reasonOf(run), repeated].filter((part) => part !== '').join('; ')) },
+  ];
+}

@@ -1,0 +1,283 @@
+import type { Command } from 'commander';
+import { stamp } from '../../common/units.ts';
+import { endWords } from '../../state/runs/explanations/repetition.ts';
+import type { RunResult } from '../../state/runs/run-results.ts';
+import { runId } from '../../state/runs/runs.ts';
+import type { Answer } from '../client/answer-types.ts';
+import {
+  type ApiAnswer,
+  type ApiClient,
+  isJsonObject,
+  type JsonObject,
+  numberOf,
+  objectIn,
+  objectsOf,
+  textOf,
+  withApi,
+} from '../client/api-client.ts';
+import { followRun } from '../outputs/output-follower.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { type Column, painter, renderTable, shownTime, visible } from '../show/table.ts';
+import { executionPath, executionsOf, idOf, isGone, jobPath, statusAfter } from './execution-requests.ts';
+import { planRun } from './planned-runs.ts';
+
+interface RunOptions extends ApiOptions {
+  readonly wait?: true;
+  readonly follow?: true;
+  readonly detach?: true;
+  readonly param?: ReadonlyMap<string, string>;
+  readonly again?: string;
+  readonly command?: string;
+  readonly env?: string;
+  readonly node?: string;
+  readonly failedNodes?: true;
+  readonly at?: string;
+}
+
+/** Collects the values of `--param name=value`, which may be repeated. */
+function addParam(text: string, before: ReadonlyMap<string, string> = new Map()): ReadonlyMap<string, string> {
+  const separator = text.indexOf('=');
+  if (separator < 1) throw new CliError(`--param: "${text}" must have the form name=value, such as day=2026-12-01`);
+  return new Map([...before, [text.slice(0, separator), text.slice(separator + 1)]]);
+}
+
+const paramTexts = ['--param <name=value>', 'Set a parameter that the job declares; can be repeated'] as const;
+
+/** `carillon run` shows the output of the run by default, and `carillon jobs run` only with `--follow`. */
+export function addRunCommand(parent: Command, host: CliHost): void {
+  const follows = parent.parent === null;
+  const run = parent
+    .command('run <name>')
+    .description('Run a job now, or once at a later time')
+    .usage('<name> [options]')
+    .option(...paramTexts, addParam)
+    .option(
+      '--at <time>',
+      "Run the job at this time: 22:00 or '2026-12-24 22:00' in its time zone, or 2026-12-24T22:00:00Z",
+    )
+    .option('--again <execution>', 'Use the parameters of this earlier execution')
+    .option('--command <text>', "Command for this run instead of the job's command")
+    .option('--env <text>', "Environment for this run instead of the job's env, written as KEY=value,KEY2=value2")
+    .option('--node <name>', "Run the job on this node, regardless of the job's tags")
+    .option('--failed-nodes', 'Run the job again on the nodes where its latest run has not succeeded')
+    .option('--wait', 'Wait until the job ends, including retries. The exit code is 5 if it fails');
+  if (follows) run.option('-d, --detach', 'Only start the job').option('-f, --follow', 'Show the output (default)');
+  else run.option('-f, --follow', 'Show the output until the job ends. The exit code is 5 if it fails');
+  addApiOptions(run).action((name: string, options: RunOptions) => {
+    const { detach, wait, at, json } = options;
+    const isDefault = follows && !(detach || wait || json || at !== undefined);
+    return runJob(name, isDefault ? { ...options, follow: true } : options, host);
+  });
+}
+
+/** Returns the parameters and other values for this run. Null if the user has set none. */
+async function inputOf(client: ApiClient, name: string, options: RunOptions): Promise<JsonObject | null> {
+  const { param = new Map(), again, command, env, node } = options;
+  const others = { command, env, node };
+  const isGiven = param.size > 0 || Object.values(others).some((value) => value !== undefined);
+  const before = again === undefined ? {} : await inputOfExecution(client, name, again);
+  if (!isGiven && again === undefined) return null;
+  const params = isJsonObject(before.params) ? before.params : {};
+  const given = Object.entries(others).filter(([, value]) => value !== undefined);
+  return { ...before, ...Object.fromEntries(given), params: { ...params, ...Object.fromEntries(param) } };
+}
+
+async function inputOfExecution(client: ApiClient, name: string, id: string): Promise<JsonObject> {
+  const about = `execution ${visible(id)}`;
+  const { input } = objectIn(await client.ask({ method: 'GET', path: executionPath(name, id), about }));
+  return isJsonObject(input) ? input : {};
+}
+
+async function runJob(name: string, options: RunOptions, host: CliHost): Promise<void> {
+  const { api, json, wait, follow, detach, failedNodes, at } = options;
+  const shown = visible(name);
+  const [waits] = [follow && '--follow', wait && '--wait'].filter((flag) => typeof flag === 'string');
+  const [never] = [at !== undefined && '--at', detach && '--detach'].filter((flag) => typeof flag === 'string');
+  if (waits !== undefined && never !== undefined) throw new CliError(`${waits} can't be combined with ${never}`);
+  if (failedNodes && at !== undefined) throw new CliError("--failed-nodes can't be combined with --at");
+  if (follow && json) throw new CliError("--follow can't be combined with --json: use --wait --json");
+  await withApi(api, host, async (client) => {
+    const input = await inputOf(client, name, options);
+    if (failedNodes && input !== null)
+      throw new CliError('--failed-nodes uses the parameters of the latest run, so no others can be set');
+    if (at !== undefined) {
+      await planRun(client, name, { ...input, at }, options, host);
+      return;
+    }
+    const route = failedNodes ? '/run-failed' : '/run';
+    if (wait && !follow && host.terminal.isErrorTty) {
+      host.output.error(`Waiting for ${shown} to end; Ctrl-C exits without stopping the job\n`);
+    }
+    const answer = await client.ask({
+      method: 'POST',
+      path: jobPath(name, wait && !follow ? `${route}?wait` : route),
+      about: `job ${shown}`,
+      ...(input === null ? {} : { body: JSON.stringify(input) }),
+      ...(wait && !follow ? { timeoutMs: 0 } : {}),
+    });
+    if (json) host.output.out(`${answer.text}\n`);
+    if (follow && answer.launch !== '') {
+      await showRun(client, name, answer, host);
+      return;
+    }
+    if (!wait) {
+      if (!json) host.output.out(`${await describeStart(client, name, answer.launch)}\n`);
+      return;
+    }
+    const outcome = await resultOf(client, name, answer);
+    if (outcome === null) {
+      throw new CliError(`${shown} did not run. To see why: carillon launches ${shown}`, exitCodes.jobFailed);
+    }
+    if (outcome !== 'succeeded') {
+      const advice = `to see its output: carillon executions logs ${shown}`;
+      throw new CliError(`${shown} ${endWords[outcome]}; ${advice}`, exitCodes.jobFailed);
+    }
+    if (!json) host.output.out(`${shown} succeeded\n`);
+  });
+}
+
+type Started = ApiAnswer<Answer<'POST /v1/jobs/{job}/run'>>;
+type Backfill = Answer<'GET /v1/jobs/{job}/backfill'>;
+
+/** Prints the output of the started run until it ends. Throws an error if the run doesn't succeed. */
+async function showRun(client: ApiClient, name: string, answer: Started, host: CliHost): Promise<void> {
+  const run = runId(stamp(BigInt(answer.launch)));
+  const ended = await followRun(client, run, host);
+  if (ended === null) {
+    if (objectIn(answer).ephemeral === true && (await isGone(client, name))) return;
+    const advice = `${visible(name)} may still be running. To see its result: carillon executions show ${run}`;
+    throw new CliError(advice, exitCodes.interrupted);
+  }
+  const [state, text] = [textOf(ended, 'state'), textOf(ended, 'answer')];
+  if (state !== 'succeeded') throw new CliError(`${visible(name)}: ${visible(text)}`, exitCodes.jobFailed);
+}
+
+/** Says that a job has started, or why it still has to wait. `launch` is empty if the server doesn't report launches. */
+async function describeStart(client: ApiClient, name: string, launch: string): Promise<string> {
+  const shown = visible(name);
+  const follow = `Started ${shown}. To follow its output: carillon executions logs -f ${shown}`;
+  if (launch === '') return follow;
+  const own = (await executionsOf(client, name)).find((execution) => textOf(execution, 'group') === launch);
+  if (own !== undefined) return `${follow} ${visible(idOf(own))}`;
+  const run = runId(stamp(BigInt(launch)));
+  const found = await client.send({ method: 'GET', path: `v1/runs/${run}`, about: `run ${run}` });
+  if (found.status !== 200 || textOf(objectIn(found), 'state') !== 'waiting') return follow;
+  return `${shown}: ${visible(textOf(objectIn(found), 'answer'))}. To see its progress: carillon executions show ${run}`;
+}
+
+/**
+ * Returns how a run ended, or null if nothing was executed. Dkron's response doesn't identify the run, so the status of the
+ * job is used instead.
+ */
+async function resultOf(client: ApiClient, name: string, answer: Started): Promise<RunResult | null> {
+  const job = objectIn(answer);
+  const { launch } = answer;
+  if (job.ephemeral === true && (await isGone(client, name))) return 'succeeded';
+  if (launch === '') return resultOfStatus(textOf(job, 'status'));
+  const path = `v1/runs/${runId(stamp(BigInt(launch)))}` as const;
+  const found = await client.send({ method: 'GET', path, about: 'the run' });
+  if (found.status !== 200) {
+    const status = statusAfter(job, await executionsOf(client, name), launch);
+    return status === null ? null : resultOfStatus(status);
+  }
+  const { state } = objectIn(found);
+  return isResult(state) ? state : null;
+}
+
+const isResult = (state: string | undefined): state is RunResult => Object.hasOwn(endWords, state ?? '');
+
+function resultOfStatus(status: string): RunResult {
+  if (status === 'success') return 'succeeded';
+  return status === 'partially_failed' ? status : 'failed';
+}
+
+interface BackfillOptions extends ApiOptions {
+  readonly from?: string;
+  readonly to?: string;
+  readonly all?: true;
+  readonly atOnce: string;
+  readonly param?: ReadonlyMap<string, string>;
+  readonly run?: true;
+  readonly stop?: true;
+}
+
+export function addBackfillCommand(jobs: Command, host: CliHost): void {
+  const backfill = jobs
+    .command('backfill <name>')
+    .description('List past runs that did not succeed, and run them again in order')
+    .usage('<name> [options]')
+    .option('--from <time>', "First due time: a time, or a day in the job's time zone such as 2026-12-01")
+    .option('--to <time>', 'Last due time, or last day (default: now)')
+    .option('--all', 'Include runs that succeeded')
+    .option('--run', 'Start the runs instead of only listing them')
+    .option('--at-once <number>', 'Maximum number of concurrent runs', '1')
+    .option(...paramTexts, addParam)
+    .option('--stop', 'Cancel runs of the backfill that have not started; running ones continue');
+  addApiOptions(backfill).action((name: string, options: BackfillOptions) => runBackfill(name, options, host));
+}
+
+async function runBackfill(name: string, options: BackfillOptions, host: CliHost): Promise<void> {
+  const about = `job ${visible(name)}`;
+  const path = jobPath(name, '/backfill');
+  await withApi(options.api, host, async (client) => {
+    if (options.stop) {
+      await client.ask({ method: 'DELETE', path, about });
+      host.output.out(`Stopped the backfill of ${visible(name)}; its running executions continue\n`);
+    } else if (options.from === undefined) await showProgress(client, name, options, host);
+    else await listOrRun(client, name, options, host);
+  });
+}
+
+async function showProgress(client: ApiClient, name: string, { json }: BackfillOptions, host: CliHost): Promise<void> {
+  const about = `job ${visible(name)}`;
+  const answer = await client.ask({ method: 'GET', path: jobPath(name, '/backfill'), about });
+  const { under_way: state } = objectIn(answer);
+  if (json) host.output.out(`${answer.text}\n`);
+  else if (isJsonObject(state)) {
+    const [total, left, running] = (['total', 'left', 'running'] as const).map((key) => numberOf(state, key));
+    host.output.out(`Backfill of ${total} runs: ${running} running, ${left} waiting\n`);
+  } else host.output.error(`${visible(name)} has no backfill in progress. To list past runs, use --from\n`);
+}
+
+const columns: readonly Column[] = [{ title: 'DUE' }, { title: 'THEN' }, { title: 'DETAILS' }];
+
+/** Says when a failed run is retried, or which run has repeated it. */
+function detailsOf({ next_attempt: next, repeated_by: repetition }: Backfill['due_times'][number]): string {
+  if (isJsonObject(next)) return textOf(next, 'text');
+  return isJsonObject(repetition) ? textOf(repetition, 'text') : '';
+}
+
+async function listOrRun(client: ApiClient, name: string, options: BackfillOptions, host: CliHost): Promise<void> {
+  const { from = '', to, all, atOnce, param = new Map(), run, json } = options;
+  const about = `job ${visible(name)}`;
+  const query = new URLSearchParams({ from, ...(to === undefined ? {} : { to }) });
+  const answer = objectIn(await client.ask({ method: 'GET', path: jobPath(name, `/backfill?${query}`), about }));
+  const isWanted = (time: Backfill['due_times'][number]): boolean =>
+    all === true || !['succeeded', 'running'].includes(textOf(time, 'state'));
+  const known = objectsOf(answer, 'due_times');
+  const times = known.filter(isWanted);
+  const dueTimes = times.map((time) => textOf(time, 'time'));
+  if (json) host.output.out(`${JSON.stringify({ due_times: times })}\n`);
+  else if (times.length > 0) {
+    const hasDetails = times.some((time) => detailsOf(time) !== '');
+    const rows = times.map((time) => [
+      { text: shownTime(textOf(time, 'time')) },
+      { text: textOf(time, 'state') },
+      ...(hasDetails ? [{ text: detailsOf(time) }] : []),
+    ]);
+    host.output.out(renderTable(hasDetails ? columns : columns.slice(0, 2), rows, painter(host)));
+  }
+  if (known.length === 0) host.output.error(`${visible(name)} was not scheduled to run in this period\n`);
+  else if (times.length === 0)
+    host.output.error(
+      `All runs of ${visible(name)} in this period succeeded or are running. To list them, use --all\n`,
+    );
+  else if (run !== true)
+    host.output.error(`To run ${times.length === 1 ? 'it' : `these ${times.length}`} again, add --run\n`);
+  else {
+    const body = { due_times: dueTimes, at_once: Number(atOnce), params: Object.fromEntries(param) };
+    await client.ask({ method: 'POST', path: jobPath(name, '/backfill'), about, body: JSON.stringify(body) });
+    host.output.error(`Started the backfill. To see its progress: carillon jobs backfill ${visible(name)}\n`);
+  }
+}

@@ -1,0 +1,50 @@
+import type { Command } from 'commander';
+import { numberOf, objectIn, textOf, withApi } from '../client/api-client.ts';
+import { nextText } from '../jobs/jobs.ts';
+import { incidentText } from '../problems/incident.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import type { CliHost } from '../program/types.ts';
+import { painter, renderTable, visible } from '../show/table.ts';
+import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
+import { executionColumns, executionRow } from './executions.ts';
+import { showTop } from './top.ts';
+
+export function addStatusCommand(program: Command, host: CliHost): void {
+  const status = program
+    .command('status [job]')
+    .description("Show how a job is doing. Without a job, show the cluster's running, waiting and failed jobs")
+    .usage('[job] [options]');
+  addApiOptions(status).action((job: string | undefined, options: ApiOptions) =>
+    job === undefined ? showTop({ ...options, once: true }, host) : showJob(job, options, host),
+  );
+}
+
+const listedExecutions = 5;
+
+async function showJob(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const about = `job ${visible(name)}`;
+    const answer = await client.ask({ method: 'GET', path: jobPath(name), about });
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const job = objectIn(answer);
+    const executions = await executionsOf(client, name);
+    // The other times are also in UTC.
+    const latest = objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/why?timezone=UTC'), about }));
+    const isActive = executions.some(isRunning);
+    const state = textOf(latest, 'outcome') === 'waiting' ? 'waiting' : textOf(job, 'status') || 'not run yet';
+    const lines = [
+      `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,
+      `Latest run: ${textOf(latest, 'answer')}`,
+      await nextText(client, job),
+      `Runs: ${numberOf(job, 'success_count')} successful, ${numberOf(job, 'error_count')} failed`,
+    ];
+    host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
+    host.output.out(await incidentText(client, job, host));
+    if (executions.length === 0) return;
+    const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs()));
+    host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
+  });
+}

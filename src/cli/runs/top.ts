@@ -1,0 +1,561 @@
+import type { Command } from 'commander';
+import { limits } from '../../common/limits.ts';
+import { toPlainText } from '../../encoding/plain-text.ts';
+import type { AnyExecution, Listed } from '../client/answer-types.ts';
+import {
+  type ApiAnswer,
+  type ApiClient,
+  type ApiRequest,
+  codeOf,
+  memberOf,
+  numberOf,
+  objectIn,
+  objectsIn,
+  objectsOf,
+  refusalOf,
+  textOf,
+  withApi,
+} from '../client/api-client.ts';
+import { streamEvents } from '../client/event-stream.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost, type Screen, type ScreenSize } from '../program/types.ts';
+import {
+  type Column,
+  type Paint,
+  painter,
+  renderTable,
+  type StyleName,
+  shownDuration,
+  shownTime,
+  visible,
+} from '../show/table.ts';
+import { eventText } from './events.ts';
+
+const introducer = '\u001b';
+/** Matches a color sequence or a single character. */
+const pieces = new RegExp(`${introducer}\\[[\\d;]*m|.`, 'gsu');
+const wide = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}]/u;
+const noWidth = /\p{Mn}|\u200b|\u200d/u;
+const plain = `${introducer}[0m`;
+
+/**
+ * Truncates a line to the width of the screen. Color sequences don't count towards the width, and colors are reset at
+ * the end.
+ */
+export function cutLine(line: string, columns: number): string {
+  let cut = '';
+  let width = 0;
+  let isPainted = false;
+  for (const [piece] of line.matchAll(pieces)) {
+    if (piece.length > 1 && piece.startsWith(introducer)) {
+      isPainted = piece !== plain;
+    } else {
+      width += widthOf(piece);
+      if (width > columns) return isPainted ? `${cut}${plain}` : cut;
+    }
+    cut += piece;
+  }
+  return cut;
+}
+
+function widthOf(character: string): number {
+  if (noWidth.test(character)) return 0;
+  return wide.test(character) ? 2 : 1;
+}
+
+/** The data that is displayed at one moment. */
+export interface Frame {
+  readonly api: string;
+  readonly nowMs: number;
+  readonly snapshot: Snapshot;
+  /** Why the data is outdated. Null if it is current. */
+  readonly problem: string | null;
+  /** Lines about recent events, newest first. Null if the server doesn't support events, or hasn't sent any yet. */
+  readonly recent: readonly string[] | null;
+}
+
+/** Maximum number of rows that are shown per section. Further rows are only counted. */
+const maxRows = 500;
+const headLines = 3;
+const keys = 'q quit   s sort   r reverse   ↑ ↓ PgUp PgDn scroll';
+
+const runningColumns: readonly Column[] = [
+  { title: 'JOB' },
+  { title: 'FOR', align: 'right' },
+  { title: 'NODE' },
+  { title: 'ATTEMPT', align: 'right' },
+  { title: 'EXECUTION' },
+  { title: 'WRITES' },
+];
+const waitingColumns: readonly Column[] = [{ title: 'JOB' }, { title: 'DUE' }, { title: 'REASON' }];
+const failingColumns: readonly Column[] = [
+  { title: 'JOB' },
+  { title: 'STATUS' },
+  { title: 'LAST ERROR' },
+  { title: 'ERRORS', align: 'right' },
+];
+
+/** Returns how many lines the screen has between the header and the line with the keys. */
+export const pageLines = ({ rows }: ScreenSize): number => Math.max(1, rows - headLines - 1);
+
+/** Returns a full screen: the header, the visible part of the body, and the keys. No line is wider than the screen. */
+export function screenLines(frame: Frame, view: View, size: ScreenSize, paint: Paint): readonly string[] {
+  const body = bodyLines(frame, view, paint);
+  const page = pageLines(size);
+  const offset = Math.min(view.offset, Math.max(0, body.length - page));
+  const shown = body.slice(offset, offset + page);
+  const rest = body.length - offset - shown.length;
+  const foot = rest > 0 ? `${rest} more below   ${keys}` : keys;
+  return [
+    ...headOf(frame, paint),
+    ...shown,
+    ...Array.from({ length: page - shown.length }, () => ''),
+    paint('dim', foot),
+  ].map((line) => cutLine(line, size.columns));
+}
+
+/** Returns the header and the whole body, for a file or a pipe. */
+export const plainLines = (frame: Frame, view: View, paint: Paint): readonly string[] => [
+  ...headOf(frame, paint),
+  ...bodyLines(frame, view, paint),
+];
+
+function headOf({ api, nowMs, snapshot, problem }: Frame, paint: Paint): readonly string[] {
+  const { leader, jobs, running, waiting, failing } = snapshot;
+  const since = snapshot.leaderlessSince === '' ? '' : ` since ${shownTime(snapshot.leaderlessSince)}`;
+  const leads = leader === null ? paint('red', `no leader${since}`) : `leader ${visible(leader)}`;
+  const count = (number: number, what: string, style: StyleName): string =>
+    number > 0 ? paint(style, `${number} ${what}`) : `${number} ${what}`;
+  const counts = [
+    jobs === 1 ? '1 job' : `${jobs} jobs`,
+    count(running.length, 'running', 'cyan'),
+    ...(waiting === null ? [] : [count(waiting.length, 'waiting', 'yellow')]),
+    count(failing.length, 'failing', 'red'),
+  ];
+  return [
+    `${paint('bold', 'carillon top')}   ${api}   ${leads}   ${shownTime(new Date(nowMs).toISOString())}`,
+    problem === null ? counts.join('   ') : paint('red', visible(problem)),
+    '',
+  ];
+}
+
+/** Returns everything below the header. */
+export function bodyLines({ nowMs, snapshot, recent }: Frame, view: View, paint: Paint): readonly string[] {
+  const { running, waiting, failing } = snapshot;
+  const now = new Date(nowMs).toISOString();
+  const runningRows = sorted(running, view).map(({ job, startedAt, node, attempt, execution, output }) => [
+    { text: job, style: 'cyan' as const },
+    { text: shownDuration(startedAt, now) },
+    { text: node },
+    { text: String(attempt) },
+    { text: execution },
+    { text: output, style: 'dim' as const },
+  ]);
+  const waitingRows = (waiting ?? []).map(({ job, due, reason }) => [
+    { text: job, style: 'yellow' as const },
+    { text: shownTime(due) },
+    { text: reason },
+  ]);
+  const failingRows = failing.map(({ job, status, lastError, errors }) => [
+    { text: job, style: 'red' as const },
+    { text: status },
+    { text: shownTime(lastError) },
+    { text: String(errors) },
+  ]);
+  const order = `sorted by ${view.sort}${view.isReversed ? ', reversed' : ''}`;
+  return [
+    ...section(`Running, ${order}`, runningColumns, runningRows, paint),
+    ...(waiting === null ? [] : section('Waiting', waitingColumns, waitingRows, paint)),
+    ...section('Failing', failingColumns, failingRows, paint),
+    ...(recent === null ? [] : [paint('bold', 'Recent events'), ...(recent.length === 0 ? [nothing] : recent), '']),
+  ];
+}
+
+const nothing = '  nothing';
+
+function section(
+  title: string,
+  columns: readonly Column[],
+  rows: Parameters<typeof renderTable>[1],
+  paint: Paint,
+): readonly string[] {
+  if (rows.length === 0) return [paint('bold', title), nothing, ''];
+  const table = renderTable(columns, rows.slice(0, maxRows), (style, text) =>
+    // Column titles are dimmed instead of bold, so that section titles are more prominent.
+    paint(style === 'bold' ? 'dim' : style, text),
+  );
+  const more = rows.length > maxRows ? [`  and ${rows.length - maxRows} more`] : [];
+  return [
+    paint('bold', title),
+    ...table
+      .trimEnd()
+      .split('\n')
+      .map((line) => `  ${line}`),
+    ...more,
+    '',
+  ];
+}
+
+function sorted(running: readonly RunningRow[], { sort, isReversed }: View): readonly RunningRow[] {
+  const order = (a: RunningRow, b: RunningRow): number => {
+    const byStart = compare(a.startedAt, b.startedAt);
+    if (sort === 'duration') return byStart;
+    return compare(a[sort], b[sort]) || byStart;
+  };
+  const rows = running.toSorted(order);
+  return isReversed ? rows.reverse() : rows;
+}
+
+const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
+
+/** Maximum number of rows that are requested per section. A screen has no space for more. */
+const maxRowsRead = 500;
+/** To find the last line of an output, only this number of characters at its end is searched. */
+const tailCharacters = 500;
+
+/** Throws a `CliError` if the server can't be reached or doesn't respond in time. */
+export async function readSnapshot(client: ApiClient, timeoutMs?: number): Promise<Snapshot> {
+  const request = {
+    method: 'GET',
+    about: 'state of the server',
+    ...(timeoutMs === undefined ? {} : { timeoutMs }),
+  } as const;
+  const page = `_start=0&_end=${maxRowsRead}`;
+  const failing = `_sort=last_error&_order=DESC&${page}`;
+  const [leader, busy, queued, later, unwell, failed, partly, jobs] = await Promise.all([
+    client.send({ ...request, path: 'v1/leader' }),
+    readRunning(client, request),
+    client.send({ ...request, path: `v1/launches?state=queued&${page}` }),
+    client.send({ ...request, path: `v1/executions?state=waiting&${page}` }),
+    readUnwellJobs(client, request),
+    client.ask({ ...request, path: `v1/jobs?status=failed&${failing}` }),
+    client.ask({ ...request, path: `v1/jobs?status=partially_failed&${failing}` }),
+    client.ask({ ...request, path: 'v1/jobs?_start=0&_end=0' }),
+  ]);
+  return {
+    leader: leader.status === 200 ? leaderIn(leader) : null,
+    leaderlessSince: leader.leaderlessSince,
+    jobs: jobs.total,
+    running: objectsIn(busy).map(runningRow),
+    waiting:
+      queued.status === 200
+        ? [...objectsIn(queued).map(waitingRow), ...(later.status === 200 ? objectsIn(later).flatMap(retryRow) : [])]
+        : null,
+    failing: [...objectsIn(failed), ...objectsIn(partly)]
+      .map(failingRow)
+      .filter(({ job }) => unwell === null || unwell.has(job)),
+  };
+}
+
+/**
+ * Returns the names of all jobs that have a problem, or null if the server doesn't list problems. The `status` of a job
+ * can't be used, because it is also `failed` after a user has stopped a run.
+ */
+async function readUnwellJobs(
+  client: ApiClient,
+  request: Omit<ApiRequest<'GET'>, 'path'>,
+): Promise<ReadonlySet<string> | null> {
+  const names = new Set<string>();
+  for (let start = 0; start < maxRowsRead; start += limits.listedProblems) {
+    const answer = await client.send({ ...request, path: `v1/problems?_start=${start}` });
+    if (answer.status !== 200) return null;
+    const problems = objectsOf(objectIn(answer), 'problems');
+    for (const problem of problems) names.add(textOf(problem, 'job'));
+    // A page contains this number of jobs for each kind of problem.
+    if (problems.length < limits.listedProblems) break;
+  }
+  return names;
+}
+
+/**
+ * Returns the running executions. They are requested from the leader, because only the leader knows their latest
+ * output. If there is no leader, any server can list them.
+ */
+async function readRunning(
+  client: ApiClient,
+  request: Omit<ApiRequest<'GET'>, 'path'>,
+): Promise<ApiAnswer<readonly AnyExecution[]>> {
+  const busy = await client.send({ ...request, path: 'v1/busy' });
+  if (busy.status < 300) return busy;
+  if (codeOf(busy) !== 'no_leader') throw refusalOf(busy, 'state of the server');
+  return await client.ask({ ...request, path: `v1/executions?state=running&_start=0&_end=${maxRowsRead}` });
+}
+
+const leaderIn = (answer: ApiAnswer): string | null => textOf(objectIn(answer), 'Name') || null;
+
+const runningRow = (execution: AnyExecution): RunningRow => ({
+  job: textOf(execution, 'job_name'),
+  execution: textOf(execution, 'id'),
+  node: textOf(execution, 'node_name'),
+  attempt: numberOf(execution, 'attempt'),
+  startedAt: textOf(execution, 'started_at'),
+  output: lastLine(textOf(execution, 'output')),
+});
+
+const lastLine = (output: string): string =>
+  toPlainText(output.slice(-tailCharacters)).trimEnd().split('\n').at(-1) ?? '';
+
+const waitingRow = (launch: Listed<'GET /v1/launches'>): WaitingRow => ({
+  job: textOf(launch, 'job'),
+  due: textOf(launch, 'scheduled_at'),
+  reason: textOf(launch, 'reason'),
+});
+
+/** Returns a row if the execution waits for its retry. The other waiting executions are in the list of launches. */
+const retryRow = (execution: Listed<'GET /v1/executions'>): readonly WaitingRow[] =>
+  memberOf(execution, 'attempts') === undefined
+    ? []
+    : [
+        {
+          job: textOf(execution, 'job_name'),
+          due: textOf(execution, 'scheduled_at'),
+          reason: textOf(execution, 'reason'),
+        },
+      ];
+
+const failingRow = (job: Listed<'GET /v1/jobs'>): FailingRow => ({
+  job: textOf(job, 'name'),
+  status: textOf(job, 'status'),
+  lastError: textOf(job, 'last_error'),
+  errors: numberOf(job, 'error_count'),
+});
+
+/** The data as JSON (docs/cli.md), with the keys of the API. */
+export const snapshotJson = ({ leader, jobs, running, waiting, failing }: Snapshot): string =>
+  JSON.stringify({
+    leader,
+    jobs,
+    running: running.map(({ job, execution, node, attempt, startedAt, output }) => ({
+      job,
+      execution,
+      node,
+      attempt,
+      started_at: startedAt,
+      output,
+    })),
+    waiting: waiting?.map(({ job, due, reason }) => ({ job, scheduled_at: due, reason })) ?? null,
+    failing: failing.map(({ job, status, lastError, errors }) => ({
+      job,
+      status,
+      last_error: lastError,
+      error_count: errors,
+    })),
+  });
+
+/** A running execution. */
+export interface RunningRow {
+  readonly job: string;
+  readonly execution: string;
+  readonly node: string;
+  readonly attempt: number;
+  readonly startedAt: string;
+  /** The last line of the execution's output. */
+  readonly output: string;
+}
+
+/** A launch that is waiting for capacity, or for a retry. */
+interface WaitingRow {
+  readonly job: string;
+  readonly due: string;
+  readonly reason: string;
+}
+
+/** A job whose last run failed, apart from runs that a user has stopped. */
+interface FailingRow {
+  readonly job: string;
+  readonly status: string;
+  readonly lastError: string;
+  readonly errors: number;
+}
+
+/** The state of the cluster, as reported by one server. */
+interface Snapshot {
+  /** Name of the leader. Null if there is none. */
+  readonly leader: string | null;
+  /** When the cluster lost its leader. Empty if there is a leader, or if the server doesn't report this. */
+  readonly leaderlessSince: string;
+  readonly jobs: number;
+  readonly running: readonly RunningRow[];
+  /** The runs that wait for capacity or for a retry. Null if the server doesn't report them. */
+  readonly waiting: readonly WaitingRow[] | null;
+  readonly failing: readonly FailingRow[];
+}
+
+const sorts = ['duration', 'job', 'node'] as const;
+type Sort = (typeof sorts)[number];
+
+/** How the data is displayed, which the user can change with keys. */
+export interface View {
+  readonly sort: Sort;
+  readonly isReversed: boolean;
+  /** First visible line of the body. */
+  readonly offset: number;
+  readonly isOver: boolean;
+}
+
+export const firstView: View = { sort: 'duration', isReversed: false, offset: 0, isOver: false };
+
+const up = '\u001b[A';
+const down = '\u001b[B';
+const pageUp = '\u001b[5~';
+const pageDown = '\u001b[6~';
+const home = '\u001b[H';
+const interrupt = '\u0003';
+
+/**
+ * Returns the new view after a key was pressed. `pageLines`: number of lines of the body that fit on the screen.
+ * `bodyLines`: total number of lines of the body.
+ */
+export function afterKey(
+  view: View,
+  key: string,
+  { pageLines, bodyLines }: { readonly pageLines: number; readonly bodyLines: number },
+): View {
+  const scrolled = (lines: number): View => {
+    const last = Math.max(0, bodyLines - pageLines);
+    return { ...view, offset: Math.min(last, Math.max(0, view.offset + lines)) };
+  };
+  switch (key) {
+    case 'q':
+    case interrupt:
+      return { ...view, isOver: true };
+    case 's':
+      return { ...view, sort: sorts[(sorts.indexOf(view.sort) + 1) % sorts.length] ?? 'duration' };
+    case 'r':
+      return { ...view, isReversed: !view.isReversed };
+    case up:
+    case 'k':
+      return scrolled(-1);
+    case down:
+    case 'j':
+      return scrolled(1);
+    case pageUp:
+      return scrolled(-pageLines);
+    case pageDown:
+    case ' ':
+      return scrolled(pageLines);
+    case home:
+    case 'g':
+      return { ...view, offset: 0 };
+    default:
+      return view;
+  }
+}
+
+interface TopOptions extends ApiOptions {
+  readonly once?: true;
+}
+
+const refreshMs = 1_000;
+/** If the server doesn't respond within this time, in ms, the display is marked as outdated. */
+const answerTimeoutMs = 5_000;
+const maxRecent = 100;
+
+export function addTopCommand(program: Command, host: CliHost): void {
+  const top = program
+    .command('top')
+    .description('Show running, waiting and failed jobs, updated live, until q is pressed')
+    .option('--once', 'Print once and exit, as without a terminal');
+  addApiOptions(top).action((options: TopOptions) => showTop(options, host));
+}
+
+export async function showTop({ api, json, once }: TopOptions, host: CliHost): Promise<void> {
+  const { openScreen } = host.terminal;
+  await withApi(api, host, async (client) => {
+    const snapshot = await readSnapshot(client);
+    if (json) host.output.out(`${snapshotJson(snapshot)}\n`);
+    else if (once || openScreen === null) {
+      const frame = { api: client.url.href, nowMs: host.clock.nowMs(), snapshot, problem: null, recent: null };
+      host.output.out(`${plainLines(frame, firstView, painter(host)).join('\n').trimEnd()}\n`);
+    } else await new Top(client, host, snapshot).run(openScreen());
+  });
+}
+
+/** The live display, which is updated every second and after each key. */
+class Top {
+  readonly #client: ApiClient;
+  readonly #host: CliHost;
+  readonly #paint: Paint;
+  readonly #over = new AbortController();
+  #snapshot: Snapshot;
+  #view: View = firstView;
+  #problem: string | null = null;
+  #recent: string[] | null = null;
+
+  constructor(client: ApiClient, host: CliHost, snapshot: Snapshot) {
+    this.#client = client;
+    this.#host = host;
+    this.#paint = painter(host);
+    this.#snapshot = snapshot;
+  }
+
+  async run(screen: Screen): Promise<void> {
+    const { signal } = this.#over;
+    const left = new Promise<void>((resume) => signal.addEventListener('abort', () => resume(), { once: true }));
+    screen.onKey((key) => this.#press(key, screen));
+    screen.onResize(() => this.#draw(screen));
+    const release = this.#host.terminal.onInterrupt(() => this.#over.abort());
+    const events = this.#hear(signal);
+    try {
+      while (!signal.aborted) {
+        this.#draw(screen);
+        await this.#host.clock.pause(refreshMs, signal);
+        // If the user quits during a request, the command ends without waiting for the response.
+        if (!signal.aborted) await Promise.race([this.#refresh(), left]);
+      }
+      await events;
+    } finally {
+      this.#over.abort();
+      release();
+      screen.close();
+    }
+  }
+
+  /** Updates the data. If the server doesn't respond, the old data remains visible, with a notice. */
+  async #refresh(): Promise<void> {
+    try {
+      this.#snapshot = await readSnapshot(this.#client, answerTimeoutMs);
+      this.#problem = null;
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      this.#problem = error.message;
+    }
+  }
+
+  /** Receives events for the last section of the display. The section is only shown if the server supports events. */
+  async #hear(signal: AbortSignal): Promise<void> {
+    try {
+      const query = new URLSearchParams({ topics: 'launch,execution,leader,member' });
+      for await (const news of streamEvents(this.#client, query, this.#host, signal)) {
+        if (news.type !== 'message') continue;
+        this.#recent ??= [];
+        if ('topic' in news.message) this.#recent.unshift(`  ${eventText(news.message, this.#paint).trimEnd()}`);
+        this.#recent.splice(maxRecent);
+      }
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      this.#recent = null;
+    }
+  }
+
+  #press(key: string, screen: Screen): void {
+    const body = bodyLines(this.#frame(), this.#view, this.#paint);
+    this.#view = afterKey(this.#view, key, { pageLines: pageLines(screen.size()), bodyLines: body.length });
+    if (this.#view.isOver) this.#over.abort();
+    else this.#draw(screen);
+  }
+
+  #frame(): Frame {
+    return {
+      api: this.#client.url.href,
+      nowMs: this.#host.clock.nowMs(),
+      snapshot: this.#snapshot,
+      problem: this.#problem,
+      recent: this.#recent,
+    };
+  }
+
+  #draw(screen: Screen): void {
+    screen.draw(screenLines(this.#frame(), this.#view, screen.size(), this.#paint));
+  }
+}

@@ -1,0 +1,51 @@
+import type { Command } from 'commander';
+import type { Answer } from '../client/answer-types.ts';
+import { objectIn, objectsOf, textOf, withApi } from '../client/api-client.ts';
+import { incidentText } from '../problems/incident.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import type { CliHost } from '../program/types.ts';
+import { type Column, painter, renderTable, shownTime, visible } from '../show/table.ts';
+import { jobPath } from './execution-requests.ts';
+
+const columns: readonly Column[] = [{ title: 'WHEN' }, { title: 'WHAT' }, { title: 'DETAILS' }];
+
+export function addWhyCommand(program: Command, host: CliHost): void {
+  const why = program
+    .command('why <job> [time]')
+    .description("Explain why a job ran or didn't run at a certain time, by default its latest due time")
+    .usage('<job> [time] [options]')
+    .addHelpText(
+      'after',
+      "\nTimes: a full time such as 2026-12-24T03:00:00Z or, in the job's time zone, 03:00,\n'yesterday 03:00' or '2026-12-24 03:00'",
+    );
+  addApiOptions(why).action((job: string, time: string | undefined, options: ApiOptions) =>
+    explain(job, time, options, host),
+  );
+}
+
+async function explain(job: string, time: string | undefined, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  const query = new URLSearchParams(time === undefined ? {} : { at: time });
+  await withApi(api, host, async (client) => {
+    const path = `${jobPath(job, '/why')}?${query}` as const;
+    const answer = await client.ask({ method: 'GET', path, about: `job ${visible(job)}` });
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const explanation = objectIn(answer);
+    const asked = `${visible(job)}, ${shownTime(textOf(explanation, 'at'))}`;
+    // Servers of older releases don't send `detail`.
+    const sentences = [textOf(explanation, 'answer'), textOf(explanation, 'detail')].filter((text) => text !== '');
+    host.output.out(`${asked}\n${sentences.map((text) => `${visible(text)}.`).join('\n')}\n\n`);
+    host.output.out(renderTable(columns, objectsOf(explanation, 'facts').map(factRow), painter(host)));
+    if (time !== undefined) return;
+    const current = await client.send({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
+    if (current.status === 200) host.output.out(await incidentText(client, objectIn(current), host));
+  });
+}
+
+const factRow = (fact: Answer<'GET /v1/jobs/{job}/why'>['facts'][number]) => [
+  { text: shownTime(textOf(fact, 'at')) },
+  { text: textOf(fact, 'kind').replaceAll('_', ' ') },
+  { text: textOf(fact, 'text') },
+];

@@ -1,0 +1,112 @@
+import type { Command } from 'commander';
+import { limits } from '../../common/limits.ts';
+import type { Listed } from '../client/answer-types.ts';
+import { listOf, numberOf, objectIn, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost } from '../program/types.ts';
+import { type Column, painter, renderTable, visible } from '../show/table.ts';
+
+const columns: readonly Column[] = [
+  { title: 'SECRET' },
+  { title: 'CHANGED' },
+  { title: 'JOBS', align: 'right' },
+  { title: 'USED BY' },
+];
+
+export function addSecretsCommand(program: Command, host: CliHost): void {
+  const secrets = program.command('secrets').description('Manage encrypted passwords and keys for jobs');
+  addApiOptions(
+    secrets
+      .command('list')
+      .description('List the secrets and the jobs that use them, without values')
+      .usage('[options]'),
+  ).action((options: ApiOptions) => listSecrets(options, host));
+  addApiOptions(
+    secrets
+      .command('set <secret>')
+      .description('Set a secret from standard input; a line break at its end is removed')
+      .usage('<secret> [options]'),
+  ).action((name: string, options: ApiOptions) => setSecret(name, options, host));
+  addApiOptions(
+    secrets.command('remove <secret>').description('Delete a secret that no job uses').usage('<secret> [options]'),
+  ).action((name: string, options: ApiOptions) => removeSecret(name, options, host));
+  addApiOptions(
+    secrets
+      .command('rekey')
+      .description(
+        'Encrypt all secrets with the first key in --secrets-key-file, so that the other keys can be deleted',
+      )
+      .usage('[options]'),
+  ).action((options: ApiOptions) => rekeySecrets(options, host));
+}
+
+async function listSecrets({ api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'GET', path: 'v1/secrets', about: 'the secrets' });
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const secrets = objectsIn(answer);
+    host.output.out(renderTable(columns, secrets.map(rowOf), painter(host)));
+    for (const secret of secrets) {
+      const without = listOf(secret, 'servers_without_key').map(visible).join(', ');
+      if (without === '') continue;
+      const key = visible(textOf(secret, 'key'));
+      host.output.error(
+        `${without} can't decrypt ${visible(textOf(secret, 'name'))}: the key ${key} is missing from --secrets-key-file\n`,
+      );
+    }
+  });
+}
+
+function rowOf(secret: Listed<'GET /v1/secrets'>): { readonly text: string }[] {
+  const changed = textOf(secret, 'changed_at').replace(/\.\d+/, '');
+  const users = listOf(secret, 'used_by');
+  const count = numberOf(secret, 'jobs');
+  const more = count > users.length ? ', …' : '';
+  return [textOf(secret, 'name'), changed, String(count), users.join(', ') + more].map((text) => ({ text }));
+}
+
+async function setSecret(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  const value = await readValue(name, host);
+  await withApi(api, host, async (client) => {
+    const path = `v1/secrets/${encodeURIComponent(name)}`;
+    const body = JSON.stringify({ value });
+    const answer = await client.ask({ method: 'PUT', path, body, about: `the secret ${name}` });
+    host.output.out(json ? `${answer.text}\n` : `Set the secret ${visible(name)}; jobs use it from their next run\n`);
+  });
+}
+
+async function readValue(name: string, { terminal, input }: CliHost): Promise<string> {
+  if (terminal.ask !== null) {
+    const value = await terminal.ask(`Value of ${name} (hidden): `, 'hidden');
+    if (!value.includes('\n')) return value;
+    const command = `carillon secrets set ${visible(name)} < FILE`;
+    throw new CliError(`the value has several lines, but the prompt only accepts one. Read it from a file: ${command}`);
+  }
+  const bytes = await input.readAll(limits.secretBytes + 2);
+  if (bytes === null) throw new CliError(`the value of a secret can have at most ${limits.secretBytes} bytes`);
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes).replace(/\r?\n$/, '');
+  } catch {
+    throw new CliError('the value of a secret must be text in UTF-8: encode binary values, for example with base64');
+  }
+}
+
+async function removeSecret(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const path = `v1/secrets/${encodeURIComponent(name)}`;
+    const answer = await client.ask({ method: 'DELETE', path, about: `the secret ${name}` });
+    host.output.out(json ? `${answer.text}\n` : `Deleted the secret ${visible(name)}\n`);
+  });
+}
+
+async function rekeySecrets({ api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'POST', path: 'v1/secrets/rekey', about: 'the secrets' });
+    const report = objectIn(answer);
+    const done = `Encrypted ${numberOf(report, 'rekeyed')} secrets again. All secrets now use the key ${visible(textOf(report, 'key'))}`;
+    host.output.out(json ? `${answer.text}\n` : `${done}\n`);
+  });
+}

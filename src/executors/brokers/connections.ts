@@ -1,0 +1,114 @@
+import { limits } from '../../common/limits.ts';
+
+export interface ConnectionKind<Settings, Connection> {
+  /** Opens a connection. `lost` must be called if the connection ends without a call of `close`. */
+  open(settings: Settings, lost: () => void): Promise<Connection>;
+  close(connection: Connection): Promise<void>;
+}
+
+interface PooledConnection<Connection> {
+  readonly connection: Promise<Connection>;
+  users: number;
+  isLost: boolean;
+  idle: NodeJS.Timeout | null;
+}
+
+/**
+ * A pool of connections to message brokers and other servers. Executions with the same settings share a connection. A
+ * connection is closed when it has been idle for some time. If it fails, new executions no longer use it.
+ */
+export class Connections<Settings, Connection> {
+  readonly #kind: ConnectionKind<Settings, Connection>;
+  /** The open connections. The least recently used one comes first. */
+  readonly #pool = new Map<string, PooledConnection<Connection>>();
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(kind: ConnectionKind<Settings, Connection>) {
+    this.#kind = kind;
+  }
+
+  /** Calls `work` with a connection. Rejects as soon as `signal` is aborted. */
+  async use<Result>(
+    settings: Settings,
+    signal: AbortSignal,
+    work: (connection: Connection) => Promise<Result>,
+  ): Promise<Result> {
+    const key = JSON.stringify(settings);
+    const kept = await this.#take(key, settings);
+    try {
+      const worked = kept.connection.then((connection) => {
+        // The execution may have been stopped while the connection was being opened. Nothing must be sent in this case.
+        signal.throwIfAborted();
+        return work(connection);
+      });
+      return await Promise.race([worked, rejectionBy(signal)]);
+    } catch (error) {
+      this.#retire(key, kept);
+      throw error;
+    } finally {
+      this.#release(key, kept);
+    }
+  }
+
+  async #take(key: string, settings: Settings): Promise<PooledConnection<Connection>> {
+    for (;;) {
+      const found = this.#pool.get(key);
+      if (found !== undefined) {
+        this.#pool.delete(key);
+        return this.#reserve(key, found);
+      }
+      if (this.#hasCapacity()) return this.#reserve(key, this.#open(key, settings));
+      await new Promise<void>((released) => this.#waiting.push(released));
+    }
+  }
+
+  #reserve(key: string, kept: PooledConnection<Connection>): PooledConnection<Connection> {
+    this.#pool.set(key, kept);
+    if (kept.idle !== null) clearTimeout(kept.idle);
+    kept.idle = null;
+    kept.users += 1;
+    return kept;
+  }
+
+  #open(key: string, settings: Settings): PooledConnection<Connection> {
+    const connection = this.#kind.open(settings, () => this.#retire(key, kept));
+    const kept: PooledConnection<Connection> = { connection, users: 0, isLost: false, idle: null };
+    return kept;
+  }
+
+  #hasCapacity(): boolean {
+    if (this.#pool.size < limits.maxConnectionsPerClientKind) return true;
+    const idle = [...this.#pool].find(([, { users }]) => users === 0);
+    if (idle === undefined) return false;
+    this.#retire(...idle);
+    return true;
+  }
+
+  #release(key: string, kept: PooledConnection<Connection>): void {
+    kept.users -= 1;
+    if (kept.users === 0 && kept.isLost) this.#close(kept);
+    else if (kept.users === 0)
+      kept.idle = setTimeout(() => this.#retire(key, kept), limits.clientConnectionIdleTimeoutMs).unref();
+    this.#waiting.shift()?.();
+  }
+
+  /** No longer uses the connection for new executions, and closes it when the current executions have ended. */
+  #retire(key: string, kept: PooledConnection<Connection>): void {
+    if (kept.isLost) return;
+    kept.isLost = true;
+    if (kept.idle !== null) clearTimeout(kept.idle);
+    if (this.#pool.get(key) === kept) this.#pool.delete(key);
+    if (kept.users === 0) this.#close(kept);
+  }
+
+  #close({ connection }: PooledConnection<Connection>): void {
+    // The error is ignored: the connection could not be opened, or is already closed.
+    connection.then((open) => this.#kind.close(open)).catch(() => undefined);
+  }
+}
+
+const rejectionBy = (signal: AbortSignal): Promise<never> =>
+  new Promise((_resolve, reject) => {
+    if (signal.aborted) reject(signal.reason);
+    else signal.addEventListener('abort', () => reject(signal.reason), { once: true });
+  });

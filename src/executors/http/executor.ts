@@ -1,0 +1,336 @@
+import { RE2JS, RE2JSSyntaxException } from 're2js';
+import { limits } from '../../common/limits.ts';
+import { joinTail, TailBuffer } from '../../common/tail-buffer.ts';
+import { sortedKeys } from '../../encoding/bytes.ts';
+import { quoteAsGo } from '../../encoding/go-text.ts';
+import { HttpClients, type PemFiles } from '../../http/client.ts';
+import {
+  BodyBroken,
+  describeNetworkError,
+  ExchangeError,
+  exchange,
+  failure,
+  Interruption,
+  isUnreadable,
+  type ResponseHead,
+} from '../../http/exchange.ts';
+import { formatGoUrl, parseGoUrl } from '../../http/go-url.ts';
+import { type HttpRequest, httpRequest, isToken, parseHeaders } from '../../http/request.ts';
+import { FileWork } from '../../platform/file-work.ts';
+import { systemTimers } from '../../platform/timers.ts';
+import type {
+  ExecutionEvents,
+  ExecutionHandle,
+  ExecutionRequest,
+  ExecutionResult,
+  Executor,
+} from '../../state/jobs/executors.ts';
+import { encodeText } from '../../state/outputs/outputs.ts';
+import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
+import type { Measurements } from '../../state/runs/execution-result.ts';
+import { JobSecrets } from '../../state/secrets/job-secrets.ts';
+import { requestText, responseText } from './http-text.ts';
+
+/** Thrown if the job has failed. Its message becomes the first line of the output, and is the same as in Dkron. */
+class RunFailed extends Error {
+  override readonly name = 'RunFailed';
+}
+
+interface PreparedRequest {
+  readonly request: HttpRequest;
+  /** A line for the output that warns about invalid headers. Empty if all are valid. */
+  readonly warning: string;
+  /** Start line and headers of the request, without secrets. */
+  readonly text: string;
+}
+
+type Config = Readonly<Record<string, string>>;
+
+/**
+ * A cache of prepared requests. Jobs run repeatedly, and preparing a request takes as long as sending it. If there are
+ * more than `limits.httpRequests`, the oldest one is removed.
+ */
+export class PreparedRequestCache {
+  readonly userAgent: string;
+  readonly #known = new Map<string, PreparedRequest>();
+
+  constructor(userAgent: string) {
+    this.userAgent = userAgent;
+  }
+
+  get size(): number {
+    return this.#known.size;
+  }
+
+  /** Returns the request for a job's settings. Throws `RunFailed` if they are invalid. */
+  of(config: Config): PreparedRequest {
+    const { url = '', method = '', headers = '', body = '' } = config;
+    const length = url.length + method.length + headers.length + body.length;
+    if (length > limits.httpRequestChars) return this.#prepare(config);
+    // The key contains the lengths of the settings, so that different settings never get the same key.
+    const key = `${method.length},${url.length},${headers.length} ${method}${url}${headers}${body}`;
+    const known = this.#known.get(key);
+    if (known !== undefined) return known;
+    const prepared = this.#prepare(config);
+    for (const oldest of this.#known.keys()) {
+      if (this.#known.size < limits.httpRequests) break;
+      this.#known.delete(oldest);
+    }
+    this.#known.set(key, prepared);
+    return prepared;
+  }
+
+  /** Validates the settings like Dkron and Go's http.NewRequest, in the same order. */
+  #prepare(config: Config): PreparedRequest {
+    const { url = '', method = '', headers = '', body = '' } = config;
+    if (url === '') throw new RunFailed('url is empty');
+    if (method === '') throw new RunFailed('method is empty');
+    if (!isToken(method)) throw new RunFailed(`net/http: invalid method ${quoteAsGo(method)}`);
+    const parsedUrl = parseGoUrl(url);
+    if (!parsedUrl.ok) throw new RunFailed(parsedUrl.message);
+    const parsedHeaders = parseHeaders(headers);
+    if (!parsedHeaders.ok) throw new RunFailed(parsedHeaders.message);
+    // The method is converted to upper case, because many servers accept `POST`, but not `post`.
+    const parts = {
+      method: method.toUpperCase(),
+      url: parsedUrl.url,
+      headers: parsedHeaders.headers,
+      body: Buffer.from(body),
+    };
+    const request = httpRequest(parts, this.userAgent);
+    const text = request.wire.unsendableReason === null ? this.#textOf(request, config) : '';
+    return { request, warning: parsedHeaders.warning, text };
+  }
+
+  /** Describes the request without the secrets in its settings. */
+  #textOf(request: HttpRequest, config: Config): string {
+    const shown = secrets.hideConfig('executors', 'http', config) ?? config;
+    if (shown === config) return requestText(request);
+    const url = parseGoUrl(shown.url ?? '');
+    const headers = parseHeaders(shown.headers ?? '');
+    const { method, body } = request;
+    const parts = {
+      method,
+      body,
+      url: url.ok ? url.url : request.url,
+      headers: headers.ok ? headers.headers : new Map<string, string>(),
+    };
+    const hidden = httpRequest(parts, this.userAgent);
+    return requestText(url.ok ? hidden : { ...hidden, wire: { ...hidden.wire, path: '' } });
+  }
+}
+
+type RunConfig = Readonly<Record<string, string>>;
+
+const noFiles: PemFiles = new Map();
+/** Hides secrets in the output of a job, because every user may read it. */
+const secrets = new JobSecrets();
+
+/** One execution of an HTTP job. Thousands of them may wait for a connection, so each consists of few objects. */
+class HttpRun {
+  readonly #config: RunConfig;
+  readonly #clients: HttpClients;
+  readonly #requests: PreparedRequestCache;
+  readonly #interruption = new Interruption();
+  /** Lines in the output before the response body: the job's settings (if `debug` is set) and warnings. */
+  #preamble = '';
+  /** The response body. Null if there is none. Incomplete bodies are dropped, as in Dkron. */
+  #body: TailBuffer | null = null;
+  #endedBy: 'timeout' | 'stop' | null = null;
+  /** The response, or null if there was none. */
+  #response: ResponseHead | null = null;
+  /** Start line and headers of the request. Empty if it could not be sent. */
+  #requestText = '';
+
+  constructor(config: RunConfig, clients: HttpClients, requests: PreparedRequestCache) {
+    this.#config = config;
+    this.#clients = clients;
+    this.#requests = requests;
+  }
+
+  /** Aborts the request. The result says that it was stopped. */
+  stop(): void {
+    this.#end('stop');
+  }
+
+  /** Runs the request. May only be called once. Never rejects, because every failure becomes a failed result. */
+  async result(outputLimitBytes: number): Promise<ExecutionResult> {
+    try {
+      const request = this.#prepare();
+      const files = this.#clients.has(this.#config) ? noFiles : await this.#readFiles(request);
+      const { client, release, warnings } = this.#clients.lease(this.#config, files);
+      this.#preamble += warnings.join('');
+      const timer = client.timeoutMs === null ? null : setTimeout(() => this.#end('timeout'), client.timeoutMs);
+      const body = new TailBuffer(this.#bodyLimitBytes(outputLimitBytes));
+      try {
+        this.#response = await exchange(request, {
+          dispatcher: client.agent,
+          userAgent: this.#requests.userAgent,
+          interruption: this.#interruption,
+          body,
+          methodChanged: ({ status: of, from, to, url }) => {
+            this.#preamble += `Redirected with status ${of}: ${from} became ${to} ${url}, without the body\n`;
+          },
+        });
+      } finally {
+        if (timer !== null) clearTimeout(timer);
+        release();
+      }
+      this.#body = body;
+      this.#judge(this.#response.status);
+      return this.#resultOf('', false, outputLimitBytes);
+    } catch (thrown) {
+      const error = thrown instanceof BodyBroken ? this.#describeBroken(thrown) : thrown;
+      const text = error instanceof Error ? error.message : String(error);
+      return this.#resultOf(text, error instanceof ExchangeError && error.isAnswered, outputLimitBytes);
+    }
+  }
+
+  #resultOf(error: string, isFinal: boolean, outputLimitBytes: number): ExecutionResult {
+    const preamble = encodeText(this.#preamble);
+    const { totalBytes = 0 } = this.#body ?? {};
+    const output = joinTail(this.#body === null ? [preamble] : [preamble, this.#body.bytes()], outputLimitBytes);
+    const response = this.#response;
+    return {
+      success: error === '',
+      error,
+      output,
+      droppedBytes: preamble.length + totalBytes - output.length,
+      ...(response === null ? {} : { values: { [STATUS_VALUE]: String(response.status) } }),
+      ...(isFinal ? { isFinal } : {}),
+      ...(this.#requestText === '' ? {} : { measured: this.#measured(totalBytes) }),
+    };
+  }
+
+  #measured(responseBytes: number): Measurements {
+    if (this.#response === null) return { exchange: this.#requestText };
+    return { exchange: this.#requestText + responseText(this.#response), responseBytes };
+  }
+
+  #prepare(): HttpRequest {
+    const config = this.#config;
+    if ((config.debug ?? '') !== '')
+      this.#preamble += `Config: ${formatConfig(secrets.hideConfig('executors', 'http', config) ?? {})}\n`;
+    const { request, warning, text } = this.#requests.of(config);
+    this.#requestText = text;
+    this.#preamble += warning;
+    return request;
+  }
+
+  #bodyLimitBytes(outputLimitBytes: number): number {
+    const isMatched = (this.#config.expectBody ?? '') !== '';
+    return isMatched ? Math.max(outputLimitBytes, limits.httpMatchedBytes) : outputLimitBytes;
+  }
+
+  #describeBroken({ cause }: BodyBroken): Error {
+    if (this.#endedBy !== null) return new RunFailed(this.#describeEnd(bodyTimeout));
+    return new ExchangeError(describeBodyError(cause), isUnreadable(cause));
+  }
+
+  /**
+   * Reads the certificate files. If they are on a network drive that is down, this can take very long. So a stop
+   * request or timeout doesn't wait for it.
+   */
+  #readFiles({ method, url }: HttpRequest): Promise<PemFiles> {
+    return new Promise((resolve, reject) => {
+      const stop = (): void => reject(failure(method, formatGoUrl(url, true), this.#describeEnd('')));
+      if (this.#endedBy === null) this.#interruption.watch({ fail: stop });
+      else stop();
+      this.#clients.readFiles(this.#config).then(resolve, reject);
+    });
+  }
+
+  #judge(status: number): void {
+    const { expectCode = '', expectBody = '' } = this.#config;
+    if (expectCode !== '' && !isExpected(expectCode, status)) {
+      throw new RunFailed('received response code does not match the expected code');
+    }
+    if (expectBody !== '' && !matchesAnywhere(expectBody, this.#body?.bytes() ?? new Uint8Array(0))) {
+      throw new RunFailed('received response body did not match the expected body');
+    }
+  }
+
+  #end(by: 'timeout' | 'stop'): void {
+    if (this.#endedBy !== null) return;
+    this.#endedBy = by;
+    this.#interruption.interrupt(this.#describeEnd(' (Client.Timeout exceeded while awaiting headers)'));
+  }
+
+  #describeEnd(ofTimeout: string): string {
+    return this.#endedBy === 'timeout' ? `context deadline exceeded${ofTimeout}` : 'context canceled';
+  }
+}
+
+/** Accepts lists such as `200,204`, and classes such as `2xx`. Spaces are ignored, as in Dkron. */
+const isExpected = (expectCode: string, status: number): boolean =>
+  `${expectCode},`.includes(`${status},`) ||
+  expectCode.split(',').some((item) => item.trim().toLowerCase() === `${String(status).slice(0, 1)}xx`);
+
+const bodyTimeout = ' (Client.Timeout or context cancellation while reading body)';
+
+/**
+ * If the connection was closed in the middle of the body, returns the special error message that Go has for this case.
+ */
+function describeBodyError(error: unknown): string {
+  const text = describeNetworkError(error);
+  return text === 'EOF' || text === 'terminated' ? 'unexpected EOF' : text;
+}
+
+/** Searches with a regular expression in Go's syntax (RE2). As in Dkron, an invalid expression never matches. */
+function matchesAnywhere(pattern: string, body: Uint8Array): boolean {
+  try {
+    return RE2JS.compile(pattern).test(new TextDecoder('utf-8', { ignoreBOM: true }).decode(body));
+  } catch (error) {
+    if (error instanceof RE2JSSyntaxException) return false;
+    throw error;
+  }
+}
+
+/** Formats a map like `%#v` in Go. */
+function formatConfig(config: RunConfig): string {
+  const keys = sortedKeys(config);
+  return `map[string]string{${keys.map((key) => `${quoteAsGo(key)}:${quoteAsGo(config[key] ?? '')}`).join(', ')}}`;
+}
+
+interface HttpExecutorOptions {
+  /** Sent as `User-Agent: Carillon/<version>` unless the job sets this header. */
+  readonly version: string;
+  /** Reads the certificate files. Can be shared with other executors on the same thread. */
+  readonly files?: FileWork;
+}
+
+/**
+ * Runs jobs that send an HTTP request, with the same settings, results and messages as Dkron's `http` executor (see
+ * docs/executors.md). As in Dkron, there is no output until the request has ended.
+ */
+export function createHttpExecutor(options: HttpExecutorOptions): Executor {
+  return new HttpExecutor(`Carillon/${options.version}`, options.files ?? new FileWork(systemTimers));
+}
+
+class HttpExecutor implements Executor {
+  readonly #requests: PreparedRequestCache;
+  readonly #clients: HttpClients;
+  readonly #running = new Map<HttpRun, Promise<void>>();
+
+  constructor(userAgent: string, files: FileWork) {
+    this.#clients = new HttpClients(files);
+    this.#requests = new PreparedRequestCache(userAgent);
+  }
+
+  start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+    const run = new HttpRun(request.config, this.#clients, this.#requests);
+    const ended = run.result(request.outputLimitBytes).then((result) => {
+      this.#running.delete(run);
+      events.ended(result);
+    });
+    this.#running.set(run, ended);
+    return run;
+  }
+
+  close(done: () => void): void {
+    for (const run of this.#running.keys()) run.stop();
+    void Promise.all(this.#running.values())
+      .then(() => this.#clients.close())
+      .then(done);
+  }
+}

@@ -1,0 +1,101 @@
+import { userInfo } from 'node:os';
+import type { ExecutionRequest } from '../../state/jobs/executors.ts';
+import { createParamVariables } from '../../state/jobs/params.ts';
+import { createParentVariables } from '../../state/runs/chains/after.ts';
+
+/**
+ * The environment variables that jobs inherit from the agent's process. All other variables are removed, because they
+ * may contain secrets. This list is documented in docs/executors.md.
+ */
+const inheritedNames =
+  /^(?:PATH|HOME|LANG|LANGUAGE|LC_[A-Z]+|TZ|USER|LOGNAME|SHELL|TMPDIR|SystemRoot|SystemDrive|ComSpec|PATHEXT|WINDIR|TEMP|TMP|USERPROFILE|USERNAME)$/i;
+
+/**
+ * Returns the environment variables that jobs inherit from the agent. As with cron, `HOME`, `LOGNAME` and `USER` are
+ * always set.
+ */
+export function inheritedEnvironment(own: Readonly<Record<string, string | undefined>>): ReadonlyMap<string, string> {
+  const inherited = new Map<string, string>();
+  for (const [name, value] of Object.entries(own)) {
+    if (value !== undefined && inheritedNames.test(name)) inherited.set(name, value);
+  }
+  const isComplete = process.platform === 'win32' || userVariables.every((name) => inherited.has(name));
+  return isComplete ? inherited : new Map([...variablesOfAgentsUser(), ...inherited]);
+}
+
+const userVariables = ['HOME', 'LOGNAME', 'USER'];
+
+/** The variables that login(1) and cron(8) set for a user. */
+export const variablesOf = (name: string, home: string): readonly (readonly [name: string, value: string])[] => [
+  ['HOME', home],
+  ['LOGNAME', name],
+  ['USER', name],
+];
+
+function variablesOfAgentsUser(): readonly (readonly [name: string, value: string])[] {
+  try {
+    const { username, homedir } = userInfo();
+    return variablesOf(username, homedir);
+  } catch {
+    // This fails if the user has no entry in /etc/passwd, as in some containers.
+    return [];
+  }
+}
+
+/** Contains the ID of the execution. All its processes inherit this variable, so the node can find them. */
+export const EXECUTION_ID_VARIABLE = 'CARILLON_EXECUTION_ID';
+
+/**
+ * Contains the ID of the node's data directory. It distinguishes the processes of this node from those of other nodes
+ * on the same machine.
+ */
+export const NODE_KEY_VARIABLE = 'CARILLON_NODE_KEY';
+
+/** Contains the path of the file in which a job can pass values to the jobs that follow it. */
+export const VALUES_VARIABLE = 'CARILLON_VALUES';
+
+/** Variables that Carillon sets for each job. A job can't override them. */
+export const jobVariables: readonly string[] = [
+  'CARILLON_JOB_NAME',
+  EXECUTION_ID_VARIABLE,
+  NODE_KEY_VARIABLE,
+  'CARILLON_SCHEDULED_AT',
+  'CARILLON_ATTEMPT',
+  'ENV_JOB_NAME',
+  VALUES_VARIABLE,
+];
+
+/**
+ * Creates the environment of an execution: inherited variables, then the job's `env` (`KEY=value,KEY2=value2`), its
+ * parameters and secrets, and finally `jobVariables`.
+ */
+export function jobEnvironment(
+  inherited: ReadonlyMap<string, string>,
+  request: ExecutionRequest,
+  nodeKey: string,
+): ReadonlyMap<string, string> {
+  const environment = new Map(inherited);
+  for (const entry of (request.config.env ?? '').split(',')) {
+    const equals = entry.indexOf('=');
+    if (equals > 0) environment.set(entry.slice(0, equals), entry.slice(equals + 1));
+  }
+  for (const [name, value] of createParamVariables(request.params ?? {})) environment.set(name, value);
+  for (const [name, value] of createParentVariables(request.parents ?? [])) environment.set(name, value);
+  for (const [name, value] of Object.entries(request.variables ?? {})) environment.set(name, value);
+  environment.set('CARILLON_JOB_NAME', request.jobName);
+  environment.set(EXECUTION_ID_VARIABLE, request.executionId);
+  if (nodeKey !== '') environment.set(NODE_KEY_VARIABLE, nodeKey);
+  environment.set('CARILLON_SCHEDULED_AT', new Date(request.scheduledAtMs).toISOString());
+  environment.set('CARILLON_ATTEMPT', String(request.attempt));
+  environment.set('ENV_JOB_NAME', request.jobName);
+  return environment;
+}
+
+const ownVariable = /^(?:CARILLON|DKRON)_/;
+
+/**
+ * Returns the environment for plugins and for clients of other services. They get all variables of the agent's process,
+ * because these may contain their settings. Only Carillon's own settings are removed, because they may contain keys.
+ */
+export const removeAgentVariables = (environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(environment).filter(([name]) => !ownVariable.test(name)));

@@ -1,0 +1,316 @@
+import { limits } from '../../common/limits.ts';
+import { FileWork } from '../../platform/file-work.ts';
+import { systemTimers, type Timers } from '../../platform/timers.ts';
+import type {
+  ExecutionEvents,
+  ExecutionHandle,
+  ExecutionRequest,
+  ExecutionResult,
+  Executor,
+  ProcessIdentity,
+} from '../../state/jobs/executors.ts';
+import type { ReadValues } from '../../state/runs/chains/after.ts';
+import { StoreFiles } from '../../store/store-files.ts';
+import { inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
+import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKiller } from './execution.ts';
+import { prepareJob } from './job.ts';
+import { jobOpenFiles, OpenFileLimiter } from './job-open-files.ts';
+import { NamedPipes, OutputPipes, ValueFiles } from './job-output.ts';
+import type { Launcher } from './launcher.ts';
+import { SHELL_OWNER_VARIABLE } from './pooled-shell.ts';
+import { CachedProcessTable, openProcessTable, type ProcessTable, peakBytesOf } from './process-table.ts';
+import { PathChecks } from './programs.ts';
+import { ShellPool } from './shell-pool.ts';
+import { SpawnLauncher, UserGroupSetter } from './spawn-launcher.ts';
+import { UsageWatch } from './usage-watch.ts';
+
+/**
+ * Kills pre-forked shells that a previous process of this node has left behind. Usually, such shells exit because their
+ * input is closed. But if a shell was starting a job when its node was killed, it waits forever for a reader of its
+ * pipe. Must be called before the first shell is started. `owner` identifies this node.
+ */
+function killLeftoverShells(table: ProcessTable, owner: string): void {
+  const mark = `${SHELL_OWNER_VARIABLE}=${owner}`;
+  for (const { pid, sessionId } of table.rows()) {
+    // The shell itself is the session leader. The other processes of the session belong to jobs, which are killed
+    // separately.
+    if (pid === sessionId && table.hasEnvironmentEntry(pid, mark)) table.signal(pid, 'SIGKILL');
+  }
+}
+
+const failedResult = (error: string): ExecutionResult => ({
+  success: false,
+  error,
+  output: new Uint8Array(0),
+  droppedBytes: 0,
+});
+
+/** An execution that waits until the paths of its job have been checked, and then begins. */
+class AwaitedExecution implements ExecutionHandle {
+  readonly #events: ExecutionEvents;
+  readonly #begin: () => ExecutionHandle;
+  readonly #inTurn: (turn: () => void) => void;
+  /** The actual execution. Null until it has begun. */
+  #begun: ExecutionHandle | null = null;
+  #isOver = false;
+
+  /**
+   * `checked` resolves to null if the execution can start, and otherwise to the reason why it can't. `inTurn` calls a
+   * function in a later turn of the event loop. Without it, all executions that have waited for the same folder would
+   * start at once.
+   */
+  constructor(
+    checked: Promise<string | null>,
+    events: ExecutionEvents,
+    begin: () => ExecutionHandle,
+    inTurn: (turn: () => void) => void,
+  ) {
+    this.#events = events;
+    this.#begin = begin;
+    this.#inTurn = inTurn;
+    // The execution is already reported as started. Otherwise, it would count towards the limit of concurrent starts
+    // and could block other executions.
+    setImmediate(() => {
+      if (!this.#isOver && this.#begun === null) events.started?.(null);
+    });
+    void checked.then((reason) => this.#answered(reason));
+  }
+
+  stop(graceMs: number): void {
+    if (this.#begun === null) this.#end('signal: terminated');
+    else this.#begun.stop(graceMs);
+  }
+
+  written(): Pick<ExecutionResult, 'output' | 'droppedBytes'> {
+    return this.#begun?.written?.() ?? failedResult('');
+  }
+
+  #answered(reason: string | null): void {
+    if (reason !== null) this.#end(reason);
+    else
+      this.#inTurn(() => {
+        if (!this.#isOver) this.#begun = this.#begin();
+      });
+  }
+
+  #end(error: string): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    setImmediate(() => this.#events.ended(failedResult(error)));
+  }
+}
+
+const DEFAULT_STOP_GRACE_MS = 10_000;
+
+export interface ShellExecutorOptions {
+  /** How jobs are started. With `pool`, short jobs run in pre-forked shells, if the system supports this. */
+  readonly mode: 'pool' | 'spawn';
+  /** Added to the nice value of jobs (0 to 19). Defaults to 0. */
+  readonly niceness?: number;
+  /**
+   * Time between SIGTERM and SIGKILL for a job that exceeds its `timeout` or `mem_limit`. Defaults to the value of
+   * `--stop-grace`.
+   */
+  readonly stopGraceMs?: number;
+  /**
+   * A directory for named pipes and for files with values. No other process may use it. Defaults to a temporary
+   * directory.
+   */
+  readonly scratchDirectory?: string;
+  /** The environment variables of the agent. Jobs inherit some of them. Defaults to the environment of this process. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
+  /**
+   * An ID that distinguishes this node from other nodes on the same machine. It must stay the same after a restart. By
+   * default, nodes aren't distinguished.
+   */
+  readonly nodeKey?: string;
+  /** The process table. Defaults to that of the operating system. */
+  readonly processTable?: ProcessTable;
+  /**
+   * Accesses files without blocking this thread. Used to check paths. All code on this thread should share the same
+   * object. By default, a new one is created.
+   */
+  readonly files?: FileWork;
+  /** Used for timeouts and polling. Tests replace it. */
+  readonly timers?: Timers;
+}
+
+/**
+ * Creates the executor that runs jobs as processes. It supports Dkron's settings and returns the same results and
+ * messages (docs/executors.md).
+ */
+export function createShellExecutor(options: ShellExecutorOptions): Executor {
+  return new ShellExecutor(options);
+}
+
+class ShellExecutor implements Executor {
+  readonly #inherited: ReadonlyMap<string, string>;
+  readonly #pipes: NamedPipes | null;
+  readonly #outputs: OutputPipes | null;
+  readonly #values: ValueFiles;
+  readonly #storeFiles = new StoreFiles();
+  readonly #table: CachedProcessTable;
+  readonly #killer: TreeKiller;
+  readonly #tools: ExecutionTools;
+  readonly #running = new Set<ShellExecution>();
+  readonly #pathChecks: PathChecks;
+  /** Executions whose paths are being checked. */
+  readonly #waiting = new Set<AwaitedExecution>();
+  readonly #turns: (() => void)[] = [];
+  #closed: (() => void) | null = null;
+
+  constructor(options: ShellExecutorOptions) {
+    const { timers = systemTimers, processTable = openProcessTable(), nodeKey = '' } = options;
+    if (nodeKey !== '' && process.platform === 'linux') killLeftoverShells(processTable, nodeKey);
+    this.#inherited = inheritedEnvironment(options.environment ?? process.env);
+    this.#pathChecks = new PathChecks(this.#inherited.get('PATH') ?? '', options.files ?? new FileWork(timers));
+    this.#pipes = NamedPipes.open(options.scratchDirectory ?? null);
+    this.#outputs = this.#pipes === null ? null : new OutputPipes(this.#pipes);
+    this.#values = new ValueFiles(options.scratchDirectory ?? null);
+    this.#table = new CachedProcessTable(processTable);
+    this.#killer = new TreeKiller(timers);
+    this.#tools = {
+      launcher: this.#openLauncher(options, timers),
+      table: this.#table,
+      timers,
+      killer: this.#killer,
+      memory: new MemoryWatch(this.#table, timers),
+      usage: new UsageWatch({ table: this.#table, peakBytes: peakBytesOf, timers, nowMs: () => performance.now() }),
+      stopGraceMs: options.stopGraceMs ?? DEFAULT_STOP_GRACE_MS,
+      nodeKey,
+    };
+  }
+
+  start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+    const checked = this.#pathChecks.check(request.config);
+    if (checked === null) return this.#start(request, events);
+    const begin = (): ExecutionHandle => this.#start(request, events);
+    const inTurn = (turn: () => void): void =>
+      this.#inTurn(() => {
+        this.#waiting.delete(execution);
+        turn();
+      });
+    const execution: AwaitedExecution = new AwaitedExecution(checked, events, begin, inTurn);
+    this.#waiting.add(execution);
+    void checked.then((reason) => reason !== null && this.#waiting.delete(execution));
+    return execution;
+  }
+
+  /**
+   * Calls `turn` in a later turn of the event loop. Only a few executions are started per turn, because each of them
+   * creates a process.
+   */
+  #inTurn(turn: () => void): void {
+    this.#turns.push(turn);
+    if (this.#turns.length === 1) setImmediate(() => this.#takeTurns());
+  }
+
+  #takeTurns(): void {
+    for (const turn of this.#turns.slice(0, limits.startBatchSize)) turn();
+    this.#turns.splice(0, limits.startBatchSize);
+    if (this.#turns.length > 0) setImmediate(() => this.#takeTurns());
+  }
+
+  #start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle {
+    const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey);
+    if (!prepared.ok) return refuse(prepared.error, events);
+    const { plan } = prepared.job;
+    const values = this.#values.for(request.executionId, plan.account);
+    const environment = new Map(plan.environment);
+    if (values !== null) environment.set(VALUES_VARIABLE, values.path);
+    const execution: ShellExecution = new ShellExecution(
+      request,
+      { ...prepared.job, plan: { ...plan, environment } },
+      {
+        started: (process) => events.started?.(process),
+        output: (chunk) => events.output(chunk),
+        ended: (result) => {
+          this.#running.delete(execution);
+          events.ended(withValues(result, values?.take() ?? null));
+          this.#closeIfIdle();
+        },
+      },
+      this.#tools,
+    );
+    this.#running.add(execution);
+    return { stop: (graceMs) => execution.stop(graceMs), written: () => execution.written() };
+  }
+
+  killOrphan(executionId: string, process: ProcessIdentity | null, done: () => void): void {
+    const tree = findOrphan(this.#table, this.#tools.nodeKey, executionId, process);
+    if (tree === null) setImmediate(done);
+    else this.#killer.kill(tree, done);
+  }
+
+  close(done: () => void): void {
+    this.#closed = done;
+    for (const execution of this.#waiting) execution.stop(0);
+    for (const execution of this.#running) execution.kill();
+    setImmediate(() => this.#closeIfIdle());
+  }
+
+  #closeIfIdle(): void {
+    const done = this.#closed;
+    if (done === null || this.#running.size > 0) return;
+    this.#closed = null;
+    this.#tools.launcher.close();
+    this.#outputs?.close();
+    this.#storeFiles.close();
+    this.#values.close();
+    this.#pipes?.close();
+    done();
+  }
+
+  #openLauncher(options: ShellExecutorOptions, timers: Timers): Launcher {
+    const { niceness = 0, nodeKey = '' } = options;
+    const openFiles = jobOpenFiles(options.environment ?? process.env);
+    const searchPath = this.#inherited.get('PATH') ?? '';
+    const plain = new SpawnLauncher({
+      outputs: this.#outputs,
+      storeFiles: this.#storeFiles,
+      niceness,
+      fewerFiles: openFiles === null ? null : new OpenFileLimiter(openFiles, searchPath),
+      allGroups: new UserGroupSetter(searchPath),
+    });
+    // Pre-forked shells need features that are only known to work on Linux.
+    if (options.mode === 'spawn' || process.platform !== 'linux') return plain;
+    if (this.#pipes === null || this.#outputs === null) return plain;
+    return new ShellPool({
+      pipes: this.#pipes,
+      outputs: this.#outputs,
+      timers,
+      fallback: plain,
+      environment: this.#inherited,
+      jobVariables,
+      owner: nodeKey,
+      niceness,
+      openFiles,
+      size: limits.shellPoolSize,
+    });
+  }
+}
+
+/**
+ * Adds the values that the job has set for the jobs that run after it. If these values are invalid, the execution
+ * fails, because the other jobs depend on them.
+ */
+function withValues(result: ExecutionResult, read: ReadValues | null): ExecutionResult {
+  if (read === null) return result;
+  if (read.ok) return Object.keys(read.values).length === 0 ? result : { ...result, values: read.values };
+  if (!result.success) return result;
+  return {
+    ...result,
+    success: false,
+    error: `the file that ${VALUES_VARIABLE} points to ${read.error}`,
+    isFinal: true,
+  };
+}
+
+/**
+ * Reports that the job can't be started. This is done in the next turn of the event loop, because `ended` must not be
+ * called before `start` has returned.
+ */
+function refuse(error: string, events: ExecutionEvents): ExecutionHandle {
+  setImmediate(() => events.ended(failedResult(error)));
+  return { stop: () => undefined };
+}

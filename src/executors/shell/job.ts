@@ -1,0 +1,384 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { decodeBase64 } from '../../encoding/bytes.ts';
+import { parseGoDuration, quoteAsGo } from '../../encoding/go-text.ts';
+import {
+  parseMemoryLimit,
+  parseSuccessCodes,
+  SHELL,
+  shellWordsOf,
+  splitCommand,
+} from '../../state/jobs/definition/shell-config.ts';
+import type { ExecutionRequest } from '../../state/jobs/executors.ts';
+import { jobEnvironment, variablesOf } from './environment.ts';
+import type { Account, LaunchPlan, ProcessEnd } from './launcher.ts';
+import { findDirectoryError, findExecutionError, findInPath } from './programs.ts';
+
+type AccountLookup =
+  | { readonly type: 'found'; readonly account: Account }
+  | { readonly type: 'unknownUser' }
+  | { readonly type: 'unknownGroup' }
+  /** The directory service (such as LDAP) didn't respond. */
+  | { readonly type: 'unanswered' };
+
+type Table = 'passwd' | 'group';
+
+/** Longest time that a lookup may block this thread, in ms. */
+const ANSWER_MS = 2_000;
+/**
+ * How long results are cached, in ms. If the directory service hasn't responded to a request, no further requests are
+ * sent to it for the same time.
+ */
+const KNOWN_MS = 10_000;
+const KNOWN_MOST = 256;
+/** Exit code of getent(1) if the name doesn't exist. */
+const NOT_FOUND = 2;
+
+class NoAnswer extends Error {
+  override readonly name = 'NoAnswer';
+}
+
+/** Looks up users and groups by name. */
+export class Accounts {
+  readonly #answerMs: number;
+  readonly #known = new Map<string, { readonly answer: string; readonly untilMs: number }>();
+  #silentUntilMs = 0;
+
+  constructor(answerMs = ANSWER_MS) {
+    this.#answerMs = answerMs;
+  }
+
+  /** Looks up a user and a group. If `group` is null, the user's primary group is used. */
+  find(user: string, group: string | null): AccountLookup {
+    try {
+      const userFields = this.#lookUp('passwd', user);
+      const userId = numberOf(userFields?.[2]);
+      const ownGroupId = numberOf(userFields?.[3]);
+      if (userId === null || ownGroupId === null) return { type: 'unknownUser' };
+      const groupId = group === null ? ownGroupId : numberOf(this.#lookUp('group', group)?.[2]);
+      if (groupId === null) return { type: 'unknownGroup' };
+      const home = userFields?.[5] ?? '';
+      return { type: 'found', account: { name: user, userId, groupId, home: home === '' ? '/' : home } };
+    } catch (error) {
+      if (error instanceof NoAnswer) return { type: 'unanswered' };
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the fields of an entry in /etc/passwd or /etc/group. If there is none, getent(1) looks it up in the
+   * system's directory services.
+   */
+  #lookUp(table: Table, name: string): readonly string[] | null {
+    if (name === '' || /[:\n\0]/.test(name)) return null;
+    return entryOf(readTable(table), name) ?? entryOf(this.#askSystem(table, name), name);
+  }
+
+  #askSystem(table: Table, name: string): string {
+    // If the name is a number, getent would look up an ID instead of a name.
+    if (/^[0-9]+$/.test(name)) return '';
+    const nowMs = performance.now();
+    const key = `${table} ${name}`;
+    const known = this.#known.get(key);
+    if (known !== undefined && nowMs < known.untilMs) return known.answer;
+    if (nowMs < this.#silentUntilMs) throw new NoAnswer();
+    const options = { encoding: 'utf8', windowsHide: true, timeout: this.#answerMs, killSignal: 'SIGKILL' } as const;
+    const { stdout, error, status } = spawnSync('getent', [table, '--', name], options);
+    if (error !== undefined && 'code' in error && error.code === 'ETIMEDOUT') {
+      this.#silentUntilMs = performance.now() + KNOWN_MS;
+      throw new NoAnswer();
+    }
+    const answer = stdout ?? '';
+    if (status !== 0 && status !== NOT_FOUND) return answer;
+    if (this.#known.size >= KNOWN_MOST) this.#known.clear();
+    this.#known.set(key, { answer, untilMs: nowMs + KNOWN_MS });
+    return answer;
+  }
+}
+
+function entryOf(lines: string, name: string): readonly string[] | null {
+  const line = lines.split('\n').find((entry) => entry.startsWith(`${name}:`));
+  return line?.split(':') ?? null;
+}
+
+function readTable(table: Table): string {
+  try {
+    return readFileSync(`/etc/${table}`, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+const numberOf = (text: string | undefined): number | null => {
+  return text !== undefined && /^[0-9]+$/.test(text) ? Number(text) : null;
+};
+
+/** Go's messages for system errors, which Dkron shows. */
+const errorTexts: ReadonlyMap<string, string> = new Map([
+  ['E2BIG', 'argument list too long'],
+  ['EACCES', 'permission denied'],
+  ['EAGAIN', 'resource temporarily unavailable'],
+  ['EINVAL', 'invalid argument'],
+  ['EIO', 'input/output error'],
+  ['EISDIR', 'is a directory'],
+  ['ELOOP', 'too many levels of symbolic links'],
+  ['EMFILE', 'too many open files'],
+  ['ENAMETOOLONG', 'file name too long'],
+  ['ENFILE', 'too many open files in system'],
+  ['ENOENT', 'no such file or directory'],
+  ['ENOEXEC', 'exec format error'],
+  ['ENOMEM', 'cannot allocate memory'],
+  ['ENOSPC', 'no space left on device'],
+  ['ENOTDIR', 'not a directory'],
+  ['EPERM', 'operation not permitted'],
+  ['ETXTBSY', 'text file busy'],
+]);
+
+const errorText = (code: string): string => errorTexts.get(code) ?? code;
+
+/** Go's names of signals. The index is the signal's number on Linux. */
+const signalTexts: readonly string[] = [
+  '',
+  'hangup',
+  'interrupt',
+  'quit',
+  'illegal instruction',
+  'trace/breakpoint trap',
+  'aborted',
+  'bus error',
+  'floating point exception',
+  'killed',
+  'user defined signal 1',
+  'segmentation fault',
+  'user defined signal 2',
+  'broken pipe',
+  'alarm clock',
+  'terminated',
+  'stack fault',
+  'child exited',
+  'continued',
+  'stopped (signal)',
+  'stopped',
+  'stopped (tty input)',
+  'stopped (tty output)',
+  'urgent I/O condition',
+  'CPU time limit exceeded',
+  'file size limit exceeded',
+  'virtual timer expired',
+  'profiling timer expired',
+  'window changed',
+  'I/O possible',
+  'power failure',
+  'bad system call',
+];
+
+/** Returns Go's error message for the exit status of a process. Empty if it succeeded. */
+export function endText(end: ProcessEnd, successCodes: ReadonlySet<number>): string {
+  if (end.type === 'exited') return successCodes.has(end.code) ? '' : `exit status ${end.code}`;
+  const dumped = end.coreDumped ? ' (core dumped)' : '';
+  return `signal: ${signalTexts[end.signal] ?? `signal ${end.signal}`}${dumped}`;
+}
+
+/**
+ * Whether the agent can't check the directory or the program, because it has no access to them. That can even happen to
+ * root, for example with home directories on a network file system.
+ */
+function isHiddenFromAgent(program: string, workingDirectory: string | null): boolean {
+  const whyNotEntered = workingDirectory === null ? null : findDirectoryError(workingDirectory);
+  if (whyNotEntered !== null) return whyNotEntered.code === 'EACCES';
+  const isRefused = findExecutionError(program, workingDirectory) === 'EACCES';
+  return isRefused && !isForNobody(resolve(workingDirectory ?? '.', program));
+}
+
+/** True if the file isn't executable for any user. */
+function isForNobody(program: string): boolean {
+  try {
+    const found = statSync(program);
+    return !found.isFile() || (found.mode & 0o111) === 0;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Starts the program through a shell. The shell runs as the job's user, and changes to the working directory. The agent
+ * has no access to this directory, so it can't check in advance whether the directory is on an unavailable network
+ * mount. In this case, `spawn` itself would block this thread when it changes to the directory.
+ */
+const startedByUser = (plan: LaunchPlan): LaunchPlan => ({
+  ...plan,
+  program: '/bin/sh',
+  argumentZero: '/bin/sh',
+  args: ['-c', script, 'carillon', plan.workingDirectory ?? '', plan.program, ...plan.args],
+  workingDirectory: null,
+});
+
+const script = 'if [ -n "$1" ]; then cd -- "$1" || exit 126; fi; shift; exec "$@"';
+
+/** A shell job that is ready to be started. */
+export interface ShellJob {
+  readonly plan: LaunchPlan;
+  /** Time limit in ns. Null if there is none. If it is negative, the job times out immediately, as in Dkron. */
+  readonly timeoutNs: bigint | null;
+  /** Memory limit in bytes. Null if there is none. */
+  readonly memoryLimitBytes: bigint | null;
+  readonly successCodes: ReadonlySet<number>;
+}
+
+/** Thrown if a job's config is invalid. The execution fails with this message. */
+class BadJob extends Error {
+  override readonly name = 'BadJob';
+}
+
+type PreparedJob = { readonly ok: true; readonly job: ShellJob } | { readonly ok: false; readonly error: string };
+
+/**
+ * Parses the config of a shell job. The settings are checked in the same order as in Dkron. So if there are several
+ * errors, the same one is reported.
+ */
+export function prepareJob(
+  request: ExecutionRequest,
+  inherited: ReadonlyMap<string, string>,
+  nodeKey: string,
+): PreparedJob {
+  try {
+    return { ok: true, job: readJob(request, inherited, nodeKey) };
+  } catch (error) {
+    if (error instanceof BadJob) return { ok: false, error: error.message };
+    throw error;
+  }
+}
+
+function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, string>, nodeKey: string): ShellJob {
+  const { config } = request;
+  const command = config.command ?? '';
+  const shell = shellWordsOf(config);
+  const words = shell === null ? wordsOf(command) : [...shell, command];
+  const user = accountOf(config.su ?? '');
+  const account = isAgentsOwn(user) ? null : user;
+  const input = payloadOf(config.payload ?? '');
+  const timeoutNs = timeoutOf(config.timeout ?? '');
+  const memoryLimitBytes = memoryLimitOf(config.mem_limit ?? '');
+  const successCodes = successCodesOf(config.success_codes ?? '');
+  const ofUser = user === null ? [] : variablesOf(user.name, user.home);
+  const environment = jobEnvironment(new Map([...inherited, ...ofUser]), request, nodeKey);
+  const [name = '', ...args] = words;
+  const directory = config.cwd ?? '';
+  const workingDirectory = directory === '' ? null : resolve(directory);
+  const program = programOf(name, inherited.get('PATH') ?? '', environment.get('PATH') ?? '');
+  if ([...environment].some((entry) => entry.join('').includes('\0'))) {
+    throw new BadJob('exec: environment variable contains NUL');
+  }
+  const plan = { program, argumentZero: name, args, environment, workingDirectory, account, input };
+  const job = { plan, timeoutNs, memoryLimitBytes, successCodes };
+  const hasNul = args.some((word) => word.includes('\0'));
+  if (account !== null && !hasNul && isHiddenFromAgent(program, workingDirectory)) {
+    return { ...job, plan: startedByUser(plan) };
+  }
+  checkDirectory(directory, program, (config.timeout ?? '') === '' && user === null);
+  const why = hasNul ? 'EINVAL' : whyNotStarted(program, workingDirectory);
+  if (why !== null) throw new BadJob(startErrorText(program, why));
+  return job;
+}
+
+/** Returns Go's error message for a program that couldn't be started. `code` is a system error such as `ENOENT`. */
+export const startErrorText = (program: string, code: string): string => `fork/exec ${program}: ${errorText(code)}`;
+
+const isWindows = process.platform === 'win32';
+
+function wordsOf(command: string): readonly string[] {
+  const split = splitCommand(command);
+  if (!split.ok) throw new BadJob(split.error);
+  if (split.words.length === 0) throw new BadJob('shell: Command missing');
+  return split.words;
+}
+
+const accounts = new Accounts();
+
+/** Whether the agent already runs as this user and group. Changing to them would fail, because it requires root. */
+const isAgentsOwn = (account: Account | null): boolean =>
+  account?.userId === process.geteuid?.() && account?.groupId === process.getegid?.();
+
+/**
+ * Looks up the account for a job's `su` setting: `user` or `user:group`. IDs are only accepted instead of names if they
+ * are those of the agent's own user and group. In this case, null is returned, because this user may not have an
+ * account.
+ */
+function accountOf(su: string): Account | null {
+  if (su === '' || isWindows) return null;
+  const [user = '', group = null] = su.split(':');
+  const found = accounts.find(user, group);
+  const isOwnGroup = group === null || group === String(process.getegid?.());
+  if (found.type === 'unknownUser' && user === String(process.geteuid?.()) && isOwnGroup) return null;
+  if (found.type === 'unknownUser') throw new BadJob(`user: unknown user ${user}`);
+  if (found.type === 'unknownGroup') throw new BadJob(`group: unknown group ${group ?? ''}`);
+  if (found.type === 'unanswered') throw new BadJob(`user: the directory service did not respond for ${su}`);
+  return found.account;
+}
+
+function payloadOf(payload: string): Uint8Array | null {
+  if (payload === '') return null;
+  const decoded = decodeBase64(payload);
+  if (!decoded.ok) throw new BadJob(decoded.error);
+  return decoded.bytes;
+}
+
+function timeoutOf(timeout: string): bigint | null {
+  if (timeout === '') return null;
+  const parsed = parseGoDuration(timeout);
+  if (!parsed.ok) throw new BadJob('shell: Error parsing job timeout');
+  return parsed.nanoseconds === 0n ? null : parsed.nanoseconds;
+}
+
+function memoryLimitOf(limit: string): bigint | null {
+  const parsed = parseMemoryLimit(limit);
+  if (!parsed.ok) throw new BadJob(`shell: Error parsing job memory limit: ${parsed.error}`);
+  return parsed.bytes;
+}
+
+function successCodesOf(text: string): ReadonlySet<number> {
+  const parsed = parseSuccessCodes(text);
+  if (!parsed.ok) throw new BadJob(`shell: success_codes ${parsed.error}`);
+  return parsed.codes;
+}
+
+/**
+ * Finds a program. As in Dkron, a name without a slash is searched for in the job's `PATH`, and then in the agent's
+ * `PATH`. So the program is found even if the job sets a `PATH` that doesn't contain its folder.
+ */
+function programOf(name: string, agentPath: string, jobPath: string): string {
+  if (name === '') throw new BadJob('exec: no command');
+  if (isWindows || name.includes('/')) return name;
+  const inJobPath = jobPath === agentPath ? null : findInPath(name, absoluteOnly(jobPath));
+  const found = inJobPath ?? findInPath(name, agentPath);
+  if (found === null) throw new BadJob(`exec: ${quoteAsGo(name)}: executable file not found in $PATH`);
+  if (!found.startsWith('/')) {
+    throw new BadJob(`exec: ${quoteAsGo(name)}: cannot run executable found relative to current directory`);
+  }
+  return found;
+}
+
+/** Removes relative folders from a job's `PATH`, because they would refer to the agent's working directory. */
+const absoluteOnly = (searchPath: string): string => {
+  return searchPath
+    .split(':')
+    .filter((directory) => directory.startsWith('/'))
+    .join(':');
+};
+
+/**
+ * Throws if the working directory isn't usable. As in Go, the message only mentions the directory if the job has no
+ * settings that need a process group (`timeout` or `su`).
+ */
+function checkDirectory(directory: string, program: string, isPlain: boolean): void {
+  const why = directory === '' ? null : findDirectoryError(directory);
+  if (why === null) return;
+  throw new BadJob(
+    why.isMissing && isPlain ? `chdir ${directory}: ${errorText(why.code)}` : startErrorText(program, why.code),
+  );
+}
+
+function whyNotStarted(program: string, workingDirectory: string | null): string | null {
+  return isWindows || program === SHELL ? null : findExecutionError(program, workingDirectory);
+}

@@ -1,0 +1,233 @@
+import { fieldKinds } from '../../schedule/parse.ts';
+import type { CronKind } from './cron-environment.ts';
+
+/** A line of a crontab that runs a command, with the variables and comments above it that apply to this line. */
+export interface CronEntry {
+  /** From 1. */
+  readonly line: number;
+  readonly text: string;
+  /** A name such as `@daily`, or five fields. */
+  readonly schedule: readonly string[];
+  /** The user in the sixth column. Null if the crontab belongs to a single user. */
+  readonly user: string | null;
+  readonly command: string;
+  /** Variables that are set above this line. The last value of each variable counts. */
+  readonly variables: ReadonlyMap<string, string>;
+  /** Comments directly above this line. */
+  readonly comments: readonly string[];
+  /** Job name and period in days. Only in lines of anacron. */
+  readonly anacron?: { readonly name: string; readonly days: number };
+  /** Whether `--switch` has commented out this line, because its job runs instead. */
+  readonly isSwitched: boolean;
+  /** The line's ID from the mark of `--switch`. Null if there is no mark, or if it was written by an older release. */
+  readonly markedId: string | null;
+}
+
+/**
+ * When a job replaces a line, `--switch` writes this mark at the start of the line, which makes the line a comment. The
+ * mark contains the line's ID, so that the line keeps its job if other lines are added or removed. Marks of older
+ * releases have no ID.
+ */
+export const switchMark = /^#carillon(?: ([0-9a-f]{8}))?# /;
+export const switchMarkOf = (lineId: string): string => `#carillon ${lineId}# `;
+
+interface UnreadLine {
+  readonly line: number;
+  readonly text: string;
+  readonly reason: string;
+}
+
+export interface Crontab {
+  readonly entries: readonly CronEntry[];
+  readonly unread: readonly UnreadLine[];
+}
+
+/** Parses a crontab as cron does (crontab(5)). `hasUsers`: whether the sixth column is the user, as in /etc/crontab. */
+export function parseCrontab(text: string, hasUsers: boolean): Crontab {
+  const entries: CronEntry[] = [];
+  const unread: UnreadLine[] = [];
+  const variables = new Map<string, string>();
+  let comments: string[] = [];
+  for (const [index, written] of text.split(/\r?\n/).entries()) {
+    const [mark = '', markedId = null] = switchMark.exec(written) ?? [];
+    const isSwitched = mark !== '';
+    const line = written.slice(mark.length).trimStart();
+    if (line.startsWith('#')) {
+      comments = commentsAfter(comments, line);
+      continue;
+    }
+    const variable = isSwitched ? null : variableIn(line);
+    if (variable !== null) variables.set(...variable);
+    else if (line !== '') {
+      const at = { line: index + 1, text: line.trimEnd() };
+      const columns = columnsOf(line, hasUsers);
+      if (typeof columns !== 'string')
+        entries.push({ ...at, ...columns, variables: new Map(variables), comments, isSwitched, markedId });
+      else if (!isSwitched) unread.push({ ...at, reason: columns });
+    }
+    comments = [];
+  }
+  return { entries, unread };
+}
+
+/** Matches the column titles in the comment that `crontab -e` writes into a new file. */
+const titles = /\bm\s+h\b.*\bdow\b|\*\s+\*\s+\*\s+\*\s+\*/;
+
+/**
+ * Adds a comment line to the comment lines above it. Together, they describe the next job. Column titles and
+ * commented-out schedules don't describe a job, so the list starts again after them.
+ */
+function commentsAfter(before: readonly string[], line: string): string[] {
+  const text = line.replace(/^[#\s]+/, '').trimEnd();
+  if (titles.test(text) || fieldsIn(text) !== null) return [];
+  return text === '' ? [...before] : [...before, text];
+}
+
+function variableIn(line: string): readonly [name: string, value: string] | null {
+  const match = /^(?:"([^"]*)"|'([^']*)'|([^\s="']+))\s*=\s*(.*)$/.exec(line);
+  if (match === null) return null;
+  const [, double, single, bare, written = ''] = match;
+  const value = written.trimEnd();
+  return [double ?? single ?? bare ?? '', /^(["'])(.*)\1$/.exec(value)?.[2] ?? value];
+}
+
+const kinds = [
+  fieldKinds.minute,
+  fieldKinds.hour,
+  fieldKinds.dayOfMonth,
+  fieldKinds.month,
+  // Sunday can also be written as 7.
+  { ...fieldKinds.dayOfWeek, most: 7 },
+] as const;
+
+/** Whether cron would accept this text for the field at this position. */
+function isField(text: string, at: number): boolean {
+  const kind = kinds[at] ?? fieldKinds.minute;
+  const isValue = (value: string): boolean =>
+    kind.names.has(value.toLowerCase()) ||
+    (/^\d{1,2}$/.test(value) && Number(value) >= kind.least && Number(value) <= kind.most);
+  return text.split(',').every((item) => {
+    const [, range = '', step] = /^([^/]+)(?:\/(\d+))?$/.exec(item) ?? [];
+    if (step !== undefined && Number(step) === 0) return false;
+    const random = /^(\d*)~(\d*)$/.exec(range);
+    if (random !== null) return random.slice(1).every((value) => value === '' || isValue(value));
+    return range === '*' || (range.split('-').length <= 2 && range.split('-').every(isValue));
+  });
+}
+
+function fieldsIn(line: string): { readonly schedule: readonly string[]; readonly rest: string } | null {
+  const [, descriptor, rest = ''] = /^(@\w+)(?:\s+(.*))?$/.exec(line) ?? [];
+  if (descriptor !== undefined) return { schedule: [descriptor], rest };
+  const match = /^(\S+)\s+(\S+)\s+(\S+)\s+(\S+)\s+(\S+)(?:\s+(.*))?$/.exec(line);
+  const schedule = match?.slice(1, 6) ?? [];
+  return schedule.length === 5 && schedule.every(isField) ? { schedule, rest: match?.[6] ?? '' } : null;
+}
+
+/**
+ * Cron itself doesn't detect that a line has too many fields. It runs the sixth field as the beginning of the command.
+ */
+export const tooManyFields =
+  'expected five schedule fields, but found six or more: remove the fields for seconds and years';
+
+type Columns = Pick<CronEntry, 'schedule' | 'user' | 'command' | 'anacron'>;
+
+/** Returns the columns of a line. If the line is invalid, returns a string with the reason instead. */
+function columnsOf(written: string, hasUsers: boolean): Columns | string {
+  const anacron = anacronColumns(written);
+  if (anacron !== null) return anacron;
+  // In SUSE's cron, a hyphen at the start of a line only means that its execution isn't logged.
+  const fields = fieldsIn(written.replace(/^-(?=[*@\d])/, ''));
+  if (fields === null) return whyNoFields(written);
+  const { schedule, rest } = fields;
+  if (rest.trim() === '') return 'the line has no command';
+  const [, sixth = ''] = /^(\S+)\s+\S/.exec(rest) ?? [];
+  if (/^[*\d/,-]+$/.test(sixth)) return tooManyFields;
+  if (!hasUsers) return { schedule, user: null, command: rest };
+  const [, user = '', command = ''] = /^(\S+)\s*(.*)$/.exec(rest) ?? [];
+  return command === '' ? 'the line has no command after the user' : { schedule, user, command };
+}
+
+function whyNoFields(line: string): string {
+  const schedule = line.split(/\s+/, 5);
+  const wrong = schedule.findIndex((text, at) => !isField(text, at));
+  const names = ['minute', 'hour', 'day of the month', 'month', 'day of the week'];
+  if (schedule.length < 5 || wrong < 0 || !/^[-*\d]/.test(line))
+    return 'expected five schedule fields and a command, or NAME=value';
+  return `${JSON.stringify(schedule[wrong])} is not a valid ${names[wrong]}`;
+}
+
+/** Named periods of anacrontab(5), in days. */
+const periods: ReadonlyMap<string, number> = new Map([
+  ['@daily', 1],
+  ['@weekly', 7],
+  ['@monthly', 30],
+  ['@yearly', 365],
+]);
+
+/**
+ * Parses a line of anacron, such as `7 10 cron.weekly command`, with period in days, delay in minutes, job name and
+ * command. Null if it is not such a line.
+ */
+function anacronColumns(line: string): Columns | string | null {
+  const match = /^(\d+|@daily|@weekly|@monthly|@yearly)\s+(\d+)\s+([A-Za-z][\w.-]*)\s+(\S.*)$/.exec(line);
+  if (match === null || fieldsIn(line)?.schedule.length === 5) return null;
+  const [, period = '', delay = '', name = '', command = ''] = match;
+  const days = periods.get(period) ?? Number(period);
+  const dates: ReadonlyMap<number, readonly string[]> = new Map([
+    [1, ['*', '*', '*']],
+    [7, ['*', '*', '0']],
+    [30, ['1', '*', '*']],
+    [365, ['1', '1', '*']],
+  ]);
+  const date = dates.get(days >= 28 && days <= 31 ? 30 : days);
+  if (date === undefined)
+    return `anacron runs this every ${days} days: create a job with the schedule "@every ${days * 24}h" instead`;
+  // Anacron has no fixed times, but usually starts its jobs in the morning. So the imported jobs run between 3:00 and
+  // 4:00.
+  const schedule = [String(Number(delay) % 60), '3', ...date];
+  return { schedule, user: 'root', command, anacron: { name, days } };
+}
+
+/**
+ * A command as cron runs it. The text before the first unescaped `%` is the command for the shell, and the text after
+ * it is the standard input.
+ */
+interface CronCommand {
+  readonly command: string;
+  /** The standard input of the command. Null if the line contains no `%`. */
+  readonly input: string | null;
+}
+
+/** Returns the command of a line as cron or anacron runs it. Anacron and BusyBox give `%` no special meaning. */
+export const commandOf = ({ command, anacron }: CronEntry, kind: CronKind): CronCommand =>
+  anacron === undefined && kind !== 'busybox' ? splitAtPercent(command, kind) : { command, input: null };
+
+/**
+ * Whether cron opens a PAM session for a line, which sets variables, limits and the umask. Cronie doesn't do so for
+ * root's lines in system crontabs.
+ */
+export const opensSession = ({ user, anacron }: CronEntry, kind: CronKind): boolean =>
+  anacron === undefined && kind !== 'busybox' && !(kind === 'cronie' && user === 'root');
+
+/**
+ * Splits the last column of a line into the command and its standard input. The first `%` ends the command. In the
+ * input, each further `%` is a line break. `\%` is a percent sign. In the command, Debian's cron also replaces `\\`
+ * with a single backslash, but cronie doesn't.
+ */
+export function splitAtPercent(written: string, kind: CronKind): CronCommand {
+  let command = '';
+  let at = 0;
+  while (at < written.length && written[at] !== '%') {
+    const next = written[at] === '\\' ? (written[at + 1] ?? '') : '';
+    const isEscape = next === '%' || (next === '\\' && kind === 'debian');
+    command += isEscape ? next : `${written[at]}${next}`;
+    at += next === '' ? 1 : 2;
+  }
+  if (at >= written.length) return { command, input: null };
+  const input = written
+    .slice(at + 1)
+    .split(/(?<!\\)%/)
+    .map((line) => line.replaceAll('\\%', '%'))
+    .join('\n');
+  return { command, input: input === '' || input.endsWith('\n') ? input : `${input}\n` };
+}

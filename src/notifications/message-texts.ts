@@ -1,0 +1,164 @@
+import { toPlainText } from '../encoding/plain-text.ts';
+import type { JobRecord } from '../state/jobs/records.ts';
+import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
+import { maskPasswords } from '../state/secrets/masked-command.ts';
+import { ownOutputOf } from './failure-reason.ts';
+import type { JobList, Notification, Run } from './notifications.ts';
+import { dkronSubjectPrefix } from './settings.ts';
+
+/** How a message refers to a job and its times. */
+export interface JobLabel {
+  /** The name under which people know the job. */
+  readonly title: string;
+  /** Formats times in the job's time zone. Null if the zone isn't known: the message then contains no times. */
+  readonly times: LocalTimes | null;
+}
+
+/** A longer command isn't a good title. */
+const TITLE_CHARACTERS = 80;
+
+/**
+ * Returns the name under which people know a job. If the job is a line of a crontab, that is its command, which they
+ * know from the emails of cron. The name of such a job was generated. Passwords in the command are hidden, because the
+ * message may be sent to a chat.
+ */
+export function titleOf({
+  name,
+  displayname,
+  metadata,
+  executorConfig,
+}: Pick<JobRecord, 'name' | 'displayname' | 'metadata' | 'executorConfig'>): string {
+  if (displayname !== '') return displayname;
+  const command = metadata?.crontab === undefined ? '' : (executorConfig?.command ?? '').trim();
+  const isShort = command !== '' && command.length <= TITLE_CHARACTERS && !command.includes('\n');
+  return isShort ? maskPasswords(command) : name;
+}
+
+const isUtc = ({ zone }: LocalTimes): boolean => /^(?:Etc\/)?(?:UTC|UCT|Universal|Zulu)$/.test(zone.name);
+
+/**
+ * Returns one line that says what happened to which job, on which node and why, such as `backup failed on db1 at 02:14:
+ * exit status 3 (disk full)`.
+ */
+export function headlineOf(notification: Notification, { title: jobTitle, times }: JobLabel): string {
+  const title = notification.list?.title ?? jobTitle;
+  const text = notification.headline((phrase) =>
+    times === null ? '' : ` ${phrase(times)}${isUtc(times) ? ' UTC' : ''}`,
+  );
+  return toPlainText(`${title} ${text}`).replace(/\s*\n\s*/g, ' ');
+}
+
+/**
+ * Returns the URL of the run, of the job if there is no run, or of the problems if the message is about several jobs.
+ * Empty if the public URL isn't configured.
+ */
+export function linkOf({ job, run, list }: Pick<Notification, 'job' | 'run' | 'list'>, publicUrl: string): string {
+  if (publicUrl === '') return '';
+  if (list !== undefined) return `${publicUrl}${list.page ?? 'ui/problems'}`;
+  const page = `${publicUrl}ui/jobs/${encodeURIComponent(job)}`;
+  return run === null ? page : `${page}/runs/${run.id}`;
+}
+
+/**
+ * Emails and chat messages contain at most this many characters from the end of an output. Only emails about the event
+ * `output` contain all of it, as those of cron do.
+ */
+const MAILED_CHARACTERS = 20_000;
+const CHATTED_CHARACTERS = 2_000;
+
+/** Mail programs only show the beginning of a longer subject. */
+const SUBJECT_CHARACTERS = 200;
+
+/** Returns the subject and the text of an email. `prefix` is the configured prefix for subjects. */
+export function mailTexts(
+  notification: Notification,
+  label: JobLabel,
+  { prefix, publicUrl }: { readonly prefix: string; readonly publicUrl: string },
+): { readonly subject: string; readonly text: string } {
+  const { event, job, run, hint, list } = notification;
+  const ownPrefix = prefix === '' || prefix === dkronSubjectPrefix ? '' : `${prefix.trimEnd()} `;
+  const subject = `${ownPrefix}${headlineOf(notification, { ...label, times: null })}`;
+  const linked = list?.pages === undefined ? notification : { ...notification, list: withLinks(list, publicUrl) };
+  const output = shownOutput(linked, MAILED_CHARACTERS);
+  const whole = event === 'output' ? output.length : MAILED_CHARACTERS;
+  const isCut = output.length > whole;
+  const link = linkOf(notification, publicUrl);
+  const begin = isCut ? `[The first ${(output.length - whole).toLocaleString('en')} characters are not shown]\n` : '';
+  const isTooLong = (run?.droppedBytes ?? 0) > 0 && output !== '';
+  const parts = [
+    event === 'output' && output.trim() !== '' ? '' : headlineOf(notification, label),
+    `${isTooLong ? '[The beginning was not stored, because the output exceeded --output-limit]\n' : begin}${output.slice(-whole).trimEnd()}`,
+    [
+      ...(hint === undefined ? [] : [hint]),
+      ...(run === null || label.times === null ? [] : [describeRun(run, label.times)]),
+      ...(label.title === job || list !== undefined ? [] : [`Job: ${job}`]),
+      ...(isCut && link === '' ? [`To print the whole output: carillon executions logs ${job} ${run?.id}`] : []),
+      ...(link === '' ? [] : [link]),
+    ].join('\n'),
+  ];
+  return {
+    subject: subject.length > SUBJECT_CHARACTERS ? `${subject.slice(0, SUBJECT_CHARACTERS)}…` : subject,
+    text: `${parts.filter((part) => part !== '').join('\n\n')}\n`,
+  };
+}
+
+/**
+ * Returns the output of the job, without the error, which is part of the headline. If the message is about several jobs,
+ * returns their list, with at most this number of characters.
+ */
+export function shownOutput({ output, run, list }: Notification, characters: number): string {
+  if (list !== undefined) return shownJobs(list, characters);
+  return output === '' || run === null ? output : ownOutputOf({ ...run, output });
+}
+
+/** Adds the URL of its page to each line. */
+const withLinks = (list: JobList, publicUrl: string): JobList => ({
+  ...list,
+  lines: list.lines.map((line, at) =>
+    publicUrl === '' || !list.pages?.[at] ? line : `${line}\n  ${publicUrl}${list.pages[at]}`,
+  ),
+});
+
+/** Returns a list with one job per line. If it is too long, its last line is the number of jobs that were left out. */
+export function shownJobs({ lines, count }: JobList, characters: number): string {
+  const end = (shown: number): string => (shown === count ? '' : `and ${count - shown} more`);
+  let length = end(0).length;
+  const tooMany = lines.findIndex((line) => {
+    length += line.length + 1;
+    return length > characters;
+  });
+  const shown = tooMany < 0 ? lines : lines.slice(0, tooMany);
+  return [...shown, end(shown.length)].join('\n').trim();
+}
+
+/** For example `Started at 02:13 (Europe/Berlin), took 1 min 2 s, attempt 3`. */
+function describeRun({ startedAtNs, finishedAtNs, attempt }: Run, times: LocalTimes): string {
+  const start = `Started at ${times.at(Number(startedAtNs / 1_000_000n))} (${times.zone.name})`;
+  const took = finishedAtNs === 0n ? '' : `, took ${formatDuration(Number((finishedAtNs - startedAtNs) / 1_000_000n))}`;
+  return `${start}${took}${attempt === 1 ? '' : `, attempt ${attempt}`}`;
+}
+
+/** A text for a chat message. `line` contains Slack's markup. */
+export interface ChatText {
+  readonly line: string;
+  /** The end of the job's output, not escaped. */
+  readonly output: string;
+  /** The URL of the run or job. Empty if the public URL isn't configured. */
+  readonly link: string;
+}
+
+export function chatText(notification: Notification, label: JobLabel, publicUrl: string): ChatText {
+  const line = headlineOf(notification, label);
+  const title = notification.list?.title ?? label.title;
+  // An asterisk in the title, for example in a command, would end the bold text.
+  const isBold = line.startsWith(title) && !title.includes('*');
+  return {
+    line: isBold ? `*${escapeSlack(title)}*${escapeSlack(line.slice(title.length))}` : escapeSlack(line),
+    output: shownOutput(notification, CHATTED_CHARACTERS).slice(-CHATTED_CHARACTERS),
+    link: linkOf(notification, publicUrl),
+  };
+}
+
+/** Escapes the three characters that have a special meaning in Slack's markup. */
+export const escapeSlack = (text: string): string =>
+  text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');

@@ -1,0 +1,105 @@
+import type { NamedWebhook } from '../state/notifications/named-webhooks.ts';
+
+/** The templates of a webhook for a certain service, and the labels of the values that the user has to enter. */
+export interface WebhookRecipe extends Omit<NamedWebhook, 'name'> {
+  readonly service: string;
+  /**
+   * Label of the value that replaces `${secret}`. The value is stored as a secret, and `hint` says where to find it.
+   */
+  readonly secret: string;
+  readonly hint: string;
+  /** Label of the value that replaces `${target}`. Empty if there is none. */
+  readonly target: string;
+}
+
+const recipe = (given: Pick<WebhookRecipe, 'service' | 'secret' | 'hint' | 'body'> & Partial<WebhookRecipe>) => ({
+  ...{ target: '', url: `\${secret}`, headers: [], accepted: '' },
+  ...given,
+});
+
+/** Template for the end of the output in a Markdown code block. */
+const markdown = `printf "\`\`\`\\n%s\\n\`\`\`" .OutputEnd | json`;
+
+/**
+ * Returns a template for the ID of an incident. All failures of a job have the same ID, so the next success resolves
+ * them. Other problems, such as missed runs, are not resolved by a success. Their IDs also contain the event, because
+ * an open incident hides later problems with the same ID. Job names never contain a colon, so the IDs are unique.
+ */
+const incidentId = (characters: number, format: 'json' | 'urlquery'): string => {
+  const name = `carillon-%.${characters}s`;
+  return (
+    `{{if eq .Event "failure" "recovery" "success"}}{{printf "${name}" .JobName | ${format}}}` +
+    `{{else}}{{printf "${name}:%s" .JobName .Event | ${format}}}{{end}}`
+  );
+};
+
+/** Webhooks for common services. `docs/webhooks.md` lists them, and Settings offers them. */
+export const webhookRecipes: readonly WebhookRecipe[] = [
+  recipe({
+    service: 'Microsoft Teams',
+    secret: 'Webhook URL',
+    hint: 'In the channel, open Workflows and add "Post to a channel when a webhook request is received"',
+    body: `{"type":"message","attachments":[{"contentType":"application/vnd.microsoft.card.adaptive","content":{
+"$schema":"http://adaptivecards.io/schemas/adaptive-card.json","type":"AdaptiveCard","version":"1.4","body":[
+{"type":"RichTextBlock","inlines":[{"type":"TextRun","weight":"Bolder","color":"{{if .IsProblem}}Attention{{else}}Good{{end}}","text":{{json .Headline}}}]}
+{{if .OutputEnd}},{"type":"RichTextBlock","inlines":[{"type":"TextRun","fontType":"Monospace","text":{{json .OutputEnd}}}]}{{end}}],
+"actions":[{{if .Link}}{"type":"Action.OpenUrl","title":"Open in Carillon","url":{{json .Link}}}{{end}}]}}]}`,
+  }),
+  recipe({
+    service: 'Telegram',
+    secret: 'Bot token',
+    hint: 'Create a bot with @BotFather, and add it to the chat',
+    target: 'Chat ID',
+    url: `https://api.telegram.org/bot\${secret}/sendMessage`,
+    body: `{"chat_id":"\${target}","text":{{printf "%s\\n\\n%s" .Headline .OutputEnd | json}},
+"link_preview_options":{"is_disabled":true}{{if .Link}},
+"reply_markup":{"inline_keyboard":[[{"text":"Open in Carillon","url":{{json .Link}}}]]}{{end}}}`,
+  }),
+  recipe({
+    service: 'Discord',
+    secret: 'Webhook URL',
+    hint: 'In the settings of the channel, under Integrations, Webhooks',
+    body: `{"allowed_mentions":{"parse":[]},"embeds":[{"title":{{printf "%.250s" .Headline | json}},
+"color":{{if .IsProblem}}13632027{{else}}4289797{{end}}{{if .Link}},"url":{{json .Link}}{{end}}{{if .OutputEnd}},
+"description":{{${markdown}}}{{end}}}]}`,
+  }),
+  recipe({
+    service: 'Mattermost',
+    secret: 'Webhook URL',
+    hint: 'In the menu of your team, under Integrations, Incoming Webhooks',
+    body: `{"attachments":[{"fallback":{{json .Headline}},"title":{{json .Headline}},
+"color":"{{if .IsProblem}}#d0021b{{else}}#417505{{end}}"{{if .Link}},"title_link":{{json .Link}}{{end}}{{if .OutputEnd}},
+"text":{{${markdown}}}{{end}}}]}`,
+  }),
+  recipe({
+    service: 'DingTalk',
+    secret: 'Webhook URL',
+    hint: 'Add a custom robot to the group, with the security setting "Custom keywords" and the keyword Carillon',
+    accepted: '"errcode":0',
+    body: `{{if .Link}}{"msgtype":"actionCard","actionCard":{"btnOrientation":"1","btns":[{"title":"Open in Carillon","actionURL":{{json .Link}}}],
+{{else}}{"msgtype":"markdown","markdown":{ {{end}}
+"title":{{json .Headline}},"text":{{printf "\`\`\`\\n%s\\n\\n%s\\n\`\`\`\\nCarillon" .Headline .OutputEnd | json}}}}`,
+  }),
+  recipe({
+    service: 'PagerDuty',
+    secret: 'Integration key',
+    hint: 'Add the integration "Events API v2" to your service',
+    url: 'https://events.pagerduty.com/v2/enqueue',
+    body: `{"routing_key":"\${secret}","dedup_key":${incidentId(200, 'json')},
+"event_action":"{{if .IsProblem}}trigger{{else}}resolve{{end}}",
+"payload":{"summary":{{printf "%.1000s" .Headline | json}},"source":{{or .NodeName .ReportingNode | json}},
+"severity":"{{if eq .Event "late" "slow"}}warning{{else}}error{{end}}","component":{{json .JobName}},
+"custom_details":{"message":{{json .Message}}}},
+"client":"Carillon"{{if .Link}},"client_url":{{json .Link}}{{end}}}`,
+  }),
+  recipe({
+    service: 'Opsgenie',
+    secret: 'API key',
+    hint: 'Opsgenie shuts down on April 5, 2027, so choose another service for new webhooks. Add an integration of the type API. If your account is in the EU, change the host in the URL to api.eu.opsgenie.com',
+    url: `https://api.opsgenie.com/v2/alerts{{if not .IsProblem}}/${incidentId(490, 'urlquery')}/close?identifierType=alias{{end}}`,
+    headers: [`Authorization: GenieKey \${secret}`],
+    body: `{"source":"Carillon",{{if .IsProblem}}"message":{{printf "%.130s" .Headline | json}},
+"alias":${incidentId(490, 'json')},"description":{{json .Message}},"entity":{{json .JobName}},
+"details":{"link":{{json .Link}}}{{else}}"note":{{json .Text}}{{end}}}`,
+  }),
+];

@@ -1,0 +1,130 @@
+// Bundles the compiled modules of a node into a few files, because reading them separately would take each thread
+// longer than running their code.
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix, relative } from 'node:path';
+
+/** These packages contain binaries, or load files relative to their own path. */
+const leftAlone = ['lmdb', 'piscina', 'ws'];
+
+/**
+ * Entry points of processes and threads. Each is a small file that loads its code after the code cache has been
+ * enabled.
+ */
+const beginnings = [
+  'actors/main',
+  'actors/executor/stop-leased-jobs',
+  'src/runtime/threads/thread-main',
+  'src/calendar-files/reader-thread',
+];
+const codeCache = 'src/platform/code-cache';
+/**
+ * Entry points of processes that load users' code or optional packages. They remain modules, and the bundle contains a
+ * script in their place that imports them.
+ */
+const leftAsModules = [
+  { name: 'src/plugins/module-host', process: 'runModuleHost' },
+  { name: 'src/plugins/dkron/runner', process: 'runDkronHost' },
+  { name: 'actors/executor/clients/runner', process: 'runClientsHost' },
+];
+/**
+ * The first line of the program. Without a listener for this signal, Node.js would open its debugger port, through
+ * which every user of the machine can run code as the node's user. It comes first because loading the program takes a
+ * while.
+ */
+const noDebugger = "process.on('SIGUSR1', () => {});\n";
+
+/** Options of rolldown for a node's modules. The benchmark uses them for a baseline, too. */
+export const reading = {
+  platform: 'node',
+  external: (id) => id.startsWith('node:') || leftAlone.includes(id),
+};
+export const writing = {
+  // Node.js can cache the compiled code of scripts, but not that of modules.
+  format: 'cjs',
+  exports: 'named',
+  dynamicImportInCjs: false,
+  // V8 stores the source text in each thread. If it contains a character that isn't in Latin-1, every character takes
+  // two bytes.
+  comments: { legal: true, annotation: false, jsdoc: false },
+  minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+};
+
+/**
+ * Reads the compiled modules in `dist`, and writes the same entry points as scripts to the same relative paths in
+ * `target`, a folder in `dist`. Returns false if Node.js is older than 20.12, which rolldown requires. The program in
+ * `target` then loads the modules themselves.
+ */
+export async function bundle(dist, target) {
+  const rolldown = await loadRolldown();
+  if (rolldown === null) {
+    mkdirSync(join(target, 'actors'), { recursive: true });
+    const compiled = '../../actors/main.js';
+    writeFileSync(join(target, 'actors', 'main.js'), `${noDebugger}await import(${JSON.stringify(compiled)});\n`);
+    return false;
+  }
+  const input = Object.fromEntries(entriesOf(dist).map((entry) => [entry, join(dist, `${entry}.js`)]));
+  const bundled = await rolldown({
+    ...reading,
+    input,
+    onwarn: (warning) => {
+      throw new Error(`bundling: ${warning.message}`);
+    },
+  });
+  const { output } = await bundled.write({
+    ...writing,
+    dir: target,
+    entryFileNames: ({ name }) => (beginnings.includes(name) ? '[name].code.js' : '[name].js'),
+    chunkFileNames: 'chunks/[name]-[hash].js',
+  });
+  await bundled.close();
+  checkAddresses(output, target);
+  writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
+  for (const name of beginnings) writeFileSync(join(target, `${name}.js`), beginningOf(name));
+  for (const entry of leftAsModules) writeImportingScript(dist, target, entry);
+  return true;
+}
+
+/** Returns null if this version of Node.js is too old. */
+export async function loadRolldown() {
+  try {
+    return (await import('rolldown')).rolldown;
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
+
+/** Returns the entry points: the program, the script of each thread, and the module of each actor. */
+function entriesOf(dist) {
+  const actors = readdirSync(join(dist, 'actors'), { recursive: true })
+    .filter((path) => path.endsWith('ports.js'))
+    .map((path) => `actors/${path.replaceAll('\\', '/').slice(0, -'.js'.length)}`);
+  return [...beginnings, codeCache, ...actors];
+}
+
+function beginningOf(name) {
+  const toCodeCache = posix.relative(posix.dirname(name), codeCache);
+  // Not `module.exports = require(…)`, because when a module imports this file, Node.js would then search all of the
+  // required code for the names of exports.
+  const code = `const code = require('../../../bin/${posix.basename(name)}.code.js');\nmodule.exports = code;\n`;
+  return `${name === 'actors/main' ? noDebugger : ''}require('${toCodeCache}.js');\n${code}`;
+}
+
+function writeImportingScript(dist, target, { name, process }) {
+  const script = join(target, `${name}.js`);
+  const path = relative(dirname(script), join(dist, `${name}.js`)).replaceAll('\\', '/');
+  mkdirSync(dirname(script), { recursive: true });
+  writeFileSync(script, `import('${path}').then((code) => code.${process}());\n`);
+}
+
+/**
+ * Modules refer to others by relative paths, which are only correct in entry points, because these keep their relative
+ * position.
+ */
+function checkAddresses(output, target) {
+  for (const { type, isEntry, fileName } of output) {
+    if (type !== 'chunk' || isEntry) continue;
+    if (/new URL\([^)]*require\("url"\)/.test(readFileSync(join(target, fileName), 'utf8')))
+      throw new Error(`bundling: ${fileName} uses a path relative to its source file, which is in a different folder`);
+  }
+}

@@ -1,0 +1,134 @@
+#!/bin/sh
+# `npm run package:try`: installs, upgrades and removes the packages from `npm run package` in a minimal Debian system,
+# and runs jobs there, with one server and with three. `npm run package:try -- bullseye` uses another release of Debian
+# than that of this machine. The RPM package is installed in the same system. Requires root, mmdebstrap and
+# systemd-analyze. The system has its own process and network namespaces.
+set -eu
+if [ "${1-}" != inside ]; then
+  cd "$(dirname "$0")/.."
+  work=$(mktemp -d)
+  trap 'rm -rf "$work"' EXIT
+  . /etc/os-release
+  mmdebstrap --quiet --variant=minbase --include=systemd,rpm "${1-$VERSION_CODENAME}" "$work/root"
+  case $(uname -m) in
+    x86_64) node=x64 ;;
+    aarch64) node=arm64 ;;
+  esac
+  cp packages/carillon_*_"$(dpkg --print-architecture)".deb "$work/root/new.deb"
+  cp packages/carillon-*."$(uname -m)".rpm "$work/root/new.rpm"
+  mkdir "$work/root/opt/carillon"
+  tar -xzf packages/carillon-*-linux-"$node".tar.gz -C "$work/root/opt/carillon" --strip-components=1
+  # The old package is a copy with a lower version, and with a file that the new package no longer contains. As in
+  # release 0.3.0, its configuration file is different, and is a conffile of dpkg.
+  dpkg-deb --raw-extract "$work/root/new.deb" "$work/old"
+  sed -i 's/^Version: .*/Version: 0.2.0~before/' "$work/old/DEBIAN/control"
+  touch "$work/old/usr/lib/carillon/gone"
+  mkdir -p "$work/old/etc/carillon"
+  grep -v '^untagged-jobs:' "$work/old/usr/share/carillon/carillon.yml" >"$work/old/etc/carillon/carillon.yml"
+  chmod 640 "$work/old/etc/carillon/carillon.yml"
+  rm -r "$work/old/usr/share/carillon" "$work/old/etc/needrestart" "$work/old/DEBIAN/postrm"
+  echo /etc/carillon/carillon.yml >"$work/old/DEBIAN/conffiles"
+  dpkg-deb --root-owner-group -Znone --build "$work/old" "$work/root/old.deb" >/dev/null
+  unshare --net --mount --pid --fork --kill-child sh src/packaging/try-package.sh inside "$work/root"
+  exit
+fi
+
+root=$2
+ip link set lo up
+mount -t proc proc "$root/proc"
+debian() { chroot "$root" "$@"; }
+# Prints whether a condition is met, and exits if it is not.
+holds() {
+  what=$1
+  shift
+  if "$@"; then echo "ok: $what"; else
+    echo "FAILED: $what" >&2
+    exit 1
+  fi
+}
+start() {
+  # Starts the node in the same way as the systemd unit.
+  debian install -d -o carillon -g carillon -m 750 /var/lib/carillon
+  chroot "$root" setpriv --reuid=carillon --regid=carillon --init-groups env -C /var/lib/carillon \
+    carillon agent --data-dir=/var/lib/carillon --drain-timeout=10m >"$root/log" 2>&1 &
+  node=$!
+  until grep -q '"ready: ' "$root/log"; do
+    kill -0 "$node" || { cat "$root/log" >&2; exit 1; }
+    sleep 0.2
+  done
+}
+stop() {
+  kill "$node"
+  wait "$node"
+}
+
+# Starts a cluster of three servers with the command $1, and runs a job in it.
+cluster() {
+  nodes=
+  for number in 1 2 3; do
+    chroot "$root" "$1" agent --server --bootstrap-expect 3 --node-name "s$number" --data-dir "/tmp/s$number" \
+      --bind-addr "127.0.0.$number" --http-addr "127.0.0.$number:8080" --retry-join 127.0.0.1 >"$root/log" 2>&1 &
+    nodes="$nodes $!"
+  done
+  until debian "$1" raft list-peers 2>/dev/null | grep -q s3; do
+    for node in $nodes; do kill -0 "$node" || { cat "$root/log" >&2; exit 1; }; done
+    sleep 0.2
+  done
+  printf 'name: three\nschedule: "@manually"\nexecutor: shell\nexecutor_config:\n  command: echo rings\n' |
+    debian "$1" jobs apply --api http://127.0.0.2:8080 --yes -f -
+  debian "$1" jobs run three --wait
+  holds "a job runs in a cluster of three ($1)" [ "$(debian "$1" executions logs three --api http://127.0.0.3:8080)" = rings ]
+  kill $nodes
+  wait $nodes
+  rm -r "$root"/tmp/s?
+}
+
+holds 'Node.js is not installed' [ ! -e "$root/usr/bin/node" ]
+cluster /opt/carillon/bin/carillon
+
+debian dpkg --install /old.deb
+holds 'systemd accepts the unit' systemd-analyze --root="$root" verify carillon.service
+holds 'only the user of the service can read the settings' \
+  [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]
+echo 'log-level: debug' >>"$root/etc/carillon/carillon.yml"
+start
+printf 'name: hello\nschedule: "@manually"\nexecutor: shell\nexecutor_config:\n  command: id -un\n' | debian carillon jobs apply --yes -f -
+debian carillon jobs run hello --wait
+holds 'a job runs as the user of the service' [ "$(debian carillon executions logs hello)" = carillon ]
+stop
+
+# Without a terminal, dpkg can't ask anything.
+debian dpkg --install /new.deb </dev/null
+holds 'an upgrade removes old files' [ ! -e "$root/usr/lib/carillon/gone" ]
+holds 'an upgrade keeps settings' grep -q 'log-level: debug' "$root/etc/carillon/carillon.yml"
+start
+holds 'an upgrade keeps jobs and history' [ "$(debian carillon executions logs hello)" = carillon ]
+stop
+cluster carillon
+
+debian dpkg --remove carillon
+holds 'removing the package removes the code' [ ! -e "$root/usr/lib/carillon" ]
+holds 'removing the package keeps the settings' [ -e "$root/etc/carillon/carillon.yml" ]
+debian dpkg --purge carillon
+holds 'purging the package removes the settings' [ ! -e "$root/etc/carillon" ]
+holds 'purging the package keeps the data' [ -d "$root/var/lib/carillon/log" ]
+
+debian dpkg --install /new.deb
+holds 'the first installation creates the settings, which only the user of the service can read' \
+  [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]
+debian dpkg --purge carillon
+holds 'purging the package removes the settings that it created' [ ! -e "$root/etc/carillon" ]
+
+# The names of the libraries in Debian are unknown to rpm.
+debian rpm --install --nodeps /new.rpm
+holds 'the RPM package creates the settings, which only the user of the service can read' \
+  [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]
+echo 'log-level: debug' >>"$root/etc/carillon/carillon.yml"
+start
+holds 'the RPM package opens the data of the Debian package' [ "$(debian carillon executions logs hello)" = carillon ]
+stop
+debian rpm --upgrade --force --nodeps /new.rpm
+holds 'an upgrade of the RPM package keeps settings' grep -q 'log-level: debug' "$root/etc/carillon/carillon.yml"
+debian rpm --erase --nodeps carillon
+holds 'removing the RPM package removes the code' [ ! -e "$root/usr/lib/carillon" ]
+holds 'removing the RPM package keeps the data' [ -d "$root/var/lib/carillon/log" ]

@@ -1,0 +1,251 @@
+import { limits } from '../../common/limits.ts';
+import type { WallMs } from '../../common/units.ts';
+import {
+  added,
+  amount,
+  count,
+  later,
+  listOf,
+  nullable,
+  oneOf,
+  record,
+  type Shape,
+  type Static,
+  tagged,
+  text,
+} from '../../encoding/shapes.ts';
+import { untaggedRules } from '../jobs/records.ts';
+import type { Overlay, OverlayTable } from '../machine/overlay.ts';
+import { namedWebhook } from '../notifications/named-webhooks.ts';
+import { runSummary } from '../notifications/run-summaries.ts';
+import { variableRecord } from '../variables/variables.ts';
+
+/** Roles in ascending order. Each role includes the permissions of the previous ones. */
+export const roles = ['viewer', 'runner', 'operator', 'admin'] as const;
+export type Role = (typeof roles)[number];
+
+/**
+ * On which addresses API requests need a token. `reachable`: only on addresses that other machines can reach.
+ * `everywhere`: on all addresses, including loopback. The default depends on the release that created the cluster.
+ */
+export const tokenRules = ['reachable', 'everywhere'] as const;
+export type TokenRule = (typeof tokenRules)[number];
+
+/** A stored API token. Only the hash of its secret is stored. */
+export const accessToken = record({
+  /** SHA-256 of the secret, in hexadecimal. */
+  hash: text(),
+  /** A unique name for display. */
+  name: text(),
+  role: oneOf(...roles),
+  /** Restricts the token to jobs whose names start with this prefix. Empty for all jobs. */
+  jobs: text(),
+  createdAtMs: amount<WallMs>(),
+  /** When the token expires, or null if it doesn't. */
+  expiresAtMs: nullable(amount<WallMs>()),
+});
+export type AccessToken = Static<typeof accessToken>;
+
+/** A row of the table that assigns roles to the groups of people who log in with single sign-on. */
+export const loginGroup = record({
+  /** The name of the group as the provider sends it, or `*` for all people. */
+  group: text(),
+  role: oneOf(...roles),
+  /** Restricts the role to jobs whose names start with this prefix. Empty for all jobs. */
+  jobs: text(),
+});
+export type LoginGroup = Static<typeof loginGroup>;
+
+export const hasExpired = ({ expiresAtMs }: Pick<AccessToken, 'expiresAtMs'>, now: WallMs): boolean =>
+  expiresAtMs !== null && expiresAtMs <= now;
+
+/** Name of the token that a server creates for the command line on its own machine. */
+export const ownTokenName = (node: string): string => `server:${node}`;
+export const isOwnTokenName = (name: string): boolean => name.startsWith(ownTokenName(''));
+
+/** File in the data directory that contains this token. The command line reads it. */
+export const OWN_TOKEN_FILE = 'admin-token';
+
+/** Who requested a change, and from which address. */
+export const requester = record({
+  /** The name of the token, or `local` if no token was required. */
+  who: text(),
+  from: text(),
+  atMs: amount<WallMs>(),
+});
+export type Requester = Static<typeof requester>;
+
+/**
+ * Returns ` by` with the name of the user who made a change. Empty if no token was required, because the user is then
+ * unknown.
+ */
+export const byWhom = ({ who }: Pick<Requester, 'who'>): string => (who === 'local' ? '' : ` by ${who}`);
+
+/** One entry of the audit log. */
+export interface AuditRecord extends Requester {
+  readonly action: string;
+  /** The affected job, pool, token or node. Empty if the action affects the whole cluster. */
+  readonly about: string;
+  /** If `about` is an ID, the jobs that it stands for, such as `load and 3 more`. Earlier releases don't store them. */
+  readonly jobs?: string;
+}
+
+export const auditRange = record({
+  first: count(),
+  /** The number that the next audit record will get. */
+  end: count(),
+});
+export type AuditRange = Static<typeof auditRange>;
+
+/** Zero-padded to 16 digits, so that keys sort by number. */
+export const auditKey = (number: number): string => String(number).padStart(16, '0');
+
+/** The audit log. Records are deleted when they are too old, or when there are too many. */
+class AuditLedger {
+  readonly #overlay: Overlay;
+  readonly #records: OverlayTable<AuditRecord>;
+  /** The oldest audit record. It is cached, so that it doesn't have to be read each time a record is added. */
+  #oldest: { readonly number: number; readonly atMs: WallMs } | null = null;
+
+  constructor(overlay: Overlay) {
+    this.#overlay = overlay;
+    this.#records = overlay.table('audit', () => false);
+  }
+
+  add(record: AuditRecord): void {
+    let { first, end } = this.#overlay.single('audit') ?? { first: 0, end: 0 };
+    this.#records.put(auditKey(end), record);
+    end += 1;
+    // Each time a record is added, up to two surplus or expired ones are deleted. So no separate command is needed.
+    for (let dropped = 0; dropped < 2 && this.#isExpendable(first, end, record.atMs); dropped += 1) {
+      this.#records.delete(auditKey(first));
+      first += 1;
+    }
+    this.#overlay.setSingle('audit', { first, end });
+  }
+
+  #isExpendable(first: number, end: number, now: WallMs): boolean {
+    if (end - first > limits.auditRecords) return true;
+    if (end - first <= 1) return false;
+    if (this.#oldest?.number !== first) {
+      const record = this.#records.get(auditKey(first));
+      this.#oldest = record === undefined ? null : { number: first, atMs: record.atMs };
+    }
+    return this.#oldest !== null && this.#oldest.atMs < now - limits.auditMs;
+  }
+}
+
+/** Whether the action concerns a job. If so, `about` in the audit record contains the name of that job. */
+export const isJobAction = (action: string): boolean => /^(?:job|executions?)_/.test(action);
+
+/** Reads committed tokens and access settings. */
+export interface AccessReads {
+  token(hash: string): AccessToken | undefined;
+  /** Returns all tokens in arbitrary order. */
+  tokens(): readonly AccessToken[];
+  /** Returns where tokens are required, or null if this was never set. */
+  rule(): TokenRule | null;
+  readonly audit: AuditReads;
+}
+
+export interface AuditReads {
+  range(): AuditRange;
+  record(number: number): AuditRecord | undefined;
+}
+
+export const accessChange = tagged({
+  /** Replaces an existing token with the same hash. */
+  setToken: ['setToken', record({ token: accessToken })],
+  /**
+   * Deletes a token without recording it as revoked. So if a backup contains the token, restoring the backup also
+   * restores the token. Used for tokens that are never part of a backup, and as long as some servers don't support
+   * `revokeToken` yet.
+   */
+  removeToken: ['removeToken', record({ hash: text(), name: added(text(), () => '') })],
+  revokeToken: ['revokeToken', record({ hash: text(), name: added(text(), () => '') })],
+  setRule: ['setRule', record({ rule: oneOf(...tokenRules) })],
+});
+export type AccessChange = Static<typeof accessChange>;
+/** Encodes the change directly. `record({ change: accessChange })` would wrap it in an additional array. */
+export const accessChangeFields: Shape<{ readonly change: AccessChange }> = {
+  write: ({ change }, here) => accessChange.write(change, here),
+  read: (plain, here) => ({ change: accessChange.read(plain, here) }),
+};
+
+/** Cluster settings that are included in a backup. */
+export const backedUpSettings = record({
+  /** Where jobs without `tags` run: on all nodes or on one. */
+  untagged: oneOf(...untaggedRules),
+  tokenRule: nullable(oneOf(...tokenRules)),
+  tokens: listOf(accessToken),
+  /** Truncated hashes of revoked tokens. */
+  revoked: listOf(text()),
+  /** The default time zone. Absent in backups from older releases. */
+  timezone: later(text()),
+  /** The table of login groups. Absent in backups from older releases, and if it was never set. */
+  loginGroups: later(listOf(loginGroup)),
+  /** The stored webhooks. Absent in backups from older releases, and if there are none. */
+  webhooks: later(listOf(namedWebhook)),
+  /** Absent in backups from older releases, and if there are none. */
+  runSummaries: later(listOf(runSummary)),
+  /** Absent in backups from older releases, and if there are none. */
+  variables: later(listOf(variableRecord)),
+});
+export type BackedUpSettings = Static<typeof backedUpSettings>;
+
+/** Returns the first 16 characters of a token hash, which are enough to identify the token. */
+const mark = (hash: string): string => hash.slice(0, 16);
+
+/** Stores the API tokens and the setting that determines where they are required. */
+export class AccessLedger {
+  readonly #overlay: Overlay;
+  readonly #tokens: OverlayTable<AccessToken>;
+  readonly audit: AuditLedger;
+
+  constructor(overlay: Overlay) {
+    this.#overlay = overlay;
+    this.audit = new AuditLedger(overlay);
+    this.#tokens = overlay.table('tokens');
+  }
+
+  apply(change: AccessChange): void {
+    if (change.type === 'setToken') this.#tokens.put(change.token.hash, change.token);
+    else if (change.type === 'setRule') this.#overlay.setSingle('tokens', change.rule);
+    else this.#tokens.delete(change.hash);
+    if (change.type === 'revokeToken') this.#revoke([mark(change.hash)]);
+  }
+
+  /**
+   * Restores tokens and settings from a backup. Existing settings are not changed, and tokens that were revoked after
+   * the backup remain revoked.
+   */
+  restore(settings: Omit<BackedUpSettings, 'untagged'>): void {
+    const { tokenRule, tokens, revoked, loginGroups, webhooks = [], runSummaries = [], variables = [] } = settings;
+    const stored = this.#overlay.table('webhooks');
+    for (const webhook of webhooks) if (stored.get(webhook.name) === undefined) stored.put(webhook.name, webhook);
+    const summaries = this.#overlay.table('runSummaries');
+    for (const summary of runSummaries)
+      if (summaries.get(summary.name) === undefined) summaries.put(summary.name, summary);
+    const values = this.#overlay.table('variables');
+    for (const variable of variables) if (values.get(variable.name) === undefined) values.put(variable.name, variable);
+    if (loginGroups !== undefined && this.#overlay.single('loginGroups') === undefined)
+      this.#overlay.setSingle('loginGroups', loginGroups);
+    if (tokenRule !== null && this.#overlay.single('tokens') === undefined)
+      this.#overlay.setSingle('tokens', tokenRule);
+    if (revoked.length > 0) this.#revoke(revoked);
+    const gone = new Set(this.#revoked);
+    for (const token of tokens) {
+      const isKnown = gone.has(mark(token.hash)) || this.#tokens.get(token.hash) !== undefined;
+      if (!isKnown) this.#tokens.put(token.hash, token);
+    }
+  }
+
+  /** Truncated hashes of revoked tokens, oldest first. */
+  get #revoked(): readonly string[] {
+    return this.#overlay.single('revoked') ?? [];
+  }
+
+  #revoke(marks: readonly string[]): void {
+    this.#overlay.setSingle('revoked', [...new Set([...this.#revoked, ...marks])].slice(-limits.revokedTokens));
+  }
+}

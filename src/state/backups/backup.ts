@@ -1,0 +1,514 @@
+import { limits } from '../../common/limits.ts';
+import { isNodeName } from '../../common/servers.ts';
+import {
+  type JobName,
+  type LogIndex,
+  logIndex,
+  type NodeName,
+  nodeName,
+  type Stamp,
+  stamp,
+  type WallMs,
+  wallMs,
+} from '../../common/units.ts';
+import { crc32c } from '../../encoding/crc32c.ts';
+import {
+  DecodeError,
+  decodePlain,
+  encodePlain,
+  FieldReader,
+  type Plain,
+  plainStringMap,
+} from '../../encoding/msgpack.ts';
+import { later, record, type Static, text } from '../../encoding/shapes.ts';
+import type { StoreSnapshot } from '../../store/port.ts';
+import { type AccessToken, type BackedUpSettings, backedUpSettings, isOwnTokenName } from '../access/access.ts';
+import type { CalendarRecord } from '../calendars/calendars.ts';
+import type { ExecutionRecord, JobRecord, LaunchNote } from '../jobs/records.ts';
+import { outputKey } from '../jobs/records.ts';
+import { jobRange, keyText, singleKey, tableKey, tableRange } from '../machine/keys.ts';
+import type { Backup, BackupOrigin } from '../machine/reads.ts';
+import type { StateMeta } from '../machine/state-meta.ts';
+import { decodeExecution, decodeJob, encodeJob } from '../machine/state-records.ts';
+import { singles, tables } from '../machine/tables.ts';
+import type { NamedWebhook } from '../notifications/named-webhooks.ts';
+import type { RunSummary } from '../notifications/run-summaries.ts';
+import { parentsOf } from '../runs/chains/after.ts';
+import { type SecretRecord, secretRecord } from '../secrets/stored-secrets.ts';
+import type { Variable } from '../variables/variables.ts';
+
+/*
+ * Format of a backup file (docs/api/backup.md): a line of text, followed by frames:
+ *
+ *   length of the rest u32, big-endian · kind u8 · MessagePack tuple
+ *
+ * The last frame contains the number of previous frames and the CRC-32C checksum of all previous bytes.
+ */
+const FORMAT_LINE = new TextEncoder().encode('carillon-backup 1\n');
+const HEAD_BYTES = 5;
+
+/** Kinds must never be changed or reused. */
+export const frameKinds = {
+  header: 1,
+  job: 2,
+  execution: 3,
+  note: 4,
+  pool: 5,
+  calendar: 6,
+  secret: 7,
+  end: 255,
+} as const;
+
+/** Thrown if a file is not a valid, complete backup. The message contains the reason. */
+export class BackupInvalid extends Error {
+  override readonly name = 'BackupInvalid';
+}
+
+export interface Frame {
+  readonly kind: number;
+  /** The encoded tuple. It is a view of the input buffer, not a copy. */
+  readonly body: Uint8Array;
+}
+
+/** Whether the file starts like a backup of any version. */
+export const isBackup = (start: Uint8Array): boolean => startsWith(start, FORMAT_LINE.subarray(0, -2));
+
+/** Writes the frames of a backup and computes its checksum. */
+export class FrameWriter {
+  #checksum = 0;
+  #frames = 0;
+
+  begin(): Uint8Array {
+    return this.#sum(FORMAT_LINE);
+  }
+
+  frame(kind: number, fields: readonly Plain[]): Uint8Array {
+    return this.copy({ kind, body: encodePlain(fields) });
+  }
+
+  /** Copies a frame from another backup. */
+  copy({ kind, body }: Frame): Uint8Array {
+    this.#frames += 1;
+    return this.#sum(frameBytes(kind, body));
+  }
+
+  end(): Uint8Array {
+    return frameBytes(frameKinds.end, encodePlain([this.#frames, this.#checksum]));
+  }
+
+  #sum(bytes: Uint8Array): Uint8Array {
+    this.#checksum = crc32c(bytes, this.#checksum);
+    return bytes;
+  }
+}
+
+function frameBytes(kind: number, body: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(HEAD_BYTES + body.length);
+  new DataView(bytes.buffer).setUint32(0, body.length + 1);
+  bytes[4] = kind;
+  bytes.set(body, HEAD_BYTES);
+  return bytes;
+}
+
+/**
+ * Parses a backup that arrives in pieces of any size. Don't act on its frames before `finish` has confirmed that the
+ * file is complete.
+ */
+export class FrameParser {
+  /** Received bytes that haven't been parsed. */
+  #rest: Uint8Array = new Uint8Array(0);
+  #checksum = 0;
+  #frames = 0;
+  #hasBegun = false;
+  #hasEnded = false;
+
+  /** Returns the frames that are complete. The last frame is only checked and not returned. Throws `BackupInvalid`. */
+  *push(piece: Uint8Array): Generator<Frame> {
+    this.#rest = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+    if (!this.#hasBegun) this.#begin();
+    for (let frame = this.#next(); frame !== null; frame = this.#next()) {
+      if (frame.kind === frameKinds.end) this.#end(frame.body);
+      else yield frame;
+    }
+  }
+
+  /** Throws `BackupInvalid` if the file is incomplete or damaged. */
+  finish(): void {
+    if (!this.#hasEnded) throw new BackupInvalid('the backup is incomplete: its end is missing');
+  }
+
+  #begin(): void {
+    if (this.#rest.length < FORMAT_LINE.length) return;
+    if (!startsWith(this.#rest, FORMAT_LINE)) {
+      const isOurs = isBackup(this.#rest);
+      throw new BackupInvalid(isOurs ? 'the backup was created by a newer version' : 'the file is not a backup');
+    }
+    this.#hasBegun = true;
+    this.#take(FORMAT_LINE.length);
+  }
+
+  #next(): Frame | null {
+    if (!this.#hasBegun || this.#rest.length === 0) return null;
+    if (this.#hasEnded) throw new BackupInvalid('the backup is damaged: there is data after its end');
+    if (this.#rest.length < HEAD_BYTES) return null;
+    const view = new DataView(this.#rest.buffer, this.#rest.byteOffset, this.#rest.byteLength);
+    const length = view.getUint32(0);
+    if (length < 1 || length > limits.backupFrameBytes) {
+      throw new BackupInvalid(`the backup is damaged: a frame has an invalid length (${length} bytes)`);
+    }
+    const total = HEAD_BYTES - 1 + length;
+    if (this.#rest.length < total) return null;
+    const kind = view.getUint8(4);
+    const body = this.#rest.subarray(HEAD_BYTES, total);
+    if (kind === frameKinds.end) {
+      this.#rest = this.#rest.subarray(total);
+    } else {
+      this.#frames += 1;
+      this.#take(total);
+    }
+    return { kind, body };
+  }
+
+  #take(bytes: number): void {
+    this.#checksum = crc32c(this.#rest.subarray(0, bytes), this.#checksum);
+    this.#rest = this.#rest.subarray(bytes);
+  }
+
+  #end(body: Uint8Array): void {
+    const reader = fieldsOf({ kind: frameKinds.end, body });
+    if (reader.number() !== this.#frames || reader.number() !== this.#checksum) {
+      throw new BackupInvalid('the backup is damaged: its checksum is wrong');
+    }
+    this.#hasEnded = true;
+  }
+}
+
+/** Decodes the fields of a frame. Throws `DecodeError`. */
+const fieldsOf = ({ kind, body }: Frame): FieldReader => new FieldReader(decodePlain(body), `frame ${kind}`);
+
+function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
+  return bytes.length >= start.length && start.every((byte, at) => bytes[at] === byte);
+}
+
+export interface BackupHeader {
+  readonly type: 'header';
+  /** The version of Carillon that created the backup. */
+  readonly version: string;
+  readonly node: NodeName;
+  readonly createdAtMs: WallMs;
+  readonly appliedIndex: LogIndex;
+  /** The last stamp (unique ID of a run) that was used in the cluster. */
+  readonly lastStamp: Stamp;
+  readonly jobs: number;
+  /** Id of the cluster. Null if the backup is from a release that didn't store this. */
+  readonly clusterId: string | null;
+  /**
+   * Settings of the cluster. Null if the backup is from a release before 0.2.0. Older releases ignore this and the
+   * following fields.
+   */
+  readonly settings: BackedUpSettings | null;
+  /** The agents of the cluster. Null if the backup is from a release before 0.4.0. */
+  readonly agents: readonly NodeName[] | null;
+}
+
+/** Records that belong to a job and don't change when it is renamed. Absent in backups from older releases. */
+export const jobIdentity = {
+  id: later(text()),
+  /** See the table `firstNames`. */
+  firstName: later(text<JobName>()),
+};
+const identityRecord = record(jobIdentity);
+type JobIdentity = Static<typeof identityRecord>;
+
+interface BackupJob extends JobIdentity {
+  readonly type: 'job';
+  readonly job: JobRecord;
+}
+
+export type BackupRecord =
+  | BackupHeader
+  | BackupJob
+  | { readonly type: 'execution'; readonly record: ExecutionRecord; readonly output: Uint8Array }
+  | { readonly type: 'note'; readonly stamp: Stamp; readonly note: LaunchNote }
+  | { readonly type: 'pool'; readonly name: string; readonly size: number }
+  | ({ readonly type: 'calendar' } & CalendarRecord)
+  /** The secret is encrypted, as in the state. */
+  | ({ readonly type: 'secret' } & SecretRecord);
+
+/** Decodes a frame. The result contains copies and no views of the frame's bytes. Throws `BackupInvalid`. */
+export function decodeFrame(frame: Frame): BackupRecord {
+  try {
+    return read(frame);
+  } catch (error) {
+    if (error instanceof BackupInvalid) throw error;
+    const reason = error instanceof DecodeError || error instanceof Error ? error.message : String(error);
+    throw new BackupInvalid(`the backup can't be read: ${reason}`);
+  }
+}
+
+/** Returns a frame with the job, which is disabled. */
+export const disableJob = ({ job, ...identity }: BackupJob): Frame => ({
+  kind: frameKinds.job,
+  body: encodePlain(jobFields(encodeJob({ ...job, disabled: true }), identity)),
+});
+
+const jobFields = (job: Uint8Array, identity: JobIdentity): readonly Plain[] => [
+  job,
+  ...(identityRecord.write(identity, '') as readonly Plain[]),
+];
+
+function read(frame: Frame): BackupRecord {
+  const reader = fieldsOf(frame);
+  switch (frame.kind) {
+    case frameKinds.header:
+      return {
+        type: 'header',
+        version: reader.string(),
+        node: nodeName(reader.string()),
+        createdAtMs: wallMs(reader.number()),
+        appliedIndex: logIndex(reader.number()),
+        lastStamp: stamp(reader.bigint()),
+        jobs: reader.number(),
+        clusterId: reader.remaining === 0 ? null : reader.nullable((id) => id.string()),
+        settings: reader.remaining === 0 ? null : backedUpSettings.read(reader.plain(), ''),
+        agents: reader.remaining === 0 ? null : reader.list((agent) => nodeName(agent.string())),
+      };
+    case frameKinds.job:
+      return { type: 'job', job: decodeJob(reader.bytes()), ...identityRecord.read(reader.rest(), '') };
+    case frameKinds.execution:
+      return { type: 'execution', record: withPossibleName(decodeExecution(reader.bytes())), output: reader.bytes() };
+    case frameKinds.note:
+      return { type: 'note', stamp: stamp(reader.bigint()), note: tables.notes.decode(reader.bytes()) };
+    case frameKinds.pool:
+      return { type: 'pool', name: reader.string(), size: reader.number() };
+    case frameKinds.calendar:
+      return { type: 'calendar', name: reader.string(), days: reader.stringMap() };
+    case frameKinds.secret:
+      return { type: 'secret', ...secretRecord.read(reader.rest(), '') };
+    default:
+      throw new BackupInvalid(`the backup contains frames of kind ${frame.kind}, so it was created by a newer version`);
+  }
+}
+
+/** The node name becomes part of a storage key. An invalid name would stop every server that applies the record. */
+function withPossibleName(record: ExecutionRecord): ExecutionRecord {
+  if (!isNodeName(record.node)) throw new BackupInvalid('the backup contains an invalid node name');
+  return record;
+}
+
+/** Number of jobs to read at a time, which takes a few milliseconds. */
+const JOBS_PER_READ = 128;
+/** Approximate size of a piece of the file. Creating a piece takes a few milliseconds. */
+const PIECE_BYTES = 64 << 10;
+
+interface ExportedState extends BackupOrigin {
+  readonly snapshot: StoreSnapshot;
+  readonly meta: StateMeta;
+  readonly appliedIndex: LogIndex;
+}
+
+/**
+ * Exports a snapshot of the state as a backup file. Running and waiting work isn't included, because it continues in
+ * the original cluster.
+ */
+export function exportState(state: ExportedState): Backup {
+  const pieces = joinFrames(framesOf(state));
+  return {
+    next: () => {
+      const { value, done } = pieces.next();
+      return done === true ? null : value;
+    },
+    close: () => state.snapshot.close(),
+  };
+}
+
+/**
+ * Combines frames into larger pieces. If `frames` yields null, the current piece ends early, so that the actor can
+ * handle other messages.
+ */
+function* joinFrames(frames: Iterable<Uint8Array | null>): Generator<Uint8Array> {
+  let piece: Uint8Array[] = [];
+  let bytes = 0;
+  for (const frame of frames) {
+    if (frame !== null) {
+      piece.push(frame);
+      bytes += frame.length;
+    }
+    if (bytes < PIECE_BYTES && frame !== null) continue;
+    yield Buffer.concat(piece);
+    piece = [];
+    bytes = 0;
+  }
+  yield Buffer.concat(piece);
+}
+
+/** Yields the frames of the backup. In between, yields null wherever the actor may handle other messages. */
+function* framesOf(state: ExportedState): Generator<Uint8Array | null> {
+  const { snapshot, meta, appliedIndex, version, node, createdAtMs, clusterId } = state;
+  const writer = new FrameWriter();
+  yield writer.begin();
+  const position = [appliedIndex, meta.lastStamp, meta.jobCount];
+  yield writer.frame(frameKinds.header, [
+    version,
+    node,
+    createdAtMs,
+    ...position,
+    clusterId,
+    backedUpSettings.write(settingsOf(state), ''),
+    state.agents,
+  ]);
+  yield* sharedFrames(snapshot, writer);
+  for (const job of parentsFirst(snapshot)) {
+    if (job === null) yield null;
+    else yield* jobFrames(snapshot, writer, job);
+  }
+  yield writer.end();
+}
+
+/** The tokens that servers create for their own machines are left out. Each server creates its own. */
+function settingsOf({ snapshot, meta, defaultUntagged }: ExportedState): BackedUpSettings {
+  const [rule, revoked] = [snapshot.get(singleKey('tokens')), snapshot.get(singleKey('revoked'))];
+  const groups = snapshot.get(singleKey('loginGroups'));
+  const webhooks: NamedWebhook[] = [];
+  snapshot.range(tableRange('webhooks'), (_, bytes) => webhooks.push(tables.webhooks.decode(bytes)) > 0);
+  const runSummaries: RunSummary[] = [];
+  snapshot.range(tableRange('runSummaries'), (_, bytes) => runSummaries.push(tables.runSummaries.decode(bytes)) > 0);
+  const variables: Variable[] = [];
+  snapshot.range(tableRange('variables'), (_, bytes) => variables.push(tables.variables.decode(bytes)) > 0);
+  const tokens: AccessToken[] = [];
+  snapshot.range(tableRange('tokens'), (_, bytes) => tokens.push(tables.tokens.decode(bytes)) > 0);
+  return {
+    untagged: meta.untagged ?? defaultUntagged,
+    ...(meta.timezone === null ? {} : { timezone: meta.timezone.name }),
+    tokenRule: rule === undefined ? null : singles.tokens.decode(rule),
+    tokens: tokens.filter(({ name }) => !isOwnTokenName(name)),
+    revoked: revoked === undefined ? [] : singles.revoked.decode(revoked),
+    ...(groups === undefined ? {} : { loginGroups: singles.loginGroups.decode(groups) }),
+    ...(webhooks.length === 0 ? {} : { webhooks }),
+    ...(runSummaries.length === 0 ? {} : { runSummaries }),
+    ...(variables.length === 0 ? {} : { variables }),
+  };
+}
+
+/**
+ * Pools, calendars and secrets, which have to be restored before the jobs that use them. Pools without a size are left
+ * out, because they only exist while a job uses them.
+ */
+function* sharedFrames(snapshot: StoreSnapshot, writer: FrameWriter): Generator<Uint8Array> {
+  const frames: Uint8Array[] = [];
+  snapshot.range(tableRange('pools'), (_, bytes) => {
+    const { name, size } = tables.pools.decode(bytes);
+    if (size !== null) frames.push(writer.frame(frameKinds.pool, [name, size]));
+    return true;
+  });
+  snapshot.range(tableRange('calendars'), (_, bytes) => {
+    const { name, days } = tables.calendars.decode(bytes);
+    return frames.push(writer.frame(frameKinds.calendar, [name, plainStringMap(days)])) > 0;
+  });
+  snapshot.range(tableRange('secrets'), (_, bytes) => {
+    return (
+      frames.push(
+        writer.frame(frameKinds.secret, secretRecord.write(tables.secrets.decode(bytes), '') as readonly Plain[]),
+      ) > 0
+    );
+  });
+  yield* frames;
+}
+
+interface StoredJob {
+  readonly job: JobRecord;
+  readonly bytes: Uint8Array;
+}
+
+/**
+ * Yields all jobs, parents before their children. Only the names of children are held in memory. In between, yields
+ * null wherever the actor may handle other messages.
+ */
+function* parentsFirst(snapshot: StoreSnapshot): Generator<StoredJob | null> {
+  const childrenOf = new Map<string, string[]>();
+  /** For each child, how many of its parents haven't been yielded yet. */
+  const parentsLeft = new Map<string, number>();
+  const parents: string[] = [];
+  for (const stored of eachJob(snapshot)) {
+    const parentsOfJob = stored === null ? [] : parentsOf(stored.job);
+    if (stored === null || parentsOfJob.length === 0) {
+      yield stored;
+      if (stored?.job.dependentJobs != null) parents.push(stored.job.name);
+      continue;
+    }
+    parentsLeft.set(stored.job.name, parentsOfJob.length);
+    for (const parent of parentsOfJob) {
+      const siblings = childrenOf.get(parent);
+      if (siblings === undefined) childrenOf.set(parent, [stored.job.name]);
+      else siblings.push(stored.job.name);
+    }
+  }
+  // `parents` grows while it is iterated, because children may also be parents.
+  for (const [at, parent] of parents.entries()) {
+    for (const name of childrenOf.get(parent) ?? []) {
+      const left = (parentsLeft.get(name) ?? 1) - 1;
+      parentsLeft.set(name, left);
+      if (left > 0) continue;
+      parentsLeft.delete(name);
+      const bytes = snapshot.get(tableKey('jobs', name));
+      if (bytes !== undefined) yield { job: decodeJob(bytes), bytes };
+      parents.push(name);
+    }
+    if (at % JOBS_PER_READ === 0) yield null;
+  }
+  // Jobs with missing parents come last. They can exist after an incomplete restore.
+  for (const name of parentsLeft.keys()) {
+    const bytes = snapshot.get(tableKey('jobs', name));
+    if (bytes !== undefined) yield { job: decodeJob(bytes), bytes };
+  }
+}
+
+/** Yields all jobs sorted by name, reading a limited number at a time. Yields null after each read. */
+function* eachJob(snapshot: StoreSnapshot): Generator<StoredJob | null> {
+  let range = tableRange('jobs');
+  for (;;) {
+    const read: StoredJob[] = [];
+    let last: Uint8Array | null = null;
+    snapshot.range({ ...range, limit: JOBS_PER_READ }, (key, bytes) => {
+      last = key;
+      read.push({ job: decodeJob(bytes), bytes });
+      return true;
+    });
+    if (last === null) return;
+    range = { ...range, from: after(last) };
+    yield* read;
+    yield null;
+  }
+}
+
+/** Returns the smallest key that is greater than `key`. */
+const after = (key: Uint8Array): Uint8Array => Buffer.concat([key, Uint8Array.of(0)]);
+
+function identityOf(snapshot: StoreSnapshot, job: JobName): JobIdentity {
+  const [id, firstName] = [snapshot.get(tableKey('jobIds', job)), snapshot.get(tableKey('firstNames', job))];
+  return {
+    ...(id === undefined ? {} : { id: tables.jobIds.decode(id) }),
+    ...(firstName === undefined ? {} : { firstName: tables.firstNames.decode(firstName) }),
+  };
+}
+
+function* jobFrames(snapshot: StoreSnapshot, writer: FrameWriter, { job, bytes }: StoredJob): Generator<Uint8Array> {
+  yield writer.frame(frameKinds.job, jobFields(bytes, identityOf(snapshot, job.name)));
+  const executions: Uint8Array[] = [];
+  if (job.executionsKept > 0) {
+    snapshot.range(jobRange('executions', job.name), (_, record) => executions.push(record) > 0);
+  }
+  for (const record of executions) {
+    const execution = decodeExecution(record);
+    const output = execution.outputBytes === 0 ? undefined : snapshot.get(tableKey('outputs', outputKey(execution)));
+    yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
+  }
+  const notes: Uint8Array[] = [];
+  if (job.notesKept > 0) {
+    snapshot.range(jobRange('notes', job.name), (key, note) => {
+      const [, at = '0'] = keyText(key).split('\0');
+      return notes.push(writer.frame(frameKinds.note, [BigInt(at), note])) > 0;
+    });
+  }
+  yield* notes;
+}

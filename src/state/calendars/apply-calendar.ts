@@ -1,0 +1,31 @@
+import { type LogIndex, ZERO_INSTANT } from '../../common/units.ts';
+import { putAndNotify, refusedInUse } from '../jobs/apply-job.ts';
+import type { Change } from '../machine/changes.ts';
+import type { SetCalendar } from '../machine/command-fields.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+
+/**
+ * Sets or deletes a calendar. For all jobs that use it, this has the same effect as a new schedule: launches that were
+ * already planned are ignored, and earlier due times are not caught up on.
+ */
+export function applySetCalendar(
+  ledger: Ledger,
+  { nowMs, name, days, next }: SetCalendar,
+  out: Change[],
+  index: LogIndex,
+): CommandResult {
+  const users = ledger.calendars.usersOf(name);
+  if (days === null && users.length > 0) {
+    return refusedInUse('calendar_in_use', users, `the calendar ${name}`);
+  }
+  ledger.calendars.set(name, days);
+  const nextOf = new Map(next.map((item) => [item.job, item.next ?? ZERO_INSTANT]));
+  for (const user of users) {
+    const job = ledger.job(user);
+    if (job === undefined) continue;
+    const changed = { ...job, scheduleRevision: index, effectiveFromMs: nowMs, next: nextOf.get(user) ?? job.next };
+    putAndNotify(ledger, changed, 'updated', out);
+  }
+  return DONE;
+}

@@ -1,0 +1,144 @@
+import { limits } from '../../common/limits.ts';
+import { type LogIndex, type WallMs, wallNs } from '../../common/units.ts';
+import type { Change } from '../machine/changes.ts';
+import type { BulkChangeItem, ContinueBulkChange } from '../machine/command-fields.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { startRequestedRun } from '../runs/requested-runs.ts';
+import { applyDeleteJob, applySetDisabled, applySetJob, refused } from './apply-job.ts';
+import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
+import { definitionChecksum, readVersion } from './job-changes.ts';
+
+/** Stores a bulk change for the leader, and deletes the oldest one if there are too many. */
+export function applyBeginBulkChange(ledger: Ledger, change: BulkChange, out: Change[]): CommandResult {
+  const table = ledger.overlay.table('bulkChanges');
+  const all: BulkChange[] = [];
+  table.visit('', (_, stored) => all.push(stored) > 0);
+  if (all.length >= limits.bulkChanges) {
+    const [oldest] = all.filter(({ isComplete }) => isComplete).sort((a, b) => a.by.atMs - b.by.atMs);
+    if (oldest === undefined) return refused('limit_reached', 'too many bulk changes are in progress: try again later');
+    table.delete(oldest.id);
+  }
+  table.put(change.id, change);
+  out.push({ type: 'bulkChangeBegan', id: change.id });
+  return DONE;
+}
+
+/**
+ * Changes the next jobs of a bulk change. The leader repeats commands that may have been lost, so a command is ignored
+ * if its jobs were already handled.
+ */
+export function applyContinueBulkChange(
+  ledger: Ledger,
+  command: ContinueBulkChange,
+  out: Change[],
+  index: LogIndex,
+): CommandResult {
+  const { id, after, handledTo, items } = command;
+  const table = ledger.overlay.table('bulkChanges');
+  const change = table.get(id);
+  if (change === undefined || change.isComplete || change.handledTo !== after) return DONE;
+  const apply = change.action === 'restore' ? restorer(ledger, change, command, out, index) : null;
+  let { changed, refused: refusedJobs, refusal } = change;
+  let isInterrupted = false;
+  let reached = after;
+  for (const item of items) {
+    // Somebody has changed the job after the leader has read it. The leader continues with this job.
+    if (isOutdated(ledger, item)) {
+      isInterrupted = true;
+      break;
+    }
+    const position = changed + refusedJobs;
+    const result = apply?.(item) ?? changeJob(ledger, change, { ...item, position }, command.nowMs, out, index);
+    if (result === 'changed') changed += 1;
+    else if (result !== 'unneeded') {
+      refusedJobs += 1;
+      refusal ||= `${item.job}: ${result.problem}`;
+    }
+    reached = item.job;
+  }
+  const isComplete = handledTo === null && !isInterrupted;
+  const names = isComplete && change.names.length > limits.keptBulkChangeNames ? [] : change.names;
+  const edit = change.edit === undefined || !isComplete ? {} : { edit: { ...change.edit, patches: [] } };
+  const progress = { names, ...edit, changed, refused: refusedJobs, refusal, isComplete };
+  table.put(id, {
+    ...change,
+    ...progress,
+    handledTo: isInterrupted ? reached : (handledTo ?? change.handledTo),
+  });
+  return DONE;
+}
+
+function isOutdated(ledger: Ledger, { job: name, replaces }: BulkChangeItem): boolean {
+  const job = replaces === undefined ? undefined : ledger.job(name);
+  return job !== undefined && definitionChecksum(job) !== replaces;
+}
+
+type ItemResult = 'changed' | 'unneeded' | { readonly problem: string };
+
+/** `position`: the number of jobs that the bulk change has handled before this one. */
+function changeJob(
+  ledger: Ledger,
+  change: BulkChange,
+  { job: name, next, position, definition, problem }: BulkChangeItem & { readonly position: number },
+  nowMs: WallMs,
+  out: Change[],
+  index: LogIndex,
+): ItemResult {
+  const job = ledger.job(name);
+  if (job === undefined || !needsBulkChange(change, job, (of) => ledger.changes.latestBulkChange(of)))
+    return 'unneeded';
+  if (change.action === 'run') {
+    const nowNs = wallNs(BigInt(nowMs) * 1_000_000n);
+    const startedBy = { how: 'request', who: ledger.requester } as const;
+    const run = { job: name, scheduledAtMs: nowMs, input: undefined, startedBy, waitsForOthers: false };
+    const begun = startRequestedRun(ledger, run, nowNs, out);
+    return begun.type === 'refused' ? { problem: begun.reason } : 'changed';
+  }
+  if (change.action === 'delete') {
+    const id = ledger.idForDeletion(name);
+    const obstacle = ledger.changes.findRestoreObstacle(job, change.id);
+    if (obstacle !== null)
+      return { problem: `${obstacle}, so this could not be undone. To delete the job anyway: carillon jobs delete` };
+    const result = applyDeleteJob(ledger, name, 'kept', out);
+    if (result.type === 'refused') return { problem: result.message };
+    ledger.changes.deletedInBulk(index, position, change, { job, id });
+    return 'changed';
+  }
+  if (change.action === 'change' || change.action === 'revert') {
+    if (problem !== undefined) return { problem };
+    if (definition === undefined) return 'unneeded';
+    if (!ledger.changes.canKeep(job)) return { problem: 'the previous settings are too long to be stored' };
+    const result = applySetJob(ledger, { nowMs, job: definition, next }, out, index);
+    if (result.type === 'refused') return { problem: result.message };
+    ledger.changes.changed(index, change.by, { job, id: '' }, ledger.job(name), change.id);
+    return 'changed';
+  }
+  applySetDisabled(ledger, { nowMs, name, disabled: change.action === 'disable', next }, out, index);
+  ledger.changes.changed(index, change.by, { job, id: '' }, ledger.job(name), change.id);
+  return 'changed';
+}
+
+/**
+ * Returns a function that restores a deleted job, to undo the bulk change that deleted it. The function has no effect
+ * if the job was created again in the meantime.
+ */
+function restorer(
+  ledger: Ledger,
+  { undoes }: BulkChange,
+  { nowMs, items }: ContinueBulkChange,
+  out: Change[],
+  index: LogIndex,
+): (item: BulkChangeItem) => ItemResult {
+  const deleted = ledger.changes.deletedBy(undoes, new Set(items.map(({ job }) => job)));
+  return ({ job: name, next }) => {
+    const found = deleted.get(name);
+    if (found === undefined || ledger.job(name) !== undefined) return 'unneeded';
+    const job = { ...readVersion(found.record.former), id: '' };
+    const restored = found.record.id === '' ? {} : { jobId: found.record.id };
+    const result = applySetJob(ledger, { nowMs, job, next, ...restored }, out, index);
+    if (result.type === 'refused') return { problem: result.message };
+    ledger.changes.restored(found.key);
+    return 'changed';
+  };
+}

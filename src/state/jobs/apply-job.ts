@@ -1,0 +1,397 @@
+import {
+  compareInstants,
+  EPOCH_INSTANT,
+  executionId,
+  type Instant,
+  instantOfMs,
+  type JobName,
+  type LogIndex,
+  type Stamp,
+  type WallMs,
+  wallMs,
+  wallNsOf,
+  ZERO_INSTANT,
+} from '../../common/units.ts';
+import type { CalendarRule } from '../../schedule/calendars.ts';
+import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
+import type { SetDisabled, SetJob } from '../machine/command-fields.ts';
+import { release06Level } from '../machine/command-levels.ts';
+import { type CommandResult, DONE, type RefusalCode } from '../machine/command-results.ts';
+import { type Ledger, recountJob } from '../machine/ledger.ts';
+import { neededTags } from '../nodes/targets.ts';
+import { listIfPlanned } from '../reruns/earlier-requested-runs.ts';
+import { forgetSeries } from '../reruns/run-series.ts';
+import { findParentCycle, parentsOf } from '../runs/chains/after.ts';
+import { retainParentEnds } from '../runs/chains/apply-after.ts';
+import { keepLost } from '../runs/history/deleted-runs.ts';
+import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
+import { isExclusive, placementOf } from '../runs/launch-rules.ts';
+import { forgetRunKeys } from '../runs/run-keys.ts';
+import { formerNameInUse, releaseFormerName } from './former-names.ts';
+import { definitionChecksum } from './job-changes.ts';
+import { type JobResults, type JobTiming, jobRecordOf } from './job-fields.ts';
+import type {
+  ExecutionRecord,
+  JobDefinition,
+  JobRecord,
+  OpenLaunch,
+  StopReason,
+  SubmittedJob,
+  UnplacedWork,
+} from './records.ts';
+
+export type Refused = Extract<CommandResult, { readonly type: 'refused' }>;
+
+export const refused = (code: RefusalCode, message: string): Refused => ({ type: 'refused', code, message });
+
+/** Returns the error for deleting something that jobs still use, such as a calendar. */
+export function refusedInUse(code: RefusalCode, [first, ...others]: readonly JobName[], what: string): Refused {
+  const message =
+    others.length === 0
+      ? `job ${first} uses ${what}: remove it from this job first`
+      : `job ${first} and ${others.length} more use ${what}: remove it from these jobs first`;
+  return refused(code, message);
+}
+
+/** Creates or replaces a job. Computed fields are merged as in Dkron. */
+export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], index: LogIndex): CommandResult {
+  const submitted = command.job;
+  const refusal = refuseParent(ledger, submitted);
+  if (refusal !== null) return refusal;
+  const stored = ledger.job(submitted.name);
+  const conflict =
+    refuseChanged(command, stored) ?? (stored === undefined ? refuseFormerName(ledger, submitted) : null);
+  if (conflict !== null) return conflict;
+  // A deleted job that is restored keeps the outcomes of its runs, so that a backfill doesn't repeat successful ones. If
+  // an earlier release has deleted it, only its counters show that it isn't new.
+  const isRestored = command.jobId !== undefined || submitted.successCount + submitted.errorCount > 0;
+  const isNew = stored === undefined && !isRestored;
+  if (isNew) ledger.outcomes.forget(submitted.name);
+  const kept = keptOf(ledger, submitted, stored);
+  const job = jobRecordOf(submitted, mergedFields(submitted, stored), timingFields(command, index, stored), {
+    openLaunches: stored?.openLaunches ?? 0,
+    launchesWaiting: stored?.launchesWaiting ?? 0,
+    executionsWaiting: stored?.executionsWaiting ?? 0,
+    executionsWaitingForNode: stored?.executionsWaitingForNode ?? 0,
+    executionsWaitingForPool: stored?.executionsWaitingForPool ?? 0,
+    executionsKept: kept,
+    executionsRunning: stored?.executionsRunning ?? 0,
+    notesKept: stored?.notesKept ?? 0,
+    failuresInRow: submitted.pauseAfterFailures === null ? 0 : (stored?.failuresInRow ?? 0),
+    quarantine: null,
+  });
+  // If a deleted job had the same name, its executions may still be running. They are then counted again.
+  const isRepaired = stored === undefined ? hasLaunches(ledger, job.name) : stored.quarantine !== null;
+  putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, stored === undefined ? 'created' : 'updated', out);
+  ledger.identifyJob(job.name, command.nowMs, command.jobId);
+  const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
+  for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
+  for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
+  if (stored !== undefined && isExclusive(stored) && !isExclusive(job))
+    ledger.reruns.jobChanged(job.name, wallNsOf(command.nowMs));
+  return DONE;
+}
+
+/**
+ * Returns an error if the job was changed since the client read it. Null if it wasn't, or if the client didn't request
+ * this check.
+ */
+function refuseChanged({ replaces }: SetJob | SetDisabled, stored: JobRecord | undefined): Refused | null {
+  if (replaces === undefined || (stored !== undefined && definitionChecksum(stored) === replaces)) return null;
+  return refused('job_changed', '');
+}
+
+/** Returns an error if an existing job had this name before. If that job was deleted, the name is released. */
+function refuseFormerName(ledger: Ledger, { name }: SubmittedJob): Refused | null {
+  const current = ledger.currentName(name);
+  if (current !== name && ledger.job(current) !== undefined)
+    return refused('job_renamed', formerNameInUse(name, current));
+  releaseFormerName(ledger.overlay, name);
+  return null;
+}
+
+function hasLaunches(ledger: Ledger, name: JobName): boolean {
+  let has = false;
+  ledger.visitLaunches(name, () => {
+    has = true;
+    return false;
+  });
+  return has;
+}
+
+/**
+ * If `retention.count` was lowered, deletes surplus executions, up to the limit for one command. Returns the number of
+ * executions that remain.
+ */
+function keptOf(ledger: Ledger, { name, retention }: SubmittedJob, stored: JobRecord | undefined): number {
+  if (stored === undefined) return 0;
+  const { executionsKept, executionsRunning } = stored;
+  return executionsKept - dropSurplus(ledger, name, { executionsKept, executionsRunning, retention });
+}
+
+/** Checks the job's parents. Returns an error, or null if they are valid. */
+export function refuseParent(
+  ledger: Pick<Ledger, 'job'>,
+  job: Pick<JobDefinition, 'name' | 'parentJob' | 'after'>,
+): Refused | null {
+  const parents = parentsOf(job);
+  if (parents.includes(job.name)) return refused('same_parent', 'the job can not have itself as parent');
+  const missing = parents.find((parent) => ledger.job(parent) === undefined);
+  if (missing !== undefined) {
+    // The error message is that of Dkron.
+    const which = job.after === null ? '' : `: after.jobs names ${missing}`;
+    return refused('parent_not_found', `specified parent job not found${which}`);
+  }
+  const circle = findParentCycle(job.name, (name) => {
+    const stored = ledger.job(name);
+    if (name === job.name) return parents;
+    return stored === undefined ? [] : parentsOf(stored);
+  });
+  if (circle === null) return null;
+  const parent = circle.at(-2) ?? '';
+  const key = job.after === null ? 'parent_job' : 'after.jobs:';
+  const message = `${key} ${parent} would close a cycle: it runs after ${job.name} already (${circle.join(' → ')})`;
+  return refused('parent_cycle', message);
+}
+
+/**
+ * Merges the computed fields of a submitted job. As in Dkron, clients can increase counters and times, but not decrease
+ * them. An existing status and existing children are not changed.
+ */
+function mergedFields(submitted: SubmittedJob, stored: JobRecord | undefined): JobResults {
+  const storedChildren = stored?.dependentJobs ?? [];
+  const children = storedChildren.length > 0 ? storedChildren : [...new Set(submitted.dependentJobs ?? [])];
+  return {
+    successCount: Math.max(submitted.successCount, stored?.successCount ?? submitted.successCount),
+    errorCount: Math.max(submitted.errorCount, stored?.errorCount ?? submitted.errorCount),
+    lastSuccess: laterOf(submitted.lastSuccess, stored?.lastSuccess ?? null),
+    lastError: laterOf(submitted.lastError, stored?.lastError ?? null),
+    status: stored !== undefined && stored.status !== '' ? stored.status : submitted.status,
+    dependentJobs: children.length > 0 ? children : null,
+  };
+}
+
+function laterOf(a: Instant | null, b: Instant | null): Instant | null {
+  if (a === null || b === null) return a ?? b;
+  return compareInstants(a, b) >= 0 ? a : b;
+}
+
+/**
+ * A new revision begins when the schedule, time zone or start time changes, when the job is enabled, or when an expired
+ * job gets a later expiry time. Launches that were planned for earlier revisions are ignored, and the job is only due
+ * from now on. The intervals of `@every` only restart if the schedule itself changes (guarantee P8).
+ */
+function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | undefined): JobTiming {
+  const job = command.job;
+  const textChanged = job.schedule !== (stored?.schedule ?? '');
+  const timingChanged =
+    textChanged ||
+    (stored !== undefined &&
+      (job.timezone !== stored.timezone ||
+        job.clockChange !== stored.clockChange ||
+        !sameCalendars(job.calendars, stored.calendars) ||
+        !sameInstant(job.startsAt, stored.startsAt)));
+  const starts =
+    stored === undefined ||
+    timingChanged ||
+    (isActive(job) && !isActive(stored)) ||
+    (hasExpired(stored, command.nowMs) && !sameInstant(job.expiresAt, stored.expiresAt));
+  const recompute = timingChanged || (starts && stored !== undefined && job.schedule !== '');
+  return {
+    scheduleRevision: starts || stored === undefined ? index : stored.scheduleRevision,
+    effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
+    anchorMs: textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
+    highWaterMs: stored?.highWaterMs ?? wallMs(0),
+    recordedAhead: stored?.recordedAhead ?? [],
+    parentEnds: retainParentEnds(job.after, stored),
+    next: recompute
+      ? (command.next ?? ZERO_INSTANT)
+      : (laterOf(job.next, stored?.next ?? EPOCH_INSTANT) ?? ZERO_INSTANT),
+  };
+}
+
+const hasExpired = ({ expiresAt }: JobDefinition, nowMs: WallMs): boolean =>
+  expiresAt !== null && compareInstants(instantOfMs(nowMs), expiresAt) > 0;
+
+const sameCalendars = (a: CalendarRule | null, b: CalendarRule | null): boolean =>
+  JSON.stringify(a) === JSON.stringify(b);
+
+function sameInstant(a: Instant | null, b: Instant | null): boolean {
+  if (a === null || b === null) return a === b;
+  return compareInstants(a, b) === 0;
+}
+
+export function putAndNotify(ledger: Ledger, job: JobRecord, how: JobChange, out: Change[]): JobRecord {
+  const stored = ledger.putJob(job);
+  out.push({ type: 'jobSet', schedule: jobSchedule(stored), how, quarantine: stored.quarantine });
+  return stored;
+}
+
+const isActive = (job: JobDefinition): boolean => !job.disabled && job.parentJob === '';
+
+/** Returns the part of a job that the scheduler needs. */
+export function jobSchedule(job: JobRecord): JobSchedule {
+  return {
+    name: job.name,
+    schedule: job.schedule,
+    timezone: job.timezone,
+    clockChange: job.clockChange,
+    calendars: job.calendars,
+    startsAt: job.startsAt,
+    expiresAt: job.expiresAt,
+    catchup: job.catchup,
+    tags: neededTags(job),
+    scheduleRevision: job.scheduleRevision,
+    effectiveFromMs: job.effectiveFromMs,
+    anchorMs: job.anchorMs,
+    highWaterMs: job.highWaterMs,
+    recordedAhead: job.recordedAhead,
+    retentionAgeMs: retentionAgeMs(job),
+    hasSurplus: hasSurplusExecutions(job),
+    active: isActive(job) && job.quarantine === null,
+    ...placementOf(job),
+    ...(job.rollout !== null && job.catchup !== null && job.catchup.policy !== 'skip'
+      ? { awaitsAbsentNodes: true }
+      : {}),
+    ...(hasAlarm(job) ? { hasAlarm: true } : {}),
+  };
+}
+
+const hasAlarm = ({ notify }: JobRecord): boolean =>
+  (notify?.slowAfter ?? notify?.overdueAfter ?? notify?.doneBy ?? null) !== null;
+
+function addChild(ledger: Ledger, parentName: string, child: JobName): void {
+  const parent = ledger.job(parentName);
+  if (parent === undefined || parent.dependentJobs?.includes(child) === true) return;
+  ledger.putJob({ ...parent, dependentJobs: [...(parent.dependentJobs ?? []), child] });
+}
+
+function removeChild(ledger: Ledger, parentName: string, child: JobName): void {
+  const parent = ledger.job(parentName);
+  if (parent === undefined || parent.dependentJobs === null) return;
+  const children = parent.dependentJobs.filter((name) => name !== child);
+  ledger.putJob({ ...parent, dependentJobs: children.length > 0 ? children : null });
+}
+
+/** Requests that a running execution is stopped. If this was already requested, the first reason is retained. */
+export function stopExecution(ledger: Ledger, record: ExecutionRecord, reason: StopReason, out: Change[]): void {
+  if (record.stop !== null) return;
+  ledger.putExecution({ ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) }, record);
+  const { job, stamp, node, group } = record;
+  out.push({ type: 'executionStopping', id: executionId(stamp, node), job, group, reason });
+}
+
+/** Who has requested to stop an execution. Servers of earlier releases don't store this. */
+export const stopRequester = (ledger: Ledger): Pick<ExecutionRecord, 'stoppedBy'> =>
+  ledger.requester !== '' && ledger.hasRules(release06Level) ? { stoppedBy: ledger.requester } : {};
+
+/**
+ * What happens to running executions when their job is deleted. `kept`: they continue, and remain listed until they
+ * finish. `stopped`: they are stopped. `forgotten`: they continue, but are no longer tracked.
+ */
+type RunningRule = 'kept' | 'stopped' | 'forgotten';
+
+/** Deletes a job and all its records, except for running executions that are still tracked. */
+export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRule, out: Change[]): CommandResult {
+  const job = ledger.job(name);
+  if (job === undefined) return refused('job_not_found', `there is no job ${name}`);
+  // Checks that the children exist, because clients can send any names in `dependent_jobs`.
+  if (job.dependentJobs?.some((child) => isChildOf(ledger.job(child), name)) === true) {
+    return refused('has_dependents', 'store: could not delete job with dependent jobs, delete children first');
+  }
+  const kept = new Map<Stamp, number>();
+  const executions = executionsOf(ledger, name);
+  keepLost(ledger, executions);
+  for (const execution of executions) {
+    const isRunning = execution.outcome === 'running';
+    if (isRunning && running !== 'forgotten') {
+      kept.set(execution.group, (kept.get(execution.group) ?? 0) + 1);
+      if (running === 'stopped') stopExecution(ledger, execution, 'request', out);
+      continue;
+    }
+    ledger.deleteExecution(execution);
+    if (isRunning) out.push({ type: 'executionDropped', id: executionId(execution.stamp, execution.node), job: name });
+  }
+  const work: UnplacedWork[] = [];
+  ledger.visitWork(name, (item) => work.push(item) > 0);
+  for (const item of work) listIfPlanned(ledger, item, `there is no job ${name}`);
+  const launches: OpenLaunch[] = [];
+  ledger.visitLaunches(name, (launch) => launches.push(launch) > 0);
+  for (const launch of launches) {
+    const pending = kept.get(launch.group);
+    if (pending === undefined) ledger.deleteLaunch(launch);
+    else ledger.putLaunch({ ...launch, pending });
+  }
+  for (const item of work) ledger.deleteWork(item);
+  ledger.deleteNotes(name);
+  forgetRunKeys(ledger.overlay, name);
+  forgetSeries(ledger.overlay, name);
+  ledger.overlay.table('parentCycles').delete(name);
+  for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
+  ledger.deleteJob(name);
+  out.push({ type: 'jobDeleted', name });
+  return { type: 'job', job };
+}
+
+const isChildOf = (job: JobRecord | undefined, name: JobName): boolean =>
+  job !== undefined && parentsOf(job).includes(name);
+
+function executionsOf(ledger: Ledger, name: JobName): ExecutionRecord[] {
+  const executions: ExecutionRecord[] = [];
+  ledger.visitExecutions(name, (record) => executions.push(record) > 0);
+  return executions;
+}
+
+/** Enables or disables a job. Due times from before it was enabled are not caught up on (guarantee P1). */
+export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Change[], index: LogIndex): CommandResult {
+  const stored = ledger.job(command.name);
+  if (stored === undefined) return refused('job_not_found', `there is no job ${command.name}`);
+  const conflict = refuseChanged(command, stored);
+  if (conflict !== null) return conflict;
+  const enabled = stored.disabled && !command.disabled;
+  const job: JobRecord = {
+    ...stored,
+    disabled: command.disabled,
+    quarantine: enabled ? null : stored.quarantine,
+    failuresInRow: enabled ? 0 : stored.failuresInRow,
+    // Launches that were planned earlier are ignored, even if the clock was set back in between.
+    scheduleRevision: enabled ? index : stored.scheduleRevision,
+    effectiveFromMs: enabled ? command.nowMs : stored.effectiveFromMs,
+    next: enabled && stored.schedule !== '' ? (command.next ?? ZERO_INSTANT) : stored.next,
+  };
+  const isRepaired = enabled && stored.quarantine !== null;
+  const how = command.disabled ? 'disabled' : 'enabled';
+  return { type: 'job', job: putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, how, out) };
+}
+
+/**
+ * Deletes a job's history and counters. Running executions are hidden but still tracked, because `forbid` depends on
+ * them.
+ */
+export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandResult {
+  const stored = ledger.job(name);
+  if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
+  let kept = 0;
+  for (const execution of executionsOf(ledger, name)) {
+    if (execution.outcome !== 'running') {
+      ledger.deleteExecution(execution);
+      continue;
+    }
+    kept += 1;
+    ledger.putExecution({ ...execution, wiped: true }, execution);
+  }
+  ledger.deleteNotes(name);
+  ledger.stats.forget(name);
+  const job: JobRecord = {
+    ...stored,
+    successCount: 0,
+    errorCount: 0,
+    lastSuccess: null,
+    lastError: null,
+    executionsKept: kept,
+    executionsRunning: kept,
+    notesKept: 0,
+  };
+  ledger.putJob(job);
+  return { type: 'job', job };
+}

@@ -1,0 +1,242 @@
+import { type JobName, jobName, type WallMs } from '../../common/units.ts';
+import { amount, record, type Static, text } from '../../encoding/shapes.ts';
+import type { Change } from '../machine/changes.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import type { OverlayTable } from '../machine/overlay.ts';
+import { earlierBackfillOf } from '../reruns/earlier-requested-runs.ts';
+import { parentsOf } from '../runs/chains/after.ts';
+import { plannedPrefix, plannedRunKey } from '../runs/planned-runs.ts';
+import { moveRunKeys } from '../runs/run-keys.ts';
+import { putAndNotify, refused } from './apply-job.ts';
+import { isJobName } from './definition/job-rules.ts';
+import { storeFormerName } from './former-names.ts';
+import type { JobRecord, ParentEnd } from './records.ts';
+
+export const renameJobFields = record({ name: text<JobName>(), to: text<JobName>(), nowMs: amount<WallMs>() });
+type RenameJob = Static<typeof renameJobFields>;
+
+/** Returns the existing jobs that run after this one. */
+export const childrenOf = (
+  jobs: { readonly job: (name: JobName) => JobRecord | undefined },
+  { name, dependentJobs }: JobRecord,
+): readonly JobRecord[] =>
+  // Clients can send any names in `dependent_jobs`.
+  [...new Set(dependentJobs)].flatMap((child) => {
+    const job = isJobName(child) ? jobs.job(jobName(child)) : undefined;
+    return job !== undefined && parentsOf(job).includes(name) ? [job] : [];
+  });
+
+/**
+ * Renames a job. All its records move to the new name, and other jobs, pauses and permissions that name the job are
+ * updated. Only outputs stay where they are (see `ExecutionRecord.startedAs`), because they can be large.
+ */
+export function applyRenameJob(ledger: Ledger, { name, to, nowMs }: RenameJob, out: Change[]): CommandResult {
+  const job = ledger.job(name);
+  if (job === undefined) return refused('job_not_found', `there is no job ${name}`);
+  if (ledger.job(to) !== undefined) return refused('job_exists', `there is already a job ${to}`);
+  if (earlierBackfillOf(ledger, name) !== undefined) return refused('backfill_running', '');
+  let isInUse = false;
+  ledger.visitLaunches(to, () => {
+    isInUse = true;
+    return false;
+  });
+  if (isInUse)
+    return refused('job_exists', `a run of the deleted job ${to} has not ended yet: wait for it, or stop it`);
+  const rename = new Renaming(ledger, name, to);
+  const descendants = rename.descendants(job);
+  rename.moveRecords();
+  const renamed = ledger.putJob({ ...job, name: to, parentEnds: rename.ends(job.parentEnds) });
+  out.push({ type: 'jobRenamed', name, to });
+  for (const parent of parentsOf(renamed)) {
+    const stored = ledger.job(parent);
+    const children = stored?.dependentJobs?.map((child) => (child === name ? to : child)) ?? null;
+    if (stored !== undefined) ledger.putJob({ ...stored, dependentJobs: children });
+  }
+  for (const child of descendants) rename.updateDescendant(child, out);
+  rename.updateSelections();
+  ledger.deleteJob(name);
+  const jobId = ledger.overlay.table('jobIds').get(to);
+  const former = { name, next: to, atMs: nowMs, by: ledger.requester };
+  storeFormerName(ledger.overlay, jobId === undefined ? former : { ...former, jobId });
+  putAndNotify(ledger, ledger.job(to) ?? renamed, 'updated', out);
+  return DONE;
+}
+
+class Renaming {
+  readonly #ledger: Ledger;
+  readonly #from: JobName;
+  readonly #to: JobName;
+
+  constructor(ledger: Ledger, from: JobName, to: JobName) {
+    [this.#ledger, this.#from, this.#to] = [ledger, from, to];
+  }
+
+  readonly #name = <Name extends string>(name: Name): Name | JobName =>
+    (name as string) === this.#from ? this.#to : name;
+
+  /** Renames the job in a list of runs. */
+  readonly #runs = <Run extends { readonly job: JobName }>(runs: readonly Run[]): readonly Run[] =>
+    runs.map((run) => (run.job === this.#from ? { ...run, job: this.#to } : run));
+
+  readonly ends = (ends: readonly ParentEnd[]): readonly ParentEnd[] =>
+    this.#runs(ends).map((end) => ({ ...end, origins: this.#runs(end.origins) }));
+
+  /** Returns all jobs that run after this one, directly or through other jobs. */
+  descendants(job: JobRecord): readonly JobRecord[] {
+    const found = new Map<JobName, JobRecord>();
+    const open = [job];
+    for (let next = open.pop(); next !== undefined; next = open.pop()) {
+      for (const child of childrenOf(this.#ledger, next)) {
+        if (found.has(child.name)) continue;
+        found.set(child.name, child);
+        open.push(child);
+      }
+    }
+    return [...found.values()];
+  }
+
+  moveRecords(): void {
+    const { overlay, pauses, reruns } = this.#ledger;
+    const [from, to] = [this.#from, this.#to];
+    // An earlier job with the new name may have left outcomes, and lost executions whose nodes still report a success.
+    this.#ledger.outcomes.forget(to);
+    const lost = overlay.table('lostExecutions');
+    lost.visit('', (id, { job }) => {
+      if (job === to) lost.delete(id);
+      return true;
+    });
+    this.#move(overlay.table('executions'), (run) => ({ ...run, job: to, startedAs: run.startedAs ?? from }));
+    this.#updateLaunches(from);
+    this.#move(overlay.table('launches'), (launch) => ({ ...launch, job: to }));
+    this.#move(overlay.table('launchParents'));
+    this.#move(overlay.table('work'), (work) => ({ ...work, job: to }));
+    this.#move(overlay.table('notes'), (note) => ({ ...note, job: to }));
+    this.#move(overlay.table('jobMinutes'));
+    this.#move(overlay.table('outcomes'));
+    this.#move(overlay.table('jobChanges'));
+    moveRunKeys(overlay, from, to);
+    this.#moveOne(overlay.table('jobIds'));
+    this.#moveOne(overlay.table('runSeries'));
+    this.#moveOne(overlay.table('parentCycles'));
+    const firstNames = overlay.table('firstNames');
+    firstNames.put(to, firstNames.get(from) ?? from);
+    firstNames.delete(from);
+    for (const pause of pauses.all) {
+      const paused = pauses.pausedJob(pause, from);
+      if (paused === undefined) continue;
+      pauses.deletePausedJob(pause, from);
+      pauses.putPausedJob(pause, to, paused);
+    }
+    reruns.jobRenamed(from, to);
+    const plans = overlay.table('plannedRuns');
+    plans.visit(plannedPrefix, (key, run) => {
+      if (run.job !== from) return true;
+      plans.delete(key);
+      plans.put(plannedRunKey({ ...run, job: to }), { ...run, job: to });
+      return true;
+    });
+  }
+
+  /** Moves all records whose keys start with the job's name. */
+  #move<Value>(table: OverlayTable<Value>, change: (value: Value) => Value = (value) => value): void {
+    const prefix = `${this.#from}\0`;
+    const found: (readonly [string, Value])[] = [];
+    table.visit(prefix, (key, value) => found.push([key, value]) > 0);
+    for (const [key, value] of found) {
+      table.delete(key, value);
+      table.put(`${this.#to}\0${key.slice(prefix.length)}`, change(value));
+    }
+  }
+
+  #moveOne<Value>(table: OverlayTable<Value>): void {
+    const value = table.get(this.#from);
+    if (value === undefined) return;
+    table.delete(this.#from);
+    table.put(this.#to, value);
+  }
+
+  /** Updates a job that runs after the renamed one, so that results of its parents still belong together. */
+  updateDescendant({ name }: JobRecord, out: Change[]): void {
+    const { overlay, pauses } = this.#ledger;
+    this.#updateLaunches(name);
+    const cycles = overlay.table('parentCycles');
+    const cycle = cycles.get(name);
+    if (cycle?.some(({ job }) => job === this.#from)) cycles.put(name, this.#runs(cycle));
+    for (const pause of pauses.all) {
+      const paused = pauses.pausedJob(pause, name);
+      if (paused?.follows !== undefined)
+        pauses.putPausedJob(pause, name, { ...paused, follows: this.ends(paused.follows) });
+    }
+    const job = this.#ledger.job(name);
+    if (job === undefined) return;
+    const after = job.after === null ? null : { ...job.after, jobs: job.after.jobs.map(this.#name) };
+    const changed = { ...job, parentJob: this.#name(job.parentJob), after, parentEnds: this.ends(job.parentEnds) };
+    if (parentsOf(job).includes(this.#from)) putAndNotify(this.#ledger, changed, 'updated', out);
+    else if (job.parentEnds.length > 0) this.#ledger.putJob(changed);
+  }
+
+  /** Renames the job where unfinished runs of a job refer to the runs that led to them. */
+  #updateLaunches(name: JobName): void {
+    const launches = this.#ledger.overlay.table('launches');
+    const parents = this.#ledger.overlay.table('launchParents');
+    launches.visit(`${name}\0`, (key, launch) => {
+      const runs = parents.get(key);
+      if (runs?.some(({ job }) => job === this.#from)) parents.put(key, this.#runs(runs));
+      if (launch.origins?.some(({ job }) => job === this.#from))
+        launches.put(key, { ...launch, origins: this.#runs(launch.origins) });
+      return true;
+    });
+  }
+
+  /** Renames the job in pauses, moves of crontab lines, acknowledged problems, waiting notifications and permissions. */
+  updateSelections(): void {
+    const { overlay, pauses } = this.#ledger;
+    const from = this.#from;
+    for (const pause of pauses.all) {
+      const { selector } = pause;
+      if (!selector.names.includes(from)) continue;
+      pauses.put({ ...pause, selector: { ...selector, names: selector.names.map(this.#name).sort() } });
+    }
+    const switches = overlay.table('crontabSwitches');
+    switches.visit('', (key, one) => {
+      if (one.jobs.includes(from)) switches.put(key, { ...one, jobs: one.jobs.map(this.#name) });
+      return true;
+    });
+    const acknowledged = overlay.single('acknowledged') ?? [];
+    if (acknowledged.some(({ names }) => names?.includes(from)))
+      overlay.setSingle(
+        'acknowledged',
+        acknowledged.map((one) => (one.names === undefined ? one : { ...one, names: one.names.map(this.#name) })),
+      );
+    const notified = overlay.single('notified');
+    if (notified?.waiting.includes(from))
+      overlay.setSingle('notified', { ...notified, waiting: notified.waiting.map(this.#name) });
+    // Permissions apply to all jobs whose names begin with a prefix. So a permission only follows the job if it applies
+    // to no other job, before and after the change. Otherwise, renaming a job could give access to other jobs.
+    if (this.#isPrefixOfOthers(from) || this.#isPrefixOfOthers(this.#to)) return;
+    const tokens = overlay.table('tokens');
+    tokens.visit('', (key, token) => {
+      if (token.jobs === from) tokens.put(key, { ...token, jobs: this.#to });
+      return true;
+    });
+    const groups = overlay.single('loginGroups');
+    if (groups?.some(({ jobs }) => jobs === from))
+      overlay.setSingle(
+        'loginGroups',
+        groups.map((group) => ({ ...group, jobs: this.#name(group.jobs) })),
+      );
+  }
+
+  /** Whether the names of other jobs begin with this name. */
+  #isPrefixOfOthers(name: JobName): boolean {
+    let isPrefix = false;
+    // In the order of the names, those that begin with this one follow it immediately.
+    this.#ledger.visitJobsAfter(name, (job) => {
+      const isRenamed = job.name === this.#from || job.name === this.#to;
+      isPrefix = !isRenamed && job.name.startsWith(name);
+      return isRenamed;
+    });
+    return isPrefix;
+  }
+}

@@ -1,0 +1,381 @@
+import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
+import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
+import { parseGoBool, parseGoInteger } from '../../../encoding/go-text.ts';
+import { calendarEndWarning } from '../../../schedule/calendars.ts';
+import { describeCaseMismatch, kubernetesProblem, matchesTags, neededTags, parseTags } from '../../nodes/targets.ts';
+import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
+import { findDateMacro } from '../../runs/run-dates.ts';
+import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
+import { configKeys, neededKeys, resolveConfigKey, runsOutsideNodes } from '../executors.ts';
+import { namedFields } from '../job-fields.ts';
+import { findPlaceholderNames, findUnfilledPlaceholder, getParamVariableName } from '../params.ts';
+import type { StringMap, SubmittedJob, UntaggedRule } from '../records.ts';
+import type { JobRules } from './job-rules.ts';
+import { findScheduleMistakes } from './schedule-warnings.ts';
+import { detectShellOperators, findExpansion, isUnknownShell, shellWordsOf, splitCommand } from './shell-config.ts';
+
+type CheckedJob = Pick<
+  SubmittedJob,
+  | 'name'
+  | 'schedule'
+  | 'timezone'
+  | 'startsAt'
+  | 'clockChange'
+  | 'calendars'
+  | 'parentJob'
+  | 'disabled'
+  | 'tags'
+  | 'pool'
+  | 'executor'
+  | 'executorConfig'
+  | 'processors'
+  | 'ownerEmail'
+  | 'envSecrets'
+  | 'params'
+  | 'notify'
+>;
+
+export interface WarningContext {
+  readonly rules: JobRules;
+  readonly nowMs: WallMs;
+  /** Tags of all nodes that are online. Null if not known. */
+  readonly nodes: readonly StringMap[] | null;
+  /** Returns whether a pool has a size. The function itself is undefined if pools aren't known. */
+  readonly hasSize?: ((pool: string) => boolean) | undefined;
+  /**
+   * Returns the days of a calendar, or undefined if it doesn't exist. The function itself is undefined if calendars
+   * aren't known.
+   */
+  readonly calendarDays?: ((name: string) => StringMap | undefined) | undefined;
+  readonly hasSecret?: ((name: string) => boolean) | undefined;
+  readonly hasWebhook?: ((name: string) => boolean) | undefined;
+  /** Returns where jobs without tags run. Undefined if not known. */
+  readonly untagged?: (() => UntaggedRule) | undefined;
+  /** Whether the servers can send email. Undefined if not known. */
+  readonly hasMailServer?: boolean | undefined;
+}
+
+/** Warns about settings that are accepted, as in Dkron, but have no effect or an unexpected one. */
+export function jobWarnings(
+  job: CheckedJob,
+  { rules, nowMs, nodes, hasSize, calendarDays, hasSecret, hasWebhook, untagged, hasMailServer }: WarningContext,
+): readonly string[] {
+  return [
+    ...secretWarnings(job),
+    ...executorWarnings(job),
+    ...paramWarnings(job),
+    ...macroWarnings(job),
+    ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : []),
+    ...(nodes === null ? [] : tagWarnings(neededTags(job), nodes)),
+    ...(nodes === null || untagged === undefined ? [] : untaggedWarnings(neededTags(job), nodes, untagged)),
+    ...recipientWarnings(job),
+    ...usageWarnings(job),
+    ...(hasWebhook === undefined ? [] : webhookWarnings(job, hasWebhook)),
+    ...(hasMailServer === false ? mailWarnings(job) : []),
+    ...(job.pool === null || hasSize === undefined || hasSize(job.pool) ? [] : [unsized(job.pool)]),
+    ...(calendarDays === undefined ? [] : calendarWarnings(job, calendarDays, nowMs)),
+    ...(hasSecret === undefined
+      ? []
+      : findReferencedSecrets(job)
+          .filter((name) => !hasSecret(name))
+          .map(noSecret)),
+  ];
+}
+
+function calendarWarnings(
+  { calendars }: CheckedJob,
+  calendarDays: (name: string) => StringMap | undefined,
+  nowMs: WallMs,
+): readonly string[] {
+  return [...(calendars?.except ?? []), ...(calendars?.only ?? [])].flatMap((name) => {
+    const days = calendarDays(name);
+    return (days === undefined ? noCalendar(name) : calendarEndWarning(name, days, nowMs)) ?? [];
+  });
+}
+
+/** Warns about unknown keys, and suggests the key that was probably meant. */
+export function unknownKeyWarnings(unknown: readonly string[], executor: string): readonly string[] {
+  // In old versions of Dkron, jobs had keys such as `command` instead of an executor.
+  const ofExecutor = configKeys.get(executor === '' ? 'shell' : executor) ?? [];
+  return unknown.map((key) => {
+    const near = findNearest(key, jobKeys);
+    const place = near ?? (ofExecutor.includes(key) ? `executor_config.${key}` : undefined);
+    return `unknown key ${JSON.stringify(key)} is ignored${place === undefined ? '' : `: did you mean ${place}?`}`;
+  });
+}
+
+const jobKeys = namedFields.map(({ key }) => key);
+
+const noSecret = (name: string): string =>
+  `the secret ${name} does not exist, so every run will fail. To create it: carillon secrets set ${name}`;
+
+const noCalendar = (name: string): string =>
+  `the calendar ${name} does not exist, so it counts as empty. To create it: carillon calendars set ${name} FILE`;
+
+const unsized = (pool: string): string =>
+  `the pool ${pool} has no size, so it limits nothing. To set a size: carillon pools set ${pool} 5`;
+
+/** Warns about limits for memory and processor time that are ignored, because only shell jobs are measured. */
+const usageWarnings = ({ executor, notify }: CheckedJob): readonly string[] =>
+  executor === 'shell' || (notify?.memoryOver ?? notify?.cpuOver ?? null) === null
+    ? []
+    : ['notify.memory_over and notify.cpu_over are ignored, because only shell jobs are measured'];
+
+type NotifiedPeople = Pick<CheckedJob, 'ownerEmail' | 'notify'>;
+
+/**
+ * Returns the email addresses that are notified about the job: those in `notify.to` or, if it is empty, the owner's.
+ */
+export function findMailRecipients({ ownerEmail, notify }: NotifiedPeople): readonly string[] {
+  if (notify === null || notify.to.length === 0) return readAddresses(ownerEmail).addresses;
+  return notify.to.flatMap((text) => {
+    const read = readRecipient(text);
+    return read.ok && read.recipient.type === 'mail' ? [read.recipient.to] : [];
+  });
+}
+
+function webhookWarnings({ notify }: NotifiedPeople, hasWebhook: (name: string) => boolean): readonly string[] {
+  return (notify?.to ?? []).flatMap((text) => {
+    const read = readRecipient(text);
+    const isUnknown = read.ok && read.recipient.type === 'namedWebhook' && !hasWebhook(read.recipient.name);
+    return isUnknown
+      ? [`notify.to contains ${text}, but there is no webhook with this name. To add it, open Settings`]
+      : [];
+  });
+}
+
+function mailWarnings(job: NotifiedPeople): readonly string[] {
+  const recipients = findMailRecipients(job);
+  return recipients.length === 0
+    ? []
+    : [
+        `${recipients.join(', ')} will receive no email, because the servers have no mail server: set mail-host on each server`,
+      ];
+}
+
+function recipientWarnings({ ownerEmail, notify, processors }: CheckedJob): readonly string[] {
+  const { invalid } = readAddresses(ownerEmail);
+  const channels = (notify?.to ?? []).flatMap((text) => {
+    const read = readRecipient(text);
+    return read.ok && read.recipient.type === 'slackTeam' ? [read.recipient.channel] : [];
+  });
+  const channel = [...channels, processors?.slack?.channel ?? ''].find((name) => name !== '');
+  return [
+    ...invalid.map((text) => `owner_email: ${JSON.stringify(text)} is not a valid email address and is ignored`),
+    ...(channel === undefined ? [] : [ownChannel(channel)]),
+  ];
+}
+
+const ownChannel = (channel: string): string =>
+  `the channel ${channel} is ignored, because a Slack webhook always posts to its own channel. To use several channels, configure a Slack team with a separate webhook for each`;
+
+function executorWarnings({ executor, executorConfig }: CheckedJob): readonly string[] {
+  if (executor === '')
+    return ['the job has no executor, so every run will fail. To run a command, set "executor": "shell"'];
+  const config = executorConfig ?? {};
+  const keys = Object.keys(config);
+  const known = configKeys.get(executor) ?? keys;
+  const unknown = keys.filter((key) => !known.includes(resolveConfigKey(executor, key)));
+  const isGiven = (needed: string): boolean =>
+    keys.some((key) => resolveConfigKey(executor, key) === needed && (config[key] ?? '').trim() !== '');
+  const missing = (neededKeys.get(executor) ?? []).filter((key) => !isGiven(key));
+  return [
+    ...unknown.map((key) => `executor_config.${key} is ignored${suggestKey(key, known)}`),
+    ...missing.map((key) => `executor_config.${key} is missing, so every run will fail`),
+    ...(executor === 'kubernetes' && !runsOutsideNodes({ executor, executorConfig })
+      ? ['executor_config has neither image nor template, so every run will fail']
+      : []),
+    ...(executor === 'shell' || executor === 'container' ? commandWarnings(config) : []),
+    ...(executor === 'http' ? requestWarnings(config) : []),
+  ];
+}
+
+/**
+ * Warns about parameters and placeholders that don't match. Without `params`, texts such as `${param.x}` are not
+ * placeholders.
+ */
+function paramWarnings(job: CheckedJob): readonly string[] {
+  const { params, executor, executorConfig } = job;
+  if (params === null) return [];
+  const config = executorConfig ?? {};
+  const unfilled = findUnfilledPlaceholder(job, 'param');
+  const names = params.map(({ name }) => name);
+  const unknown =
+    executor === 'shell' ? [] : findPlaceholderNames(config, 'param', executor).filter((name) => !names.includes(name));
+  return [
+    ...(unfilled === null
+      ? []
+      : [
+          `\${param.${unfilled.name}} is not replaced in executor_config.${unfilled.key}: use the environment variable $${getParamVariableName(unfilled.name)} instead`,
+        ]),
+    ...unknown.map(
+      (name) =>
+        `\${param.${name}} is not replaced, because params does not declare it. Declared parameters: ${names.join(', ')}`,
+    ),
+  ];
+}
+
+/** Warns about dates in the form of Airflow, which are not replaced. */
+function macroWarnings({ params, executorConfig }: CheckedJob): readonly string[] {
+  const texts = [...Object.values(executorConfig ?? {}), ...(params ?? []).map((param) => param.default ?? '')];
+  return texts.flatMap((text) => {
+    const found = findDateMacro(text);
+    return found === null
+      ? []
+      : [
+          `${found.macro} is not replaced: add {"name": "day", "default": ${JSON.stringify(found.meant)}} to params, and use $PARAM_DAY in the command`,
+        ];
+  });
+}
+
+function* secretWarnings(job: CheckedJob): Generator<string> {
+  const unfilled = findUnfilledPlaceholder(job, 'secret');
+  if (unfilled !== null)
+    yield `\${secret.${unfilled.name}} is not replaced in executor_config.${unfilled.key}: add the secret to env_secrets, and use its environment variable instead`;
+  const { processors, notify } = job;
+  const others = { ...processors, notify: { to: (notify?.to ?? []).join(' ') } };
+  for (const [place, settings] of Object.entries(others)) {
+    const [name] = findPlaceholderNames(settings, 'secret');
+    if (name !== undefined)
+      yield `\${secret.${name}} is not replaced in the settings of ${place}: secrets can only be used in executor_config and env_secrets`;
+  }
+}
+
+function suggestKey(key: string, known: readonly string[]): string {
+  const nearest = findNearest(key, known);
+  return nearest === undefined ? `: known keys are ${known.join(', ')}` : `: did you mean ${nearest}?`;
+}
+
+/** Returns a known key that is so similar to `key` that a typing error is likely. Undefined if there is none. */
+export function findNearest(key: string, known: readonly string[]): string | undefined {
+  const plain = (text: string): string => text.toLowerCase().replace(/[^a-z]/g, '');
+  return known.find((other) => distance(plain(key), plain(other)) <= 1 + Math.floor(key.length / 8));
+}
+
+/** Returns the Levenshtein distance between two words. */
+function distance(from: string, to: string): number {
+  let row = Array.from({ length: to.length + 1 }, (_, at) => at);
+  for (const [index, letter] of [...from.slice(0, 64)].entries()) {
+    const next = [index + 1];
+    for (const [at, other] of [...to].entries()) {
+      next.push(Math.min((row[at] ?? 0) + (letter === other ? 0 : 1), (row[at + 1] ?? 0) + 1, (next[at] ?? 0) + 1));
+    }
+    row = next;
+  }
+  return row[to.length] ?? 0;
+}
+
+/**
+ * Without one of these characters, a command is never cut off at a shell operator, and can always be split into words.
+ */
+const signs = /[\\'"`();&|<>]/;
+
+function* commandWarnings(config: StringMap): Generator<string> {
+  const { command = '', shell = '', env = '' } = config;
+  if (isUnknownShell(shell)) {
+    yield `executor_config.shell ${JSON.stringify(shell)} is not a known shell, so the command runs without a shell: use "true", the name of a shell such as bash, or a path`;
+  }
+  if (shellWordsOf(config) === null) {
+    if (signs.test(command)) yield* splitWarnings(command);
+    if (shell === '') yield* expansionWarnings(command);
+  }
+  const cut = env.split(',').filter((entry) => entry.trim() !== '' && !entry.includes('='));
+  if (cut.length > 0) {
+    yield `executor_config.env is split at commas, so ${JSON.stringify(cut[0])} is ignored. If it is part of a value, set the variable in the command instead`;
+  }
+}
+
+/** Warnings for a command that runs without a shell. */
+function* splitWarnings(command: string): Generator<string> {
+  const split = splitCommand(command);
+  const operators = detectShellOperators(command);
+  if (!split.ok)
+    yield `the command can't be split into words, so every run will fail. To run it in a shell, set "shell": "true"`;
+  else if (operators !== 'none') {
+    const dropped = JSON.stringify(split.rest.slice(0, 60));
+    const advice =
+      operators === 'background'
+        ? `put quotes around the argument with the &, or set "shell": "true" to run the command in a shell`
+        : `to run the whole command in a shell, set "shell": "true"`;
+    yield `the command ends before ${dropped}, which is ignored: ${advice}`;
+  }
+}
+
+function* expansionWarnings(command: string): Generator<string> {
+  const first = splitCommand(command).ok ? findExpansion(command) : null;
+  if (first === null) return;
+  yield `${JSON.stringify(first.slice(0, 60))} is not expanded, because the command runs without a shell. To expand it, set "shell": "true"; if this is intended, set "shell": "false"`;
+}
+
+/** Warns about values that the http executor ignores, or that make every run fail. */
+function* requestWarnings(config: StringMap): Generator<string> {
+  const { url = '', headers = '', expectCode = '', timeout = '', tlsNoVerifyPeer = '' } = config;
+  if (url !== '' && !/^https?:\/\/[^/]/i.test(url)) {
+    yield `executor_config.url must start with http:// or https:// and a host; otherwise every run will fail`;
+  }
+  if (!isHeaderList(headers)) {
+    const example = JSON.stringify([headers.includes(':') && !/["[{]/.test(headers) ? headers : 'Name: value']);
+    yield `executor_config.headers is not a JSON array of headers and is ignored: did you mean ${example}?`;
+  }
+  const codes = expectCode.replace(/,$/, '').split(',');
+  if (expectCode === '') {
+    yield 'all response statuses count as success, even 500. To fail unless the status is 2xx, set "expectCode": "2xx"';
+  } else if (!codes.every((code) => /^(?:[1-9]\d\d|[1-5]xx)$/i.test(code.trim()))) {
+    yield `executor_config.expectCode must be a list of statuses such as 200,204 or 2xx, but is ${JSON.stringify(expectCode)}. Responses that match no entry count as failures`;
+  }
+  if (timeout !== '' && !parseGoInteger(timeout).ok) {
+    yield 'executor_config.timeout is ignored, because it must be a number of seconds, such as 30';
+  }
+  if (tlsNoVerifyPeer !== '' && !parseGoBool(tlsNoVerifyPeer).ok) {
+    yield 'executor_config.tlsNoVerifyPeer is ignored, because it must be true or false';
+  }
+}
+
+function isHeaderList(text: string): boolean {
+  if (text === '') return true;
+  try {
+    const headers: unknown = JSON.parse(text);
+    return Array.isArray(headers) && headers.every((header) => typeof header === 'string' && header.includes(':'));
+  } catch {
+    return false;
+  }
+}
+
+function* scheduleWarnings(job: CheckedJob, rules: JobRules, nowMs: WallMs): Generator<string> {
+  const { schedule } = job;
+  if (schedule === '' || schedule === '@manually') return;
+  const startMs = job.startsAt === null ? nowMs : wallMs(Math.max(nowMs, wallMsOfInstant(job.startsAt) - 1));
+  const [firstDueMs] = rules.dueTimes(job, nowMs, startMs);
+  if (firstDueMs === undefined && rules.scheduleError(job) === null)
+    yield `the schedule ${JSON.stringify(schedule)} has no future run times, so the job will not run`;
+  if (schedule.startsWith('@')) return;
+  const isValid = (meant: string): boolean => rules.scheduleError({ ...job, schedule: meant }) === null;
+  yield* findScheduleMistakes(schedule, { isValid, today: Math.floor(nowMs / 1000 / SECONDS_PER_DAY) });
+}
+
+function untaggedWarnings(
+  tags: StringMap | null,
+  nodes: readonly StringMap[],
+  untagged: () => UntaggedRule,
+): readonly string[] {
+  if (Object.keys(tags ?? {}).length > 0 || nodes.length < 2 || untagged() !== 'all') return [];
+  const region = nodes[0]?.region ?? 'global';
+  return [
+    `the job has no tags, so it runs on all ${nodes.length} nodes. To run it on one of them, add the tag region=${region}:1`,
+  ];
+}
+
+function tagWarnings(tags: StringMap | null, nodes: readonly StringMap[]): readonly string[] {
+  const wanted = parseTags(tags);
+  if (wanted.cardinality <= 0)
+    return ['the number of nodes in a tag must be greater than 0; otherwise the job runs on no node'];
+  const problem = kubernetesProblem(wanted, nodes);
+  if (problem !== null) return [problem];
+  const mismatch = describeCaseMismatch(tags, nodes);
+  const warnings = mismatch === null ? [] : [`${mismatch}, so the job does not run there: tags are case-sensitive`];
+  if (wanted.tags.length === 0 || nodes.some((own) => matchesTags(wanted, own))) return warnings;
+  return [
+    ...warnings,
+    `no running node has the tags ${wanted.tags.map((pair) => pair.join('=')).join(', ')}, so the job will not run until there is such a node`,
+  ];
+}

@@ -1,0 +1,161 @@
+import { isJsonObject } from '../../../encoding/json-object.ts';
+import { goDurationOf } from '../../../schedule/spelled-durations.ts';
+import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
+
+type Values = Readonly<Record<string, unknown>>;
+
+const fieldsByKey = new Map(namedFields.map((field) => [field.key, field]));
+
+/** For keys with an object, the inner key that a single value means, as in `after: extract`. */
+const mainParts: Readonly<Record<string, string>> = {
+  after: 'jobs',
+  catchup: 'policy',
+  retry: 'interval',
+  rollout: 'at_once',
+};
+
+/**
+ * Rewrites values that have an unusual type, but only one possible meaning: `after: extract`, `notify.on: failure`,
+ * `headers: {Accept: text/plain}` or `"shell": true`. All other values stay the same. If they are invalid, the decoder
+ * rejects them. The keys must be in lower case.
+ */
+export function withUsualForms(job: Values): Values {
+  const entries = Object.entries(job).map(([key, value]): [string, unknown] => {
+    const type = fieldsByKey.get(key)?.type;
+    if (type === undefined || value === null) return [key, value];
+    if (key === 'schedule' && typeof value === 'string') return [key, withGoInterval(value)];
+    if (key === 'executor_config' && isJsonObject(value)) return [key, configOf(value)];
+    return [key, usualForm(type, value, key)];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Converts intervals such as `@every 1d`, which Dkron rejects. */
+function withGoInterval(schedule: string): string {
+  const [, interval = ''] = /^@every (\S+)$/.exec(schedule.trim()) ?? [];
+  const duration = /[dw]/.test(interval) ? goDurationOf(interval) : null;
+  return duration === null ? schedule : `@every ${duration}`;
+}
+
+function usualForm(type: FieldType, value: unknown, key: string): unknown {
+  switch (type.kind) {
+    case 'text':
+    case 'choice':
+    case 'duration':
+      return textOf(value);
+    case 'flag':
+      return value === 'true' || value === 'false' ? value === 'true' : value;
+    case 'integer':
+      return typeof value === 'string' && /^\d{1,15}$/.test(value) ? Number(value) : value;
+    case 'texts':
+      return listOf(value);
+    case 'textMap':
+      return isJsonObject(value) ? mapValues(value, textOf) : value;
+    case 'textMaps':
+      return processorsOf(value);
+    case 'parts':
+      return partsOf(type.parts, value, key);
+    case 'partsList':
+      return entriesOf(value).map((entry) => (isJsonObject(entry) ? partsOf(type.parts, entry, '') : entry));
+    default:
+      return value;
+  }
+}
+
+const mapValues = (values: Values, convert: (value: unknown, key: string) => unknown): Values =>
+  Object.fromEntries(Object.entries(values).map(([key, value]) => [key, convert(value, key)]));
+
+/**
+ * Converts booleans and whole numbers to text. Other numbers stay the same, because `1.10` would lose its zero, so the
+ * decoder rejects them.
+ */
+const textOf = (value: unknown): unknown =>
+  typeof value === 'boolean' || Number.isSafeInteger(value) ? String(value) : value;
+
+/** Converts a single text, or names that are separated by commas, to a list. */
+function listOf(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(textOf);
+  const text = textOf(value);
+  if (typeof text !== 'string' || text === '') return value;
+  return /^[\w-]+(?:\s*,\s*[\w-]+)+$/.test(text) ? text.split(/\s*,\s*/) : [text];
+}
+
+/** Converts `log` and `[log, syslog]` to processors without settings. */
+function processorsOf(value: unknown): unknown {
+  if (isJsonObject(value))
+    return mapValues(value, (settings) => (isJsonObject(settings) ? mapValues(settings, textOf) : settings));
+  const names = listOf(value);
+  const isList = Array.isArray(names) && names.length > 0 && names.every((name) => typeof name === 'string');
+  return isList ? Object.fromEntries(names.map((name) => [name, {}])) : value;
+}
+
+function partsOf(parts: Readonly<Record<string, Part>>, value: unknown, key: string): unknown {
+  const main = mainParts[key];
+  if (!isJsonObject(value)) return main === undefined ? value : partsOf(parts, { [main]: value }, key);
+  const types = new Map(Object.entries(parts).map(([name, part]) => [keyOf(name), part.type]));
+  return mapValues(value, (inner, name) => {
+    const type = types.get(name.toLowerCase());
+    return type === undefined || inner === null ? inner : usualForm(type, inner, '');
+  });
+}
+
+/** Converts the short forms of `params`: `day`, `[day, month]`, and `{day: monday}` with default values. */
+function entriesOf(value: unknown): readonly unknown[] {
+  if (Array.isArray(value)) return value.map((entry) => (typeof entry === 'string' ? { name: entry } : entry));
+  if (!isJsonObject(value)) return typeof value === 'string' ? [{ name: value }] : [value];
+  if ('name' in value) return [value];
+  return Object.entries(value).map(([name, settings]) => {
+    if (settings === null) return { name };
+    return isJsonObject(settings) ? { name, ...settings } : { name, default: settings };
+  });
+}
+
+/** Joins items with commas. Null if an item contains a comma, because the text would then be split differently. */
+const listed = (items: readonly unknown[]): string | null => {
+  const texts = items.map(textOf);
+  return texts.every((text) => typeof text === 'string' && !text.includes(',')) ? texts.join(',') : null;
+};
+
+/** Executor settings that contain a list, and how it is written as text. Null if that is impossible. */
+const writers: Readonly<Record<string, (value: readonly unknown[] | Values) => string | null>> = {
+  headers: (value) => {
+    const lines = pairsOf(value, ': ');
+    return lines === null ? null : JSON.stringify(lines);
+  },
+  env: (value) => listed(pairsOf(value, '=') ?? [null]),
+  // A comma in the options of a mount, as in `/srv:/data:ro,z`, doesn't begin a new mount.
+  mounts: (value) =>
+    Array.isArray(value) && value.every((mount) => typeof mount === 'string') ? value.join(',') : null,
+  success_codes: (value) => (Array.isArray(value) ? listed(value) : null),
+  expectCode: (value) => (Array.isArray(value) ? listed(value) : null),
+  command: (value) => (Array.isArray(value) ? commandOf(value) : null),
+  entrypoint: (value) => (Array.isArray(value) ? commandOf(value) : null),
+  attributes: (value) => (isJsonObject(value) ? JSON.stringify(mapValues(value, textOf)) : null),
+  body: (value) => JSON.stringify(value),
+};
+
+/** Converts a map, a list of texts, or a list of `{name, value}` to lines such as `NAME=value`. */
+function pairsOf(value: readonly unknown[] | Values, separator: string): readonly string[] | null {
+  const items = isJsonObject(value) ? Object.entries(value).map(([name, text]) => ({ name, value: text })) : value;
+  const lines = (items as readonly unknown[]).map((item) => {
+    const text = isJsonObject(item) ? textOf(item.value) : null;
+    if (isJsonObject(item))
+      return typeof item.name === 'string' && typeof text === 'string' ? item.name + separator + text : null;
+    return typeof item === 'string' ? item : null;
+  });
+  return lines.every((line) => line !== null) ? lines : null;
+}
+
+/** Writes the words of a command in quotes where necessary. */
+function commandOf(words: readonly unknown[]): string | null {
+  const texts = words.map(textOf);
+  if (!texts.every((text) => typeof text === 'string')) return null;
+  return texts.map((text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`)).join(' ');
+}
+
+const configOf = (config: Values): Values =>
+  mapValues(config, (value, key) => {
+    if (typeof value !== 'object' || value === null) return textOf(value);
+    const write = Object.hasOwn(writers, key) ? writers[key] : undefined;
+    return write?.(value as readonly unknown[] | Values) ?? value;
+  });

@@ -1,0 +1,265 @@
+import type { ParentRun } from '../runs/chains/after.ts';
+import type { ResultDetails } from '../runs/execution-result.ts';
+import type { StringMap } from './records.ts';
+
+/** A request to an executor to run one attempt of a job on this node. */
+export interface ExecutionRequest {
+  /**
+   * Execution id in Dkron's format. It is also set as `CARILLON_EXECUTION_ID` in the environment, which is used to find
+   * descendants of the process.
+   */
+  readonly executionId: string;
+  readonly jobName: string;
+  readonly scheduledAtMs: number;
+  /** Number of this attempt, starting at 1. */
+  readonly attempt: number;
+  readonly config: Readonly<Record<string, string>>;
+  /**
+   * Values of the job's parameters. Programs get them as environment variables (`createParamVariables`). The
+   * placeholders in `config` have already been replaced with these values.
+   */
+  readonly params?: Readonly<Record<string, string>>;
+  /** Additional environment variables. Only for `executorsWithEnvironment`. */
+  readonly variables?: Readonly<Record<string, string>>;
+  /**
+   * Results of the runs that triggered this one. Programs get them as environment variables (`createParentVariables`).
+   */
+  readonly parents?: readonly ParentRun[];
+  /** How many bytes at the end of the output are kept. Dkron's value is 256,000. */
+  readonly outputLimitBytes: number;
+}
+
+/** What an executor returns. The node adds the details about the output (`outputTimes` and `droppedLines`). */
+export interface ExecutionResult extends ResultDetails {
+  readonly success: boolean;
+  /** Dkron's error message, without a newline. Empty if successful. It is stored as the first line of the output. */
+  readonly error: string;
+  /**
+   * The last `outputLimitBytes` bytes of the output. stdout and stderr are combined in the order in which they were
+   * written.
+   */
+  readonly output: Uint8Array;
+  /** Number of earlier output bytes that were dropped. */
+  readonly droppedBytes: number;
+  /**
+   * Whether a retry must be avoided, because the remote service had already done the work when the execution failed.
+   */
+  readonly isFinal?: boolean;
+}
+
+/**
+ * Callbacks of an execution. `ended` is called exactly once, after the last `output`. Neither is called before `start`
+ * has returned.
+ */
+export interface ExecutionEvents {
+  /**
+   * Only for the `shell` executor. Called with null when the process has been created. If the process is still running
+   * shortly after, called again with its identity. The journal stores the identity, so that a restarted node can find
+   * and kill the process tree.
+   */
+  started?(process: ProcessIdentity | null): void;
+  output(chunk: Uint8Array): void;
+  ended(result: ExecutionResult): void;
+}
+
+/**
+ * Identifies a process even after the node was restarted. PIDs are reused, but the combination of PID, start time and
+ * boot id is unique.
+ */
+export interface ProcessIdentity {
+  readonly pid: number;
+  /** Start time in clock ticks since boot (field 22 of /proc/PID/stat). 0 if not known. */
+  readonly startTicks: number;
+  readonly bootId: string;
+}
+
+export interface ExecutionHandle {
+  /**
+   * Sends SIGTERM to the whole process tree, and SIGKILL after `graceMs`. If `stop` is called again, the earlier
+   * deadline applies. `ended` is called as usual.
+   */
+  stop(graceMs: number): void;
+  /**
+   * Returns the output so far: its last `outputLimitBytes` bytes and the number of earlier bytes. Undefined if the
+   * executor doesn't support live output.
+   */
+  written?(): Pick<ExecutionResult, 'output' | 'droppedBytes'>;
+}
+
+/**
+ * Runs one type of job, such as `shell` or `http`. Invalid configs don't throw; they result in a failed execution with
+ * Dkron's error message.
+ */
+export interface Executor {
+  start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle;
+  /**
+   * Only for executors that start processes. Kills the remaining processes of an execution that was started before the
+   * node was restarted. `done` is called when all descendants are gone.
+   */
+  killOrphan?(executionId: string, process: ProcessIdentity | null, done: () => void): void;
+  /**
+   * Only for executors whose executions run outside of the node. Stops watching an execution, but lets it continue.
+   * `ended` is not called.
+   */
+  release?(executionId: string): void;
+  /** Only for these executors, too. The result of the execution is committed, so its traces can be removed. */
+  settled?(executionId: string): void;
+  /** Kills running executions and releases all resources. */
+  close(done: () => void): void;
+}
+
+/**
+ * npm packages that some executors need to connect to a broker or service. They are optional (`peerDependencies` in
+ * package.json).
+ */
+export const clientPackages = {
+  gcppubsub: ['google-auth-library'],
+  grpc: ['@grpc/grpc-js', '@bufbuild/protobuf'],
+  kafka: ['@platformatic/kafka'],
+  nats: ['@nats-io/transport-node'],
+  rabbitmq: ['amqplib'],
+} as const;
+
+export type ClientKind = keyof typeof clientPackages;
+
+export const clientKinds = ['gcppubsub', 'grpc', 'kafka', 'nats', 'rabbitmq'] as const satisfies readonly ClientKind[];
+
+/** Names of all built-in executors. */
+export const executorNames = ['http', 'shell', 'container', 'kubernetes', ...clientKinds] as const;
+
+/** Executors that start programs. */
+export const executorsWithEnvironment: readonly string[] = ['shell', 'container', 'kubernetes'];
+
+/**
+ * Whether the job runs outside of the node that starts it, as a Kubernetes Job. Any node with this executor can then
+ * continue to watch it. Without these settings, `kubernetes` is the name of a plugin.
+ */
+export const runsOutsideNodes = ({
+  executor,
+  executorConfig,
+}: {
+  readonly executor: string;
+  readonly executorConfig: StringMap | null;
+}): boolean => executor === 'kubernetes' && Boolean(executorConfig?.image || executorConfig?.template);
+
+export type ExecutorName = (typeof executorNames)[number];
+
+/** Keys that all executors for brokers and services accept. */
+const ofClients = ['timeout', 'debug'];
+
+/**
+ * Returns the key without the suffix `.file`. For executors that support it, `password.file` names a file that contains
+ * the `password`.
+ */
+export const resolveConfigKey = (executor: string, key: string): string =>
+  clientKinds.some((kind) => kind === executor) ? key.replace(/\.file$/, '') : key;
+
+/** The `executor_config` keys that each executor accepts. */
+export const configKeys: ReadonlyMap<string, readonly string[]> = new Map([
+  ['shell', ['command', 'shell', 'env', 'cwd', 'payload', 'timeout', 'mem_limit', 'success_codes', 'su']],
+  [
+    'container',
+    [
+      'image',
+      'command',
+      'shell',
+      'entrypoint',
+      'env',
+      'cwd',
+      'user',
+      'mounts',
+      'network',
+      'timeout',
+      'mem_limit',
+      'cpus',
+      'success_codes',
+      'pull',
+      'registry_user',
+      'registry_password',
+    ],
+  ],
+  [
+    'kubernetes',
+    ['image', 'command', 'template', 'env', 'namespace', 'cluster', 'timeout', 'mem_limit', 'cpus', 'success_codes'],
+  ],
+  [
+    'http',
+    [
+      'url',
+      'method',
+      'headers',
+      'body',
+      'timeout',
+      'expectCode',
+      'expectBody',
+      'debug',
+      'tlsNoVerifyPeer',
+      'tlsRootCAsFile',
+      'tlsCertificateFile',
+      'tlsCertificateKeyFile',
+    ],
+  ],
+  [
+    'kafka',
+    [
+      'brokerAddress',
+      'topic',
+      'key',
+      'message',
+      'tlsEnable',
+      'tlsInsecureSkipVerify',
+      'saslUsername',
+      'saslPassword',
+      'saslMechanism',
+      ...ofClients,
+    ],
+  ],
+  ['nats', ['url', 'subject', 'message', 'userName', 'password', ...ofClients]],
+  [
+    'rabbitmq',
+    [
+      'url',
+      'exchange',
+      'queue.name',
+      'queue.create',
+      'queue.durable',
+      'queue.auto_delete',
+      'queue.exclusive',
+      'message.body',
+      'message.base64Body',
+      'message.content_type',
+      'message.delivery_mode',
+      'message.messageId',
+      ...ofClients,
+    ],
+  ],
+  ['grpc', ['url', 'body', 'headers', 'expectCode', ...ofClients]],
+  ['gcppubsub', ['project', 'topic', 'data', 'attributes', ...ofClients]],
+]);
+
+/** Keys that each executor requires. Without them, every run fails. */
+export const neededKeys: ReadonlyMap<string, readonly string[]> = new Map([
+  ['shell', ['command']],
+  ['container', ['image']],
+  ['http', ['url', 'method']],
+  ['kafka', ['brokerAddress', 'topic']],
+  ['nats', ['url', 'subject']],
+  ['rabbitmq', ['url', 'queue.name']],
+  ['grpc', ['url']],
+  ['gcppubsub', ['project', 'topic']],
+]);
+
+/** Names of all built-in processors. */
+export const processorNames = [
+  'elasticsearch',
+  'email',
+  'files',
+  'fluent',
+  'log',
+  's3',
+  'slack',
+  'syslog',
+  'webhook',
+] as const;
+
+export type ProcessorName = (typeof processorNames)[number];

@@ -1,0 +1,64 @@
+import { limits } from '../../common/limits.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
+import { amount, later, record, type Static, text } from '../../encoding/shapes.ts';
+import type { Overlay, TableReader } from '../machine/overlay.ts';
+
+/**
+ * A name that a job had before it was renamed. No other job can be created with this name until it is released, because
+ * a script or file that still contains it would otherwise create a second job that does the same work.
+ */
+export const formerName = record({
+  name: text<JobName>(),
+  /** The name that the job got. If the job was renamed again, this is a former name, too. */
+  next: text<JobName>(),
+  atMs: amount<WallMs>(),
+  /** The name of the client's token. */
+  by: text(),
+  /** The permanent ID of the job. Undefined if it wasn't known when the job was renamed. */
+  jobId: later(text()),
+});
+export type FormerName = Static<typeof formerName>;
+
+/**
+ * Returns the current name of a job that had this name before. If there is none, returns the name itself. If the job was
+ * deleted, returns its last name, unless another job has this name now.
+ */
+export function currentName(state: Pick<TableReader, 'get'>, name: JobName): JobName {
+  const first = state.get('formerNames', name);
+  // A new name replaces the record of the same former name, so there are no cycles.
+  let current = name;
+  for (let former = first; former !== undefined; former = state.get('formerNames', current)) {
+    if (former.jobId !== first?.jobId) return name;
+    current = former.next;
+  }
+  const jobId = first?.jobId === undefined ? undefined : state.get('jobIds', current);
+  return jobId === undefined || jobId === first?.jobId ? current : name;
+}
+
+/** The error for a definition that contains a former name of another job. */
+export const formerNameInUse = (name: string, current: string): string =>
+  `job ${name} was renamed to ${current}: use the new name. If ${name} is a different job, first run: carillon jobs rename ${name} --release`;
+
+/** Allows that a former name is used for another job. Earlier names of the renamed job still lead to its current name. */
+export function releaseFormerName(overlay: Overlay, name: JobName): void {
+  const table = overlay.table('formerNames');
+  const released = table.get(name);
+  if (released === undefined) return;
+  table.delete(name);
+  table.visit('', (key, former) => {
+    if (former.next === name) table.put(key, { ...former, next: released.next });
+    return true;
+  });
+}
+
+/** Stores a former name. If there are too many, the oldest ones are released. They are all read, because renaming is rare. */
+export function storeFormerName(overlay: Overlay, former: FormerName): void {
+  const table = overlay.table('formerNames');
+  releaseFormerName(overlay, former.next);
+  const all: FormerName[] = [];
+  table.visit('', (_, known) => all.push(known) > 0);
+  const surplus = Math.max(0, all.length + 1 - limits.formerNames);
+  if (surplus > 0)
+    for (const { name } of all.sort((a, b) => a.atMs - b.atMs).slice(0, surplus)) releaseFormerName(overlay, name);
+  table.put(former.name, former);
+}

@@ -1,0 +1,334 @@
+import { limits } from '../../common/limits.ts';
+import { type JobName, type LogIndex, type WallMs, ZERO_INSTANT } from '../../common/units.ts';
+import { crc32c } from '../../encoding/crc32c.ts';
+import { amount, count, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
+import { type Requester, requester } from '../access/access.ts';
+import type { Overlay, OverlayTable } from '../machine/overlay.ts';
+import type { BulkChange } from './bulk-changes.ts';
+import { definitionFields } from './job-fields.ts';
+import type { JobDefinition, JobRecord, SubmittedJob } from './records.ts';
+
+/** One change of a job: who made it, and the job's previous version. */
+export const jobChangeRecord = record({
+  by: requester,
+  /** When the previous version took effect. If it was the first version, this is when the job was created. */
+  formerFromMs: amount<WallMs>(),
+  /** The previous version, serialised by `versionText`. Null if it was too long to store. */
+  former: later(text(), null),
+  /** ID of the bulk change that included this change. Empty if the job was changed separately. */
+  bulkChange: later(text(), ''),
+});
+export type JobChangeRecord = Static<typeof jobChangeRecord>;
+
+/** The last version of a deleted job, so that the deletion can be undone. */
+export const deletedJobRecord = record({
+  name: text<JobName>(),
+  by: requester,
+  former: text(),
+  /** ID of the bulk change that deleted the job. Empty if it was deleted separately. */
+  bulkChange: later(text(), ''),
+  /** The job's permanent ID. Empty if an earlier release has deleted the job. */
+  id: later(text(), ''),
+});
+export type DeletedJobRecord = Static<typeof deletedJobRecord>;
+
+/** A record of the table `deletedJobs`. Its key begins with the result of `changeKey`. */
+interface StoredDeletion {
+  readonly key: string;
+  readonly record: DeletedJobRecord;
+}
+
+/** A job before a change, and its permanent ID, which is only needed if the change deletes the job. */
+interface FormerJob {
+  readonly job: JobRecord | undefined;
+  readonly id: string;
+}
+
+/** Number and total length of the stored deleted jobs. */
+export const deletedJobsSize = record({ count: count(), characters: count() });
+type DeletedJobsSize = Static<typeof deletedJobsSize>;
+
+/** Returns the storage key of a change: the index of its log entry, zero-padded so that keys sort by number. */
+export const changeKey = (index: number): string => String(index).padStart(16, '0');
+
+/** Results of a deleted job, which are restored together with it. Its executions aren't restored. */
+type KeptResults = Pick<JobRecord, 'successCount' | 'errorCount' | 'lastSuccess' | 'lastError' | 'status'>;
+
+/**
+ * Returns the fields of a job that users define. Null fields are omitted, so that the text of a version stays the same
+ * when a later release adds a field.
+ */
+const definitionOf = (job: JobDefinition): Readonly<Record<string, unknown>> =>
+  Object.fromEntries(
+    definitionFields.flatMap(({ property }) => (job[property] === null ? [] : [[property, job[property]]])),
+  );
+
+const versionText = (job: JobDefinition): string => JSON.stringify(definitionOf(job));
+
+function deletedText(job: JobRecord): string {
+  const { successCount, errorCount, lastSuccess, lastError, status } = job;
+  const results: KeptResults = { successCount, errorCount, lastSuccess, lastError, status };
+  return JSON.stringify({ ...definitionOf(job), ...results });
+}
+
+/** Serialises a value independently of the order of its keys. */
+const sortedJson = (value: unknown): string =>
+  JSON.stringify(value, (_, part) =>
+    typeof part === 'object' && part !== null && !Array.isArray(part)
+      ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : part,
+  );
+const sortedText = (job: JobDefinition): string => sortedJson(definitionOf(job));
+
+/**
+ * Returns a checksum of a job's definition, which shows whether the job was changed since a client read it. The
+ * checksums are stored in the log, so this algorithm must never change.
+ */
+export const definitionChecksum = (job: JobDefinition): number => crc32c(new TextEncoder().encode(sortedText(job)));
+
+const unset = {
+  ...Object.fromEntries(definitionFields.map(({ property }) => [property, null])),
+  id: '',
+  successCount: 0,
+  errorCount: 0,
+  lastSuccess: null,
+  lastError: null,
+  status: '',
+  next: ZERO_INSTANT,
+  dependentJobs: null,
+};
+
+/** Whether two values of a setting are the same. The order of keys in maps has no meaning. */
+export const isSameSetting = (a: unknown, b: unknown): boolean =>
+  a === b || (isMapOrList(a) && isMapOrList(b) && sortedJson(a) === sortedJson(b));
+
+const isMapOrList = (value: unknown): boolean => typeof value === 'object' && value !== null;
+
+/** Returns the settings of a job, so that they can be submitted again. The job's results aren't affected by that. */
+export function withoutResults(job: JobDefinition): SubmittedJob {
+  const settings: Record<string, unknown> = { ...unset };
+  for (const { property } of definitionFields) settings[property] = job[property];
+  return settings as unknown as SubmittedJob;
+}
+
+/** Parses a previous version, so that it can be submitted again. */
+export const readVersion = (text: string): SubmittedJob => ({ ...unset, ...JSON.parse(text) });
+
+/** A version of a job, with the time from which it counts the intervals of `@every`. */
+export type TimedDefinition = JobDefinition & Pick<JobRecord, 'anchorMs'>;
+
+/**
+ * Returns the version of a job that was in force at this time. `changes`: the stored changes of the job, latest first. If
+ * the version is no longer stored, returns the current one.
+ */
+export function definitionAt(job: JobRecord, changes: readonly JobChangeRecord[], atMs: WallMs): TimedDefinition {
+  const next = changes.findLast(({ by }) => by.atMs > atMs);
+  if (next === undefined || next.former === null) return job;
+  const former = readVersion(next.former);
+  return { ...former, anchorMs: former.schedule === job.schedule ? job.anchorMs : next.formerFromMs };
+}
+
+/** Stores previous versions of jobs, and the last version of deleted jobs. */
+export class JobChangeLedger {
+  readonly #overlay: Overlay;
+  /**
+   * The previous versions of jobs. Keys are `<job>\0<change>`, so the versions of a job are sorted from oldest to
+   * newest.
+   */
+  readonly #changes: OverlayTable<JobChangeRecord>;
+  /** The last versions of deleted jobs. Keys are change numbers. */
+  readonly #deleted: OverlayTable<DeletedJobRecord>;
+
+  constructor(overlay: Overlay) {
+    this.#overlay = overlay;
+    this.#changes = overlay.table('jobChanges', () => false);
+    this.#deleted = overlay.table('deletedJobs', () => false);
+  }
+
+  /** Records a change that a user requested. The job is undefined before its creation, and after its deletion. */
+  changed(
+    index: LogIndex,
+    by: Requester,
+    { job: before, id }: FormerJob,
+    after: JobRecord | undefined,
+    bulkChange = '',
+  ): void {
+    if (after === undefined) {
+      if (before === undefined) return;
+      this.#keepDeleted(changeKey(index), { name: before.name, by, former: deletedText(before), bulkChange, id });
+      return;
+    }
+    // New jobs aren't recorded here, to keep large imports fast. The audit log contains who created them.
+    if (before === undefined) return;
+    const former = versionText(before);
+    if (former === versionText(after) || sortedText(before) === sortedText(after)) return;
+    const isTooLong = former.length > limits.jobChangeCharacters;
+    const record = { by, former: isTooLong ? null : former, formerFromMs: before.effectiveFromMs, bulkChange };
+    this.#changes.put(`${after.name}\0${changeKey(index)}`, record);
+    this.#dropOldest(after.name);
+  }
+
+  /**
+   * Returns the ID of the bulk change that last changed the job. Empty if the last change wasn't part of a bulk change.
+   */
+  latestBulkChange(job: JobName): string {
+    let latest = '';
+    this.#changes.visit(`${job}\0`, (_, change) => {
+      latest = change.bulkChange;
+      return true;
+    });
+    return latest;
+  }
+
+  /**
+   * Records that a bulk change has deleted a job. `position` is the number of jobs that the bulk change has handled
+   * before this one. It is part of the key, because one log entry can delete several jobs.
+   */
+  deletedInBulk(
+    index: LogIndex,
+    position: number,
+    { id: bulkChange, by }: Pick<BulkChange, 'id' | 'by'>,
+    { job, id }: { readonly job: JobRecord; readonly id: string },
+  ): void {
+    const key = `${changeKey(index)}\0${String(position).padStart(8, '0')}`;
+    this.#keepDeleted(key, { name: job.name, by, former: deletedText(job), bulkChange, id });
+  }
+
+  /**
+   * Called before a bulk change deletes a job. Returns why the job could not be restored afterwards, or null if it
+   * could.
+   */
+  findRestoreObstacle(job: JobRecord, bulkChange: string): string | null {
+    const former = deletedText(job);
+    if (former.length > limits.jobChangeCharacters) return 'the definition is too long to be stored';
+    const { surplus } = this.#findSurplus(this.#sizeWith(former));
+    const isFull = surplus.some(({ record }) => record.bulkChange === bulkChange);
+    return isFull ? 'no more definitions of deleted jobs can be stored for this bulk change' : null;
+  }
+
+  /**
+   * Called before a bulk change replaces the settings of a job. Whether the previous settings can be stored, so that the
+   * change can be undone.
+   */
+  canKeep(job: JobRecord): boolean {
+    return versionText(job).length <= limits.jobChangeCharacters;
+  }
+
+  /** Returns which of the given jobs this bulk change has deleted. */
+  deletedBy(bulkChange: string, names: ReadonlySet<JobName>): ReadonlyMap<JobName, StoredDeletion> {
+    const found = new Map<JobName, StoredDeletion>();
+    this.#deleted.visit('', (key, record) => {
+      if (record.bulkChange === bulkChange && names.has(record.name)) found.set(record.name, { key, record });
+      return true;
+    });
+    return found;
+  }
+
+  /** Removes the record of a deleted job that now exists again, so that its deletion can't be undone twice. */
+  restored(key: string): void {
+    const record = this.#deleted.get(key);
+    if (record === undefined) return;
+    this.#deleted.delete(key);
+    const size = this.#overlay.single('deleted') ?? { count: 1, characters: record.former.length };
+    this.#overlay.setSingle('deleted', {
+      count: size.count - 1,
+      characters: size.characters - record.former.length,
+    });
+  }
+
+  forget(job: JobName): void {
+    for (const { key } of this.#of(job)) this.#changes.delete(key);
+  }
+
+  #of(job: JobName): { readonly key: string; readonly characters: number }[] {
+    const found: { readonly key: string; readonly characters: number }[] = [];
+    const visit = (key: string, { former }: JobChangeRecord): boolean =>
+      found.push({ key, characters: former?.length ?? 0 }) > 0;
+    this.#changes.visit(`${job}\0`, visit);
+    return found;
+  }
+
+  #dropOldest(job: JobName): void {
+    const kept = this.#of(job);
+    let characters = kept.reduce((sum, change) => sum + change.characters, 0);
+    while (kept.length > limits.changesPerJob || characters > limits.jobChangeCharacters) {
+      const oldest = kept.shift();
+      if (oldest === undefined) return;
+      characters -= oldest.characters;
+      this.#changes.delete(oldest.key);
+    }
+  }
+
+  #keepDeleted(key: string, record: DeletedJobRecord): void {
+    if (record.former.length > limits.jobChangeCharacters) return;
+    this.#deleted.put(key, record);
+    const { surplus, left } = this.#findSurplus(this.#sizeWith(record.former));
+    for (const oldest of surplus) this.#deleted.delete(oldest.key);
+    this.#overlay.setSingle('deleted', left);
+  }
+
+  /** Returns the total size of the stored deleted jobs if a job with this definition is added. */
+  #sizeWith(former: string): DeletedJobsSize {
+    const { count, characters } = this.#overlay.single('deleted') ?? { count: 0, characters: 0 };
+    return { count: count + 1, characters: characters + former.length };
+  }
+
+  /**
+   * Returns the oldest deleted jobs that have to be removed to comply with the limits (`surplus`), and the total size
+   * of the remaining ones (`left`).
+   */
+  #findSurplus(size: DeletedJobsSize): {
+    readonly surplus: readonly StoredDeletion[];
+    readonly left: DeletedJobsSize;
+  } {
+    const surplus: StoredDeletion[] = [];
+    let { count, characters } = size;
+    const isFull = (): boolean => count > limits.deletedJobs || characters > limits.deletedJobCharacters;
+    if (isFull()) {
+      this.#deleted.visit('', (key, record) => {
+        surplus.push({ key, record });
+        count -= 1;
+        characters -= record.former.length;
+        return isFull();
+      });
+    }
+    return { surplus, left: { count, characters } };
+  }
+}
+
+/** A user has acknowledged a problem, or wants to be reminded of it later. */
+export const acknowledgement = record({
+  /** The problem's id, as returned by `GET /v1/problems`. */
+  cause: text(),
+  who: text(),
+  note: text(),
+  atMs: amount<WallMs>(),
+  /** When the acknowledgement expires. Null if it lasts until the problem is solved or gets worse. */
+  untilMs: nullable(amount<WallMs>()),
+  /**
+   * Number of affected jobs at the time of the acknowledgement. If it increases, the problem has become worse. 0 if a
+   * user has reopened the problem for the jobs with this prefix. An acknowledgement with a shorter prefix may then
+   * still apply to other jobs.
+   */
+  jobs: count(),
+  /** The acknowledgement only applies to jobs whose names start with this prefix. Empty for all jobs. */
+  prefix: later(text(), ''),
+  /** The state of the problem, such as `failed`. Undefined in records of earlier releases. */
+  state: later(text()),
+  /** The affected jobs. Undefined in records of earlier releases, and if there are too many. */
+  names: later(listOf(text<JobName>())),
+});
+export type Acknowledgement = Static<typeof acknowledgement>;
+
+/**
+ * Stores the acknowledgement of a problem, or removes it if `value` is null. This replaces earlier acknowledgements of
+ * the problem for the same jobs, or for some of them. All acknowledgements are in one record, newest last, since there
+ * are few of them, and they are always read together.
+ */
+export function setAcknowledgement(overlay: Overlay, cause: string, value: Acknowledgement | null): void {
+  const prefix = value?.prefix ?? '';
+  const others = (overlay.single('acknowledged') ?? []).filter(
+    (known) => known.cause !== cause || !known.prefix.startsWith(prefix),
+  );
+  overlay.setSingle('acknowledged', [...others, ...(value === null ? [] : [value])].slice(-limits.acknowledgements));
+}

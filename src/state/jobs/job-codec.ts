@@ -1,0 +1,412 @@
+import { assertNever } from '../../common/assert.ts';
+import { limits } from '../../common/limits.ts';
+import { type Instant, jobName, stamp, wallMs } from '../../common/units.ts';
+import {
+  type FieldReader,
+  type Plain,
+  PlainCursor,
+  plainMapOfMaps,
+  plainNullable,
+  plainStringMap,
+} from '../../encoding/msgpack.ts';
+import type { CalendarRule } from '../../schedule/calendars.ts';
+import { type ListedJob, metadataPair, timingText } from '../machine/reads.ts';
+import { kubernetesTag } from '../nodes/targets.ts';
+import { runsOutsideNodes } from './executors.ts';
+import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
+import {
+  endedStatuses,
+  isPausedByFailures,
+  type JobDefinition,
+  type JobRecord,
+  type LaunchRef,
+  type ParentEnd,
+  type StringMap,
+  type SubmittedJob,
+  type TimeRange,
+} from './records.ts';
+
+/**
+ * Encodes (`plain`) and decodes (`read`) the values of one field type. `plain` also accepts null, while `read` isn't
+ * called for null. Codecs are created once per field, because jobs are read and written very often.
+ */
+interface Codec {
+  readonly plain: (value: unknown) => Plain;
+  readonly read: (reader: FieldReader) => unknown;
+}
+
+const asItIs = (value: unknown): Plain => value as Plain;
+
+function codecOf(type: FieldType): Codec {
+  switch (type.kind) {
+    case 'text':
+    case 'duration':
+      return { plain: asItIs, read: (reader) => reader.string() };
+    case 'flag':
+      return { plain: (value) => value === true, read: (reader) => reader.boolean() };
+    case 'integer':
+      return { plain: asItIs, read: (reader) => reader.number() };
+    case 'time':
+      return { plain: asItIs, read: (reader) => reader.instant() };
+    case 'choice':
+      return { plain: asItIs, read: (reader) => reader.oneOf(type.of) };
+    case 'texts':
+      return {
+        plain: asItIs,
+        read: (reader) => reader.list((item) => (type.of === undefined ? item.string() : item.oneOf(type.of))),
+      };
+    case 'textMap':
+      return {
+        plain: (map) => plainNullable(map as StringMap | null, plainStringMap),
+        read: (reader) => reader.stringMap(),
+      };
+    case 'textMaps':
+      return {
+        plain: (maps) => plainNullable(maps as Readonly<Record<string, StringMap>> | null, plainMapOfMaps),
+        read: (reader) => reader.mapOfMaps(),
+      };
+    case 'parts':
+      return partsCodec(type.parts);
+    case 'partsList': {
+      const { plain, read } = partsCodec(type.parts);
+      return {
+        plain: (items) => plainNullable(items as readonly unknown[] | null, (all) => all.map(plain)),
+        read: (reader) => reader.list(read),
+      };
+    }
+    default:
+      return assertNever(type);
+  }
+}
+
+/**
+ * Encodes an object as a tuple. At the end of the tuple, flags that are false and newer fields that are null are
+ * omitted, because older releases don't write them and the records must be identical.
+ */
+function partsCodec(parts: Readonly<Record<string, Part>>): Codec {
+  const codecs = Object.entries(parts).map(([name, { type, isLater = false }]) => ({
+    name,
+    isLater,
+    ...codecOf(type),
+  }));
+  return {
+    plain: (value) => {
+      if (value === null) return null;
+      const values = value as Readonly<Record<string, unknown>>;
+      const tuple = codecs.map(({ name, plain }) => plain(values[name] ?? null));
+      const isOmitted = (part: Plain | undefined): boolean =>
+        part === false || (part === null && codecs[tuple.length - 1]?.isLater === true);
+      while (isOmitted(tuple.at(-1))) tuple.pop();
+      return tuple;
+    },
+    read: (field) => {
+      const reader = field.tuple('parts');
+      const values: Record<string, unknown> = {};
+      for (const { name, isLater, read } of codecs) {
+        if (reader.remaining === 0) break;
+        const value = reader.nullable(read);
+        if (value !== null || !isLater) values[name] = value;
+      }
+      return values;
+    },
+  };
+}
+
+/**
+ * Number of fields that are always written. Newer fields are omitted at the end while they aren't set, so that the hash
+ * of the state doesn't change. Fields can only be appended, because records of all releases must remain readable.
+ */
+
+const ALWAYS_WRITTEN = 24;
+
+const neverNull: ReadonlySet<string> = new Set(['text', 'flag', 'integer']);
+
+const codecs = definitionFields.map(({ property, type, unset }) => {
+  const { plain, read } = codecOf(type);
+  const isOwn = unset !== undefined;
+  return { property, isOwn, isNullable: isOwn || !neverNull.has(type.kind), plain, read };
+});
+
+function plainDefinition(job: JobDefinition): Plain {
+  const plain = codecs.map((codec) => codec.plain(job[codec.property]));
+  while (plain.length > ALWAYS_WRITTEN && plain.at(-1) === null) plain.pop();
+  return plain;
+}
+
+function readDefinition(reader: FieldReader): JobDefinition {
+  const definition: Record<string, unknown> = {};
+  for (const { property, isOwn, isNullable, read } of codecs) {
+    // The record may have been written by an older release that didn't have the field.
+    const isMissing = isOwn && reader.remaining === 0;
+    definition[property] = isMissing ? null : isNullable ? reader.nullable(read) : read(reader);
+  }
+  return definition as unknown as JobDefinition;
+}
+
+/**
+ * Fields that the server computes. If clients send values for them, these are merged with the stored ones, as in Dkron.
+ */
+type Computed = Pick<
+  SubmittedJob & JobRecord,
+  'successCount' | 'errorCount' | 'lastSuccess' | 'lastError' | 'status' | 'next' | 'dependentJobs'
+>;
+
+const plainComputed = (job: Computed): Plain[] => [
+  job.successCount,
+  job.errorCount,
+  job.lastSuccess,
+  job.lastError,
+  job.status,
+  job.next,
+  job.dependentJobs,
+];
+
+function readComputed(reader: FieldReader): Computed {
+  return {
+    successCount: reader.number(),
+    errorCount: reader.number(),
+    lastSuccess: reader.nullable((field) => field.instant()),
+    lastError: reader.nullable((field) => field.instant()),
+    status: reader.string(),
+    next: reader.instant(),
+    dependentJobs: reader.nullable((field) => field.list((item) => item.string())),
+  };
+}
+
+export function plainSubmittedJob(job: SubmittedJob): Plain {
+  return [plainDefinition(job), ...plainComputed(job), job.id];
+}
+
+/** Copying this template preserves V8's fast object layout. Adding the fields one by one would lose it. */
+const unfilled = Object.fromEntries(namedFields.map(({ property }) => [property, null]));
+
+export function readSubmittedJob(reader: FieldReader): SubmittedJob {
+  const definition = readDefinition(reader.tuple('definition'));
+  return Object.assign({ ...unfilled }, definition, readComputed(reader), { id: reader.string() }) as SubmittedJob;
+}
+
+type Waiting = Pick<
+  JobRecord,
+  'launchesWaiting' | 'executionsWaiting' | 'executionsWaitingForNode' | 'executionsWaitingForPool'
+>;
+
+/** These fields are omitted while they have their default values, which keeps most records short. */
+function plainRareFields(job: Waiting & Pick<JobRecord, 'recordedAhead' | 'parentEnds' | 'failuresInRow'>): Plain[] {
+  const { launchesWaiting, executionsWaiting, executionsWaitingForNode, recordedAhead } = job;
+  const waiting = [launchesWaiting, executionsWaiting, executionsWaitingForNode];
+  const ahead = recordedAhead.map(({ fromMs, toMs }) => [fromMs, toMs]);
+  if (job.parentEnds.length > 0 || job.failuresInRow > 0) {
+    const ends = job.parentEnds.map(plainParentEnd);
+    const failures = job.failuresInRow > 0 ? [job.failuresInRow] : [];
+    return [...waiting, ahead, job.executionsWaitingForPool, ends, ...failures];
+  }
+  if (job.executionsWaitingForPool > 0) return [...waiting, ahead, job.executionsWaitingForPool];
+  if (recordedAhead.length > 0) return [...waiting, ahead];
+  return waiting.every((count) => count === 0) ? [] : waiting;
+}
+
+const plainParentEnd = ({ job, group, status, endedAtMs, origins }: ParentEnd): Plain => [
+  job,
+  group,
+  status,
+  endedAtMs,
+  origins.map(plainLaunchRef),
+];
+
+function readParentEnd(field: FieldReader): ParentEnd {
+  const reader = field.tuple('end');
+  return {
+    job: jobName(reader.string()),
+    group: stamp(reader.bigint()),
+    status: reader.oneOf(endedStatuses),
+    endedAtMs: wallMs(reader.number()),
+    origins: reader.list(readLaunchRef),
+  };
+}
+
+export const plainLaunchRef = ({ job, group }: LaunchRef): Plain => [job, group];
+
+export function readLaunchRef(field: FieldReader): LaunchRef {
+  const reader = field.tuple('launch');
+  return { job: jobName(reader.string()), group: stamp(reader.bigint()) };
+}
+
+function readTimeRange(field: FieldReader): TimeRange {
+  const reader = field.tuple('stretch');
+  return { fromMs: wallMs(reader.number()), toMs: wallMs(reader.number()) };
+}
+
+export function plainJobRecord(job: JobRecord): Plain {
+  return [
+    plainDefinition(job),
+    ...plainComputed(job),
+    job.scheduleRevision,
+    job.effectiveFromMs,
+    job.anchorMs,
+    job.highWaterMs,
+    job.openLaunches,
+    job.executionsKept,
+    job.executionsRunning,
+    job.notesKept,
+    job.quarantine,
+    ...plainRareFields(job),
+  ];
+}
+
+export function readJobRecord(reader: FieldReader): JobRecord {
+  const definition = readDefinition(reader.tuple('definition'));
+  const computed = readComputed(reader);
+  const timing = {
+    next: computed.next,
+    scheduleRevision: reader.number(),
+    effectiveFromMs: wallMs(reader.number()),
+    anchorMs: wallMs(reader.number()),
+    highWaterMs: wallMs(reader.number()),
+  };
+  const counts = {
+    openLaunches: reader.number(),
+    executionsKept: reader.number(),
+    executionsRunning: reader.number(),
+    notesKept: reader.number(),
+    quarantine: reader.nullable((field) => field.string()),
+    launchesWaiting: reader.remaining === 0 ? 0 : reader.number(),
+    executionsWaiting: reader.remaining === 0 ? 0 : reader.number(),
+    executionsWaitingForNode: reader.remaining === 0 ? 0 : reader.number(),
+  };
+  const recordedAhead = reader.remaining === 0 ? [] : reader.list(readTimeRange);
+  const executionsWaitingForPool = reader.remaining === 0 ? 0 : reader.number();
+  const parentEnds = reader.remaining === 0 ? [] : reader.list(readParentEnd);
+  const failuresInRow = reader.remaining === 0 ? 0 : reader.number();
+  const allCounts = { ...counts, executionsWaitingForPool, failuresInRow };
+  return jobRecordOf(definition, computed, { ...timing, recordedAhead, parentEnds }, allCounts);
+}
+
+/** Number of definition fields up to and including `expiresAt`. */
+const FIELDS_TO_EXPIRY = 18;
+/** Number of definition fields before `clockChange` and `calendars`. */
+const FIELDS_TO_DAY_RULES = 27;
+/** Number of definition fields before `pauseAfterFailures`. */
+const FIELDS_TO_PAUSE = definitionFields.findIndex(({ property }) => property === 'pauseAfterFailures');
+/** Number of fields of a job record before `failuresInRow`, and up to `anchorMs`. */
+const FIELDS_TO_FAILURES = 23;
+const FIELDS_TO_ANCHOR = 11;
+const KEPT_BYTES = 256;
+const KEPT_PAIRS = 1_024;
+
+/** Decodes only the fields that lists need. This takes a third of the time that decoding the whole record takes. */
+export function decodeListedJob(bytes: Uint8Array): ListedJob {
+  const cursor = new PlainCursor(bytes);
+  // The record begins with its version, which is skipped, followed by the definition.
+  cursor.tuple();
+  cursor.skip(1);
+  const recordFields = cursor.tuple();
+  const fields = cursor.tuple();
+  const name = jobName(cursor.string());
+  const displayname = cursor.string();
+  const timezone = cursor.string();
+  const schedule = cursor.string();
+  const owner = cursor.string();
+  cursor.skip(1);
+  const disabled = cursor.boolean();
+  const ownTagPairs = pairsOf(cursor.raw());
+  const metadataPairs = pairsOf(cursor.raw());
+  cursor.skip(1);
+  const parentJob = cursor.string();
+  cursor.skip(2);
+  const executor = cursor.string();
+  const { command, executorConfig } = readCommand(cursor);
+  const isOutside = runsOutsideNodes({ executor, executorConfig });
+  const tagPairs = isOutside ? ownTagPairs + metadataPair(kubernetesTag, 'on') : ownTagPairs;
+  cursor.skip(1);
+  const startsAt = readNullableInstant(cursor);
+  const expiresAt = readNullableInstant(cursor);
+  cursor.skip(Math.min(fields, FIELDS_TO_DAY_RULES) - FIELDS_TO_EXPIRY);
+  const clockChange = fields <= FIELDS_TO_DAY_RULES || cursor.isNull() ? null : clockChangeOf(cursor.string());
+  const calendars = fields <= FIELDS_TO_DAY_RULES + 1 || cursor.isNull() ? null : readCalendars(cursor);
+  const hasPause = fields > FIELDS_TO_PAUSE;
+  cursor.skip(Math.max(0, (hasPause ? FIELDS_TO_PAUSE : fields) - FIELDS_TO_DAY_RULES - 2));
+  const pauseAfterFailures = !hasPause || cursor.isNull() ? null : cursor.number();
+  cursor.skip(hasPause ? fields - FIELDS_TO_PAUSE - 1 : 0);
+  const [successCount, errorCount] = [cursor.number(), cursor.number()];
+  const [lastSuccess, lastError] = [readNullableInstant(cursor), readNullableInstant(cursor)];
+  const status = cursor.string();
+  const next = readInstant(cursor);
+  // Skips the children, the revision and `effectiveFromMs`.
+  cursor.skip(3);
+  const anchorMs = wallMs(cursor.number());
+  const timing = timingText({ parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars });
+  const hasFailures = pauseAfterFailures !== null && recordFields > FIELDS_TO_FAILURES;
+  if (hasFailures) cursor.skip(FIELDS_TO_FAILURES - FIELDS_TO_ANCHOR);
+  const failuresInRow = hasFailures ? cursor.number() : 0;
+  // Lists all fields, because object spread makes reading all jobs 10 % slower.
+  return {
+    name,
+    displayname,
+    schedule,
+    owner,
+    disabled,
+    tagPairs,
+    metadataPairs,
+    timing,
+    isPaused: isPausedByFailures({ pauseAfterFailures, failuresInRow }),
+    command,
+    successCount,
+    errorCount,
+    lastSuccess,
+    lastError,
+    status,
+    next,
+  };
+}
+
+const clockChangeOf = (text: string): 'once' | null => (text === 'once' ? text : null);
+
+function readCalendars(cursor: PlainCursor): CalendarRule {
+  const texts = (): string[] => Array.from({ length: cursor.tuple() }, () => cursor.string());
+  cursor.tuple();
+  return { except: texts(), only: texts() };
+}
+
+/**
+ * Returns the job's command for searching, in lower case and truncated. Only jobs that run programs have one. Also
+ * returns the settings that `runsOutsideNodes` needs.
+ */
+function readCommand(cursor: PlainCursor): { readonly command: string; readonly executorConfig: StringMap | null } {
+  let command = '';
+  let executorConfig: StringMap | null = null;
+  if (cursor.isNull()) return { command, executorConfig };
+  for (let left = cursor.tuple(); left > 0; left -= 2) {
+    const key = cursor.string();
+    if (key === 'command') command = searchedCommand(cursor.string());
+    else if (key === 'image' || key === 'template') executorConfig = { image: cursor.string() };
+    else cursor.skip(1);
+  }
+  return { command, executorConfig };
+}
+
+export const searchedCommand = (command: string): string =>
+  command.slice(0, limits.searchedCommandCharacters).toLowerCase();
+
+/** Caches decoded metadata, because many jobs have the same metadata. */
+const knownPairs = new Map<string, string>();
+
+function pairsOf(metadata: string): string {
+  const known = knownPairs.get(metadata);
+  if (known !== undefined) return known;
+  const cursor = new PlainCursor(Buffer.from(metadata, 'latin1'));
+  let pairs = '';
+  if (!cursor.isNull()) {
+    for (let left = cursor.tuple(); left > 0; left -= 2) pairs += metadataPair(cursor.string(), cursor.string());
+  }
+  if (metadata.length > KEPT_BYTES) return pairs;
+  if (knownPairs.size >= KEPT_PAIRS) knownPairs.clear();
+  knownPairs.set(metadata, pairs);
+  return pairs;
+}
+
+const readNullableInstant = (cursor: PlainCursor): Instant | null => (cursor.isNull() ? null : readInstant(cursor));
+
+function readInstant(cursor: PlainCursor): Instant {
+  cursor.tuple();
+  return [cursor.number(), cursor.number()];
+}

@@ -1,0 +1,625 @@
+import { limits } from '../../common/limits.ts';
+import type { Instant } from '../../common/units.ts';
+import {
+  afterRules,
+  awaitedEnds,
+  type JobDefinition,
+  type JobRecord,
+  notifiedEvents,
+  placementRules,
+  priorities,
+  type StringMap,
+  type SubmittedJob,
+} from './records.ts';
+
+/**
+ * The type of a job field. It determines how the field is decoded, stored, validated and documented. `go` is the type's
+ * name in Dkron's error messages.
+ */
+export type FieldType =
+  | Text
+  | Flag
+  | Integer
+  | Time
+  | TextMap
+  | TextMaps
+  | Texts
+  | Choice
+  | Duration
+  | Parts
+  | PartsList;
+
+interface Text {
+  readonly kind: 'text';
+  /** Allowed values in addition to the empty string. Undefined if any value is allowed. */
+  readonly of?: readonly string[];
+}
+
+interface Flag {
+  readonly kind: 'flag';
+}
+
+interface Integer {
+  readonly kind: 'integer';
+  readonly go: 'int' | 'uint';
+  /**
+   * Largest allowed value. If it is set, the smallest allowed value is 1. If it is undefined, all values that Dkron
+   * accepts are allowed.
+   */
+  readonly most?: number;
+}
+
+interface Time {
+  readonly kind: 'time';
+  readonly isNullable: boolean;
+}
+
+interface TextMap {
+  readonly kind: 'textMap';
+  readonly go: string;
+}
+
+/** A map of string maps. */
+interface TextMaps {
+  readonly kind: 'textMaps';
+}
+
+interface Texts {
+  readonly kind: 'texts';
+  /** Allowed values. They are stored without duplicates and in this order. Undefined if any value is allowed. */
+  readonly of?: readonly string[];
+}
+
+interface Choice {
+  readonly kind: 'choice';
+  readonly of: readonly string[];
+}
+
+/** A duration in Go's format, such as `1h30m`. */
+interface Duration {
+  readonly kind: 'duration';
+  readonly leastMs: number;
+  /** The longest allowed duration in ms. Undefined if only Go's own limit applies. */
+  readonly mostMs?: number;
+}
+
+/** Returns the minimum duration as text, such as `500ms` or `1s`. */
+export const leastOf = ({ leastMs }: Duration): string =>
+  leastMs % 1000 === 0 ? `${leastMs / 1000}s` : `${leastMs}ms`;
+
+/** An object with its own fields. */
+interface Parts {
+  readonly kind: 'parts';
+  readonly parts: Readonly<Record<string, Part>>;
+}
+
+/** A list of objects with the same fields. */
+interface PartsList {
+  readonly kind: 'partsList';
+  readonly parts: Readonly<Record<string, Part>>;
+  readonly most: number;
+}
+
+export interface Part<Type extends FieldType = FieldType> {
+  readonly type: Type;
+  /** The value if the field is not set. Flags that are false are not stored. */
+  readonly default: string | number | false | null | readonly string[];
+  /**
+   * Whether this part was added after the first release. Such parts are not stored while they are null, so that
+   * existing records stay the same.
+   */
+  readonly isLater?: true;
+  /** Describes the default in the documentation, if `default` itself isn't clear enough. */
+  readonly unset?: string;
+  readonly about: string;
+}
+
+interface Field<Type extends FieldType = FieldType> {
+  readonly type: Type;
+  /**
+   * Describes the default in the documentation. Only set for fields that Dkron doesn't have. By default, these fields
+   * are null and omitted from responses.
+   */
+  readonly unset?: string;
+  /** Describes the default in the documentation. Only needed if the default isn't the type's empty value. */
+  readonly default?: string;
+  /** Whether the server computes the field. If clients send a value, it is merged with the stored one, as in Dkron. */
+  readonly isComputed?: true;
+  /** Describes the field in the documentation, as a phrase. */
+  readonly about: string;
+}
+
+/**
+ * Maps a property's TypeScript type to the field types that can represent it, so that the compiler rejects wrong ones.
+ */
+type TypeOf<Value> = [Value] extends [boolean]
+  ? Flag
+  : [Value] extends [Instant]
+    ? Time
+    : [Value] extends [number]
+      ? Integer
+      : [Value] extends [string]
+        ? Text | Choice | Duration
+        : [Value] extends [readonly string[]]
+          ? Texts
+          : [Value] extends [StringMap]
+            ? TextMap
+            : [Value] extends [Readonly<Record<string, StringMap>>]
+              ? TextMaps
+              : [Value] extends [readonly (infer Item)[]]
+                ? Omit<PartsList, 'parts'> & Pick<PartsOf<Item>, 'parts'>
+                : PartsOf<Value>;
+
+interface PartsOf<Value> extends Parts {
+  readonly parts: { readonly [Key in keyof Value & string]-?: Part<TypeOf<NonNullable<Value[Key]>>> };
+}
+
+export const text: Text = { kind: 'text' };
+export const flag: Flag = { kind: 'flag' };
+export const time: Time = { kind: 'time', isNullable: false };
+const timeOrNull: Time = { kind: 'time', isNullable: true };
+export const int: Integer = { kind: 'integer', go: 'int' };
+export const texts: Texts = { kind: 'texts' };
+const upTo = (most: number): Integer => ({ kind: 'integer', go: 'int', most });
+export const textMap = (go: string): TextMap => ({ kind: 'textMap', go });
+export const oneOf = (of: readonly string[]): Choice => ({ kind: 'choice', of });
+const someOf = (of: readonly string[]): Texts => ({ kind: 'texts', of });
+export const duration = (leastMs: number, mostMs?: number): Duration =>
+  mostMs === undefined ? { kind: 'duration', leastMs } : { kind: 'duration', leastMs, mostMs };
+
+/** Converts a property name to its JSON key: `ownerEmail` becomes `owner_email`. */
+export const keyOf = (property: string): string => property.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+
+type Fields = { readonly [Key in keyof SubmittedJob]-?: Field<TypeOf<NonNullable<SubmittedJob[Key]>>> };
+
+const map = textMap('map[string]string');
+
+/**
+ * All fields of a job. This table determines how they are parsed, stored, compared, validated and documented. The order
+ * is the same in API responses and stored records, so new fields must be added at the end, and existing ones can't be
+ * moved or removed.
+ */
+export const jobFields: Fields = {
+  id: { type: text, isComputed: true, about: 'same as `name`' },
+  name: {
+    type: text,
+    default: 'required',
+    about: `lower-case letters, digits, \`_\` and \`-\`; at most ${limits.jobNameBytes} bytes`,
+  },
+  displayname: { type: text, about: 'name for display' },
+  timezone: {
+    type: text,
+    about: "IANA time zone of a cron schedule; if empty, the cluster's default time zone applies",
+  },
+  schedule: { type: text, default: 'required, unless the job runs after other jobs', about: 'when the job runs' },
+  owner: { type: text, about: 'person or team that is responsible for the job' },
+  ownerEmail: { type: text, about: "the owner's email address" },
+  successCount: { type: int, isComputed: true, about: 'number of successful runs' },
+  errorCount: { type: int, isComputed: true, about: 'number of failed runs' },
+  lastSuccess: { type: timeOrNull, isComputed: true, about: 'when the last successful run ended' },
+  lastError: { type: timeOrNull, isComputed: true, about: 'when the last failed run ended' },
+  disabled: {
+    type: flag,
+    about: "the job doesn't run when it is due; it can only be run manually if it runs after other jobs",
+  },
+  tags: {
+    type: map,
+    about:
+      'tags of the nodes that may run the job: `"key": "value"`, or `"key": "value:count"` to limit the number of nodes',
+  },
+  metadata: { type: map, about: 'custom data, to find jobs with `GET /v1/jobs?metadata[key]=value`' },
+  retries: {
+    type: { kind: 'integer', go: 'uint' },
+    about: 'how often a failed execution is retried; truncated to 32 bits',
+  },
+  dependentJobs: { type: texts, isComputed: true, about: 'jobs that run after this one' },
+  parentJob: {
+    type: text,
+    about: 'name of another job: instead of on a schedule, this job runs each time the other job has succeeded',
+  },
+  processors: { type: { kind: 'textMaps' }, about: 'processors that receive the output, each with its settings' },
+  concurrency: {
+    type: { kind: 'text', of: ['allow', 'forbid', 'replace', 'queue'] },
+    default: '`allow`',
+    about: 'what happens if the job is due while it is still running',
+  },
+  executor: { type: text, about: '`shell`, `http`, another built-in executor, or a plugin' },
+  executorConfig: { type: textMap('plugin.ExecutorPluginConfig'), about: 'settings of the executor' },
+  status: {
+    type: text,
+    isComputed: true,
+    about: 'result of the last run: `success`, `failed` or `partially_failed`; empty if there was none',
+  },
+  next: { type: time, isComputed: true, about: 'next planned run; `0001-01-01T00:00:00Z` if there is none' },
+  ephemeral: { type: flag, about: 'the job is deleted after its first success' },
+  startsAt: { type: timeOrNull, about: 'the job is not due before this time; RFC 3339, or `2006-01-02T15:04` in UTC' },
+  expiresAt: { type: timeOrNull, about: 'the job is not due after this time' },
+  catchup: {
+    type: {
+      kind: 'parts',
+      parts: {
+        policy: {
+          type: oneOf(['skip', 'once', 'all']),
+          default: 'all',
+          about:
+            'which missed runs are launched late; `all`: the latest ones, up to `cap`; `once`: only the latest one; `skip`: none',
+        },
+        window: {
+          type: duration(0),
+          default: `${limits.catchupWindowMs / 1000}s`,
+          about: 'how long after its due time a missed run may still be launched, such as `90s` or `1h30m`',
+        },
+        cap: {
+          type: upTo(limits.maxCatchupCap),
+          default: limits.catchupCap,
+          about: 'maximum number of missed runs that are launched late',
+        },
+      },
+    },
+    unset: '',
+    about: 'which runs are launched late if they were missed, for example during an outage',
+  },
+  onLost: {
+    type: oneOf(['record', 'rerun']),
+    unset: '`record`',
+    about:
+      'what happens if the node of an execution fails; `record`: the execution is recorded as lost; `rerun`: it is also repeated',
+  },
+  queueLimit: {
+    type: upTo(limits.maxQueueLimit),
+    unset: '1',
+    about: 'number of runs that may wait if `concurrency` is `queue`',
+  },
+  maxExecutions: {
+    type: upTo(limits.maxExecutionsCeiling),
+    unset: 'any number',
+    about: 'maximum number of concurrent executions of this job',
+  },
+  retry: {
+    type: {
+      kind: 'parts',
+      parts: {
+        interval: {
+          type: duration(1, limits.maxRetryPauseMs),
+          default: '10s',
+          about: 'delay before the first retry',
+        },
+        backoff: {
+          type: upTo(limits.maxRetryBackoff),
+          default: 1,
+          about: 'factor by which the delay increases after each retry',
+        },
+        maxInterval: { type: duration(1, limits.maxRetryPauseMs), default: '1h', about: 'longest delay' },
+        elsewhere: {
+          type: flag,
+          default: false,
+          about: 'retries on a different node, if possible on one that has not tried this run yet',
+        },
+      },
+    },
+    unset: '',
+    about: 'delays before failed executions are retried',
+  },
+  retention: {
+    type: {
+      kind: 'parts',
+      parts: {
+        count: {
+          type: upTo(limits.maxRetentionCount),
+          default: limits.executionsPerJob,
+          about: 'how many of the latest executions are stored',
+        },
+        age: {
+          type: duration(limits.minRetentionAgeMs),
+          default: null,
+          about: 'how long an execution is stored after it has ended',
+        },
+      },
+    },
+    unset: '',
+    about: 'how many executions are stored, and for how long',
+  },
+  notify: {
+    type: {
+      kind: 'parts',
+      parts: {
+        on: {
+          type: someOf(notifiedEvents),
+          default: ['failure'],
+          about:
+            '`failure`: a run has failed or was lost, after all retries; `recovery`: the first success after that; `missed`: a due time was missed or skipped; `not_run`: a due time was missed, or there was no node for it, which is not repeated until the job has run again; `stopped`: a user has stopped a run, or a newer run has replaced it; `late`: a run started more than 10 s after its due time; `output`: a run wrote any output; `start`; `success`',
+        },
+        to: {
+          type: texts,
+          default: [],
+          unset: "the job's `owner_email`",
+          about: `a list of \`mail:ADDRESS\`, \`webhook:NAME\`, \`webhook:URL\`, \`ping:URL\`, \`slack:URL\` and \`slack:TEAM\`, each optionally with an event as a prefix, such as \`failure:mail:ADDRESS\`; at most ${limits.recipientsPerJob}`,
+        },
+        repeat: {
+          type: text,
+          default: null,
+          isLater: true,
+          unset: '`each`',
+          about:
+            'how often failures are reported: `each`, `once` until the job succeeds again, or a duration between reminders',
+        },
+        slowAfter: {
+          type: duration(1_000),
+          default: null,
+          isLater: true,
+          unset: 'never',
+          about: 'reports a run that takes longer than this',
+        },
+        overdueAfter: {
+          type: duration(1_000),
+          default: null,
+          isLater: true,
+          unset: 'never',
+          about: 'reports if the job has not succeeded for this long, although a run was due',
+        },
+        doneBy: {
+          type: text,
+          default: null,
+          isLater: true,
+          unset: 'never',
+          about:
+            'reports if the job was due but has not succeeded by this time of day in its time zone, such as `07:00`, even if it is still running',
+        },
+        memoryOver: {
+          type: text,
+          default: null,
+          isLater: true,
+          unset: 'never',
+          about: 'reports a `shell` run whose processes together used more memory than this, such as `2GB`',
+        },
+        cpuOver: {
+          type: duration(1_000),
+          default: null,
+          isLater: true,
+          unset: 'never',
+          about: 'reports a `shell` run that used more processor time than this',
+        },
+        fasterThan: {
+          type: duration(1),
+          default: null,
+          isLater: true,
+          unset: 'never',
+          about: 'reports a successful run that takes less time than this, because it has probably done nothing',
+        },
+        afterFailures: {
+          type: upTo(limits.executionsPerJob),
+          default: null,
+          isLater: true,
+          unset: '`1`',
+          about: 'failures are only reported after this number of failed runs in a row',
+        },
+      },
+    },
+    unset: '',
+    about: 'who is notified about the job, and of which events',
+  },
+  placement: {
+    type: oneOf(placementRules),
+    unset: 'at random',
+    about:
+      'how nodes are chosen if more of them match `tags` than are needed; `least_loaded`: those with the fewest executions; `round_robin`: each in turn; `sticky`: always the same ones while they are online',
+  },
+  pool: {
+    type: text,
+    unset: 'none',
+    about:
+      'name of a pool; all jobs in a pool share a limit on concurrent executions; the name may contain the same characters as job names',
+  },
+  clockChange: {
+    type: oneOf(['once']),
+    unset: 'jobs are not due at skipped times, and due twice at repeated times',
+    about:
+      'what happens when daylight saving time begins or ends; `once`: the job is due exactly once for each time that is skipped or repeated',
+  },
+  calendars: {
+    type: {
+      kind: 'parts',
+      parts: {
+        except: { type: texts, default: [], about: 'names of calendars; the job is not due on their days' },
+        only: { type: texts, default: [], about: 'names of calendars; if set, the job is only due on their days' },
+      },
+    },
+    unset: 'every day',
+    about: 'restricts the days on which the job is due',
+  },
+  params: {
+    type: {
+      kind: 'partsList',
+      most: limits.paramsPerJob,
+      parts: {
+        name: { type: text, default: '', unset: 'required', about: 'lower-case letters, digits and `_`' },
+        default: { type: text, default: null, unset: 'empty', about: 'value for runs that specify none' },
+        choices: { type: texts, default: null, unset: 'any text', about: 'allowed values' },
+        help: { type: text, default: null, about: 'description for users who run the job' },
+        required: { type: flag, default: false, about: 'the value must not be empty' },
+      },
+    },
+    unset: 'none',
+    about: '[parameters](#params) that can have a different value in each run',
+  },
+  envSecrets: {
+    type: map,
+    unset: 'none',
+    about: 'maps environment variables to the names of the [secrets](../guide/secrets.md) that they contain',
+  },
+  after: {
+    type: {
+      kind: 'parts',
+      parts: {
+        jobs: {
+          type: texts,
+          default: [],
+          unset: 'required',
+          about: `names of at most ${limits.parentsPerJob} jobs; the first is also returned as \`parent_job\``,
+        },
+        when: {
+          type: oneOf(afterRules),
+          default: 'all',
+          about: '`all`: runs once all of these jobs have finished; `any`: runs each time one of them finishes',
+        },
+        on: {
+          type: oneOf(awaitedEnds),
+          default: 'success',
+          about: 'which results count: `success`, `failure`, or `end` for both',
+        },
+        within: {
+          type: duration(1_000, limits.maxParentWaitMs),
+          default: '12h',
+          about:
+            'with `all`, how long the result of a finished job remains valid while this job waits for the other jobs',
+        },
+      },
+    },
+    unset: '',
+    about: 'runs the job after other jobs, instead of on a schedule',
+  },
+  rollout: {
+    type: {
+      kind: 'parts',
+      parts: {
+        atOnce: {
+          type: upTo(limits.maxExecutionsCeiling),
+          default: 1,
+          about: 'maximum number of nodes that run the job at the same time',
+        },
+        stopAfter: {
+          type: upTo(limits.maxExecutionsCeiling),
+          default: null,
+          unset: 'never',
+          about: 'if the job has failed on this number of nodes, it does not start on the remaining ones',
+        },
+      },
+    },
+    unset: 'all nodes at the same time',
+    about:
+      'for jobs that run on several nodes: how many of them run the job at the same time, and after how many failures no further nodes start it',
+  },
+  pauseAfterFailures: {
+    type: upTo(limits.maxFailuresInRow),
+    unset: 'never',
+    about:
+      'after this number of failed runs in a row, the schedule is paused until a manual run succeeds, or until `carillon resume JOB`',
+  },
+  priority: {
+    type: oneOf(priorities),
+    unset: '`normal`',
+    about: `which runs start first if nodes or pools are full: \`high\`, \`normal\` or \`low\`; a run of high priority counts as due ${limits.priorityMs / 3_600_000} hour earlier, and one of low priority ${limits.priorityMs / 3_600_000} hour later`,
+  },
+};
+
+/** A job field with its property name and JSON key. */
+export interface NamedField extends Field {
+  readonly property: keyof SubmittedJob;
+  readonly key: string;
+}
+
+export const namedFields: readonly NamedField[] = Object.entries(jobFields).map(([property, field]) => ({
+  ...field,
+  property: property as keyof SubmittedJob,
+  key: keyOf(property),
+}));
+
+interface DefinitionField extends NamedField {
+  readonly property: keyof JobDefinition;
+}
+
+/** The fields that users define, in contrast to those that the server computes. */
+export const definitionFields: readonly DefinitionField[] = namedFields.filter(
+  (field): field is DefinitionField => field.isComputed !== true,
+);
+
+export type JobResults = Pick<
+  JobRecord,
+  'successCount' | 'errorCount' | 'lastSuccess' | 'lastError' | 'status' | 'dependentJobs'
+>;
+
+export type JobTiming = Pick<
+  JobRecord,
+  'next' | 'scheduleRevision' | 'effectiveFromMs' | 'anchorMs' | 'highWaterMs' | 'recordedAhead' | 'parentEnds'
+>;
+
+type JobCounts = Omit<JobRecord, keyof JobDefinition | keyof JobResults | keyof JobTiming>;
+
+/**
+ * Creates a job record. All job records must be created with this function, so that V8 gives them the same hidden class.
+ * Otherwise, reading and changing them is slower.
+ */
+export function jobRecordOf(
+  definition: JobDefinition,
+  results: JobResults,
+  timing: JobTiming,
+  counts: JobCounts,
+): JobRecord {
+  return {
+    name: definition.name,
+    displayname: definition.displayname,
+    timezone: definition.timezone,
+    schedule: definition.schedule,
+    owner: definition.owner,
+    ownerEmail: definition.ownerEmail,
+    disabled: definition.disabled,
+    tags: definition.tags,
+    metadata: definition.metadata,
+    retries: definition.retries,
+    parentJob: definition.parentJob,
+    processors: definition.processors,
+    concurrency: definition.concurrency,
+    executor: definition.executor,
+    executorConfig: definition.executorConfig,
+    ephemeral: definition.ephemeral,
+    startsAt: definition.startsAt,
+    expiresAt: definition.expiresAt,
+    catchup: definition.catchup,
+    onLost: definition.onLost,
+    queueLimit: definition.queueLimit,
+    maxExecutions: definition.maxExecutions,
+    retry: definition.retry,
+    retention: definition.retention,
+    notify: definition.notify,
+    placement: definition.placement,
+    pool: definition.pool,
+    clockChange: definition.clockChange,
+    calendars: definition.calendars,
+    params: definition.params,
+    envSecrets: definition.envSecrets,
+    after: definition.after,
+    rollout: definition.rollout,
+    pauseAfterFailures: definition.pauseAfterFailures,
+    priority: definition.priority,
+    successCount: results.successCount,
+    errorCount: results.errorCount,
+    lastSuccess: results.lastSuccess,
+    lastError: results.lastError,
+    status: results.status,
+    next: timing.next,
+    dependentJobs: results.dependentJobs,
+    scheduleRevision: timing.scheduleRevision,
+    effectiveFromMs: timing.effectiveFromMs,
+    anchorMs: timing.anchorMs,
+    highWaterMs: timing.highWaterMs,
+    openLaunches: counts.openLaunches,
+    executionsKept: counts.executionsKept,
+    executionsRunning: counts.executionsRunning,
+    notesKept: counts.notesKept,
+    failuresInRow: counts.failuresInRow,
+    quarantine: counts.quarantine,
+    launchesWaiting: counts.launchesWaiting,
+    executionsWaiting: counts.executionsWaiting,
+    executionsWaitingForNode: counts.executionsWaitingForNode,
+    executionsWaitingForPool: counts.executionsWaitingForPool,
+    recordedAhead: timing.recordedAhead,
+    parentEnds: timing.parentEnds,
+  };
+}
+
+/**
+ * Returns a copy of a job record with these changes. V8 needs 3 µs to copy so many fields with object spread, and 0.1 µs
+ * with this function. Each launch changes its job five times.
+ */
+export const changedJob = (job: JobRecord, changes: Partial<JobRecord>): JobRecord =>
+  Object.assign(jobRecordOf(job, job, job, job), changes);

@@ -1,0 +1,165 @@
+import { limits } from '../../common/limits.ts';
+import { runDateError } from '../runs/run-dates.ts';
+import type { JobParameter, RunInput, StringMap } from './records.ts';
+
+type Resolved = { readonly ok: true; readonly values: StringMap } | { readonly ok: false; readonly message: string };
+
+const refuse = (message: string): Resolved => ({ ok: false, message });
+
+/** Returns the values of all parameters for a run, given the values that were passed to it. */
+export function resolveParams(declared: readonly JobParameter[], given: StringMap): Resolved {
+  const unknown = Object.keys(given).find((name) => !declared.some((param) => param.name === name));
+  if (unknown !== undefined) {
+    const names = declared.map(({ name }) => name).join(', ');
+    return refuse(
+      `there is no parameter ${JSON.stringify(unknown)}: the job ${names === '' ? 'has none' : `has ${names}`}`,
+    );
+  }
+  const values: Record<string, string> = {};
+  for (const param of declared) {
+    const value = Object.hasOwn(given, param.name) ? (given[param.name] ?? '') : (param.default ?? '');
+    const error = valueError(param, value);
+    if (error !== null) return refuse(error);
+    values[param.name] = value;
+  }
+  return { ok: true, values };
+}
+
+function valueError({ name, required, choices }: JobParameter, value: string): string | null {
+  if (value === '') return required === true ? `the parameter ${name} is required` : null;
+  if (value.includes('\0')) return `the parameter ${name} has a zero byte`;
+  if (choices === null || choices.length === 0 || choices.includes(value)) return null;
+  return `the parameter ${name} must be one of ${choices.join(', ')}, and not ${JSON.stringify(value)}`;
+}
+
+/** Checks parameter declarations. Returns an error message, or null if they are valid. */
+export function declarationError(declared: readonly JobParameter[]): string | null {
+  const names = new Set<string>();
+  for (const param of declared) {
+    const { name } = param;
+    if (!/^[a-z][a-z0-9_]{0,63}$/.test(name))
+      return `${JSON.stringify(name)} is not a valid name: use lower-case letters, digits and _, starting with a letter`;
+    if (names.has(name)) return `${name} is declared twice`;
+    names.add(name);
+    const usual = param.default ?? '';
+    const error = usual === '' ? null : (runDateError(usual) ?? valueError(param, usual));
+    if (error !== null) return `the default: ${error}`;
+  }
+  return null;
+}
+
+/** Returns why the job can't run on a schedule: a required parameter has no default. Null if it can. */
+export function unattendedError(declared: readonly JobParameter[]): string | null {
+  const needed = declared.find((param) => param.required === true && (param.default ?? '') === '');
+  return needed === undefined
+    ? null
+    : `${needed.name} is required and has no default, so that only who gives it can run the job: give it a default, or the job the schedule @manually`;
+}
+
+/** Whether the parameters of a run are short enough to be stored with its executions. */
+export const isWithinInputLimit = (input: RunInput): boolean =>
+  Buffer.byteLength(JSON.stringify(input)) <= limits.runInputBytes;
+
+/** The prefix prevents parameters from replacing variables such as `PATH`. */
+export const getParamVariableName = (name: string): string => `PARAM_${name.toUpperCase()}`;
+
+/** Returns the parameters as environment variables for programs. */
+export const createParamVariables = (values: StringMap): readonly (readonly [name: string, value: string])[] =>
+  Object.entries(values).map(([name, value]) => [getParamVariableName(name), value]);
+
+/**
+ * Kinds of placeholders in settings, such as `${param.day}`, `${secret.token}`, `${value.rows}` and
+ * `${run.scheduled_at}`.
+ */
+export type PlaceholderKind = 'param' | 'secret' | 'value' | 'run';
+
+/** Returns the value for a placeholder. If there is none, returns undefined, and the placeholder is left unchanged. */
+export type PlaceholderLookup = (kind: PlaceholderKind, name: string) => string | undefined;
+
+/**
+ * Placeholders in these settings are not replaced, because a value could inject further commands, mounts or variables.
+ */
+const unfilledKeys: ReadonlySet<string> = new Set(['command', 'entrypoint', 'env', 'mounts']);
+
+const isUnfilled = (executor: string, key: string): boolean =>
+  unfilledKeys.has(key) || (executor === 'kubernetes' && key === 'template');
+
+const placeholder = /\$\{(param|secret|value|run)\.([\w-]+)\}/g;
+const stringOrPlaceholder = /"(?:[^"\\]|\\.)*"|\$\{(?:param|secret|value|run)\.[\w-]+\}/g;
+
+/**
+ * Replaces the placeholders in the settings of an executor or processor. This is done in a single pass, so placeholders
+ * in values aren't replaced. Within a URL or JSON, values are escaped to prevent injection. Programs of the `shell`
+ * executor get the values as environment variables instead. `executor` is empty for the settings of a processor.
+ */
+export function fillPlaceholders(settings: StringMap, lookup: PlaceholderLookup, executor = ''): StringMap {
+  const filled = Object.entries(settings).map(([key, text]): [string, string] => [
+    key,
+    isUnfilled(executor, key) || !text.includes('${') ? text : fillText(key, text, lookup),
+  ]);
+  return Object.fromEntries(filled);
+}
+
+function fillText(key: string, text: string, lookup: PlaceholderLookup): string {
+  const fill = (part: string, escaped: (value: string, at: number) => string | null): string =>
+    part.replace(placeholder, (all, kind: PlaceholderKind, name: string, at: number) => {
+      const value = lookup(kind, name);
+      return value === undefined ? all : (escaped(value, at) ?? all);
+    });
+  if (key === 'url') return fill(text, escapeInUrl);
+  if (!isJson(text.replace(placeholder, '0'))) return fill(text, (value) => value);
+  return text.replace(stringOrPlaceholder, (part) =>
+    fill(part, part.startsWith('"') ? (value) => JSON.stringify(value).slice(1, -1) : jsonValue),
+  );
+}
+
+/**
+ * Escapes a value that is inserted into a URL. At the start of the URL it isn't escaped, since it may be a whole URL.
+ * Returns null if the value can't be used, because `.` and `..` change the path even if they are escaped.
+ */
+function escapeInUrl(value: string, at: number): string | null {
+  if (at === 0) return value;
+  return /^\.{1,2}$/.test(value) ? null : encodeURIComponent(value.replace(/\p{Surrogate}/gu, '\ufffd'));
+}
+
+/** Returns numbers, booleans and null unchanged, and anything else as a JSON string. */
+const jsonValue = (value: string): string =>
+  /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?)$/.test(value) ? value : JSON.stringify(value);
+
+/**
+ * Whether the text is a JSON document, so that inserted values must be escaped. A text that consists of a single
+ * placeholder doesn't count, because its value may be the whole document.
+ */
+function isJson(text: string): boolean {
+  if (!/^\s*["[{]/.test(text)) return false;
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Returns the first placeholder of this kind in a setting in which placeholders aren't replaced. Null if there is none.
+ */
+export function findUnfilledPlaceholder(
+  { executor, executorConfig }: { readonly executor: string; readonly executorConfig: StringMap | null },
+  wanted: PlaceholderKind,
+): { readonly key: string; readonly name: string } | null {
+  for (const [key, text] of Object.entries(executorConfig ?? {})) {
+    if (executor !== 'shell' && !isUnfilled(executor, key)) continue;
+    for (const [, kind, name = ''] of text.matchAll(placeholder)) if (kind === wanted) return { key, name };
+  }
+  return null;
+}
+
+/** Returns the names of all placeholders of this kind that `fillPlaceholders` would replace. */
+export function findPlaceholderNames(settings: StringMap, wanted: PlaceholderKind, executor = ''): readonly string[] {
+  const names = new Set<string>();
+  for (const [key, text] of Object.entries(settings)) {
+    if (isUnfilled(executor, key) || !text.includes('${')) continue;
+    for (const [, kind, name = ''] of text.matchAll(placeholder)) if (kind === wanted) names.add(name);
+  }
+  return [...names];
+}

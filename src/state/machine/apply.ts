@@ -1,0 +1,59 @@
+import type { LogIndex } from '../../common/units.ts';
+import { jobSchedule } from '../jobs/apply-job.ts';
+import { continueReruns } from '../reruns/apply-rerun.ts';
+import type { Change } from './changes.ts';
+import type { CommandResult, Origin } from './command-results.ts';
+import type { Command } from './commands.ts';
+import type { Ledger } from './ledger.ts';
+import { rowOf } from './log-entries.ts';
+
+/**
+ * Applies a committed command and returns its result. A command that can't be applied is refused and changes nothing.
+ * The same state and command must lead to the same changes on every server and in every future release.
+ */
+export function applyCommand(
+  ledger: Ledger,
+  index: LogIndex,
+  origin: Origin,
+  command: Command,
+  out: Change[],
+): CommandResult {
+  if (!rowOf(command).isRequested) return applyAndNotify(ledger, index, command, out);
+  const proposer = `${origin.node}\0${origin.actor}`;
+  const known = ledger.remembered(proposer, origin.epoch, origin.sequence);
+  if (known !== undefined) return known;
+  const result = applyAndNotify(ledger, index, command, out);
+  ledger.remember(proposer, { epoch: origin.epoch, sequence: origin.sequence, result });
+  return result;
+}
+
+/** Applies a command. Also reports jobs that were quarantined in the process, and pools that now have free capacity. */
+function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: Change[]): CommandResult {
+  const { apply, jobs, audit } = rowOf(command);
+  const former = (command.keepsFormer === true ? jobs(command, ledger) : []).map((name) => ({
+    name,
+    job: ledger.job(name),
+    id: ledger.idForDeletion(name),
+  }));
+  // Without a token, the name of the user is `local`.
+  ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;
+  const action = command.by === undefined ? null : audit(command, ledger);
+  const result = apply(ledger, command, out, index);
+  continueReruns(ledger, out);
+  if (command.by !== undefined && result.type !== 'refused') {
+    for (const before of former)
+      ledger.changes.changed(index, command.by, before, ledger.job(ledger.currentName(before.name)));
+    if (action !== null) {
+      const record = { ...command.by, ...action };
+      ledger.access.audit.add(record);
+      out.push({ type: 'audited', record });
+    }
+  }
+  for (const name of ledger.takeQuarantined()) {
+    const job = ledger.job(name);
+    if (job === undefined) continue;
+    out.push({ type: 'jobSet', schedule: jobSchedule(job), how: 'disabled', quarantine: job.quarantine });
+  }
+  for (const freed of ledger.pools.takeFreed()) out.push({ type: 'poolFreed', ...freed });
+  return result;
+}

@@ -1,0 +1,345 @@
+import { limits } from '../../common/limits.ts';
+import {
+  type Epoch,
+  type ExecutionId,
+  type JobName,
+  type NodeName,
+  type Stamp,
+  type WallMs,
+  type WallNs,
+  wallNsOf,
+} from '../../common/units.ts';
+import type { AuditRecord } from '../access/access.ts';
+import type {
+  Cause,
+  ExecutionRecord,
+  JobRecord,
+  JobStatus,
+  LaunchNote,
+  NotifyPolicy,
+  Outcome,
+  PlacementRule,
+  Priority,
+  StopReason,
+  StringMap,
+  UnplacedWork,
+  UntaggedRule,
+} from '../jobs/records.ts';
+import type { Cordon } from '../nodes/cordons.ts';
+import type { SchedulePause } from '../pauses/schedule-pauses.ts';
+import type { FreedPool } from '../pools/pools.ts';
+import type { ParentRun } from '../runs/chains/after.ts';
+import type { Measurements } from '../runs/execution-result.ts';
+import { isStoppedResult, type RunResult } from '../runs/run-results.ts';
+import type { LateLaunches } from '../schedules/schedule-changes.ts';
+
+export interface PlacementWish {
+  /** How nodes are chosen. Undefined if they are chosen at random. */
+  readonly placement?: PlacementRule;
+  /** Undefined for a normal priority. */
+  readonly priority?: Priority;
+}
+
+/** The part of a job that the scheduler needs. */
+export type JobSchedule = Pick<
+  JobRecord,
+  | 'name'
+  | 'schedule'
+  | 'timezone'
+  | 'clockChange'
+  | 'calendars'
+  | 'startsAt'
+  | 'expiresAt'
+  | 'catchup'
+  | 'tags'
+  | 'scheduleRevision'
+  | 'effectiveFromMs'
+  | 'anchorMs'
+  | 'highWaterMs'
+  | 'recordedAhead'
+> &
+  PlacementWish & {
+    /** How long finished executions are stored, in ms. Null if they are stored regardless of their age. */
+    readonly retentionAgeMs: number | null;
+    /** Whether more executions are stored than the job's `retention` allows. */
+    readonly hasSurplus: boolean;
+    /** Whether nodes that are offline at the due time run the job when they return. */
+    readonly awaitsAbsentNodes?: true;
+    /** Whether the job's `notify` has an alarm for slow or overdue runs. */
+    readonly hasAlarm?: true;
+    /** Whether the job has due times. False if it is disabled or quarantined, or if it is triggered by other jobs. */
+    readonly active: boolean;
+  };
+
+/** A job's `retry` setting, converted to milliseconds. */
+export interface RetryPauses {
+  readonly intervalMs: number;
+  readonly backoff: number;
+  readonly maxIntervalMs: number;
+  /** Whether to retry on a different node. */
+  readonly elsewhere?: boolean;
+}
+
+/**
+ * The data with which the dispatcher starts an execution and evaluates its result. It reflects the job's settings at
+ * the time when the execution was assigned to its node.
+ */
+export interface ExecutionStart {
+  readonly id: ExecutionId;
+  readonly job: JobName;
+  /** See `ExecutionRecord.startedAs`. */
+  readonly startedAs?: JobName;
+  readonly stamp: Stamp;
+  readonly node: NodeName;
+  readonly epoch: Epoch;
+  readonly group: Stamp;
+  readonly attempt: number;
+  readonly scheduledAtMs: WallMs;
+  readonly cause: Cause;
+  readonly assignedAtNs: WallNs;
+  readonly executor: string;
+  readonly executorConfig: StringMap | null;
+  readonly processors: Readonly<Record<string, StringMap>> | null;
+  readonly retries: number;
+  /** Delays between attempts. Null if the same delays as in Dkron apply. */
+  readonly retry: RetryPauses | null;
+  /**
+   * Whether the job's executions must not overlap. If so, the node stops the execution when it loses contact with the
+   * leader (guarantee P3).
+   */
+  readonly exclusive: boolean;
+  /**
+   * True if the job's `max_executions` or the size of its pool limits the number of concurrent executions. Without
+   * contact to the leader, such an execution is stopped too, but others of the same job may run at the same time.
+   */
+  readonly limited?: boolean;
+  /** The reason why the execution has to be stopped, or null if it can continue. */
+  readonly stop: StopReason | null;
+  /** Values of the job's `params`. Undefined if the job has none. */
+  readonly params?: StringMap;
+  /** The job's `env_secrets`: environment variables with the names of their secrets. */
+  readonly envSecrets?: StringMap;
+  /** Decrypted secrets. The dispatcher adds them when it sends the start message. They are never stored. */
+  readonly secrets?: StartSecrets;
+  /** Results of the parent runs that triggered this one. The dispatcher adds them when it sends the start message. */
+  readonly parents?: readonly ParentRun[];
+}
+
+/**
+ * Decrypted secrets that are sent with a start message. The node keeps them in memory and never writes them to disk.
+ */
+export interface StartSecrets {
+  readonly values: StringMap;
+  /** Why the job can't start, if a secret isn't available. Empty if all secrets are available. */
+  readonly problem: string;
+}
+
+/** The end of an execution whose job was deleted while it was running. */
+export interface DroppedEnd {
+  readonly execution: ExecutionRecord;
+  readonly output: Uint8Array;
+  /** How the run ended. Null if it still has other executions. */
+  readonly result: RunResult | null;
+}
+
+export type JobChange = 'created' | 'updated' | 'enabled' | 'disabled';
+
+/**
+ * A state change caused by a command. Subscribers that missed changes have to read the state again. `isReported`: the
+ * job's `notify` setting requests a notification of this change, although it isn't a problem.
+ */
+export type Change =
+  | {
+      readonly type: 'jobSet';
+      readonly schedule: JobSchedule;
+      readonly how: JobChange;
+      /**
+       * Describes the inconsistency in the job's stored record because of which the job was disabled automatically.
+       * Null if there is none.
+       */
+      readonly quarantine: string | null;
+    }
+  | { readonly type: 'jobDeleted'; readonly name: JobName }
+  /** Followed by `jobSet` with the new name. */
+  | { readonly type: 'jobRenamed'; readonly name: JobName; readonly to: JobName }
+  /** An attempt that hasn't been assigned to nodes yet. The dispatcher assigns it when it is due. */
+  | {
+      readonly type: 'workOpened';
+      readonly work: UnplacedWork;
+      readonly tags: StringMap | null;
+      readonly retry: RetryPauses | null;
+      readonly placement?: PlacementRule;
+      readonly priority?: Priority;
+      readonly pool?: string;
+      /** Whether the attempt can only run on `work.node`. */
+      readonly needsItsNode?: true;
+      /** How long the attempt may wait if its node is offline. */
+      readonly late?: LateLaunches;
+    }
+  | { readonly type: 'audited'; readonly record: AuditRecord }
+  | { readonly type: 'untaggedSet'; readonly untagged: UntaggedRule }
+  /** The default time zone has changed, so jobs that don't specify a time zone have different due times. */
+  | { readonly type: 'timezoneSet'; readonly timezone: string }
+  /** The node may not start new executions any more, or may do so again (`value` is null). */
+  | { readonly type: 'cordonSet'; readonly node: NodeName; readonly value: Cordon | null }
+  | { readonly type: 'rolledBack'; readonly untilMs: WallMs }
+  /** A client has requested to change many jobs. The leader does that in batches. */
+  | { readonly type: 'bulkChangeBegan'; readonly id: string }
+  /** A pause of schedules has begun or ended. */
+  | { readonly type: 'pauseChanged'; readonly how: 'began' | 'ended'; readonly pause: SchedulePause }
+  /** The pool has free capacity, so executions that wait for the pool may be able to start. */
+  | ({ readonly type: 'poolFreed' } & FreedPool)
+  /**
+   * `isMoved`: the execution was already assigned to this node, but the node restarted before the execution began. The
+   * execution is now assigned to the node's new epoch.
+   */
+  | {
+      readonly type: 'executionOpened';
+      readonly start: ExecutionStart;
+      readonly isMoved?: true;
+      readonly isReported?: true;
+    }
+  | {
+      readonly type: 'executionEnded';
+      readonly id: ExecutionId;
+      readonly job: JobName;
+      readonly group: Stamp;
+      readonly outcome: Exclude<Outcome, 'running'>;
+      /** Whether more executions are stored now than the job's `retention` allows. */
+      readonly hasSurplus: boolean;
+      /** Whether the job's `retention` deletes executions by age. */
+      readonly hasRetentionAge: boolean;
+      readonly node: NodeName;
+      readonly attempt: number;
+      readonly startedAtNs: WallNs;
+      readonly finishedAtNs: WallNs;
+      readonly outputBytes: number;
+      /** Whether the execution will be retried. */
+      readonly isRetried: boolean;
+      /**
+       * Data for notifications about an ephemeral job, because the job itself is deleted after a success. Null if the
+       * job isn't ephemeral.
+       */
+      readonly ephemeral: {
+        readonly ownerEmail: string;
+        readonly notify: NotifyPolicy | null;
+        readonly output: Uint8Array;
+        readonly measured: Measurements | undefined;
+      } | null;
+      readonly isReported?: true;
+    }
+  /**
+   * The execution has to be stopped. The dispatcher resends the stop request to the node until the end of the execution
+   * is committed.
+   */
+  | {
+      readonly type: 'executionStopping';
+      readonly id: ExecutionId;
+      readonly job: JobName;
+      readonly group: Stamp;
+      readonly reason: StopReason;
+    }
+  /**
+   * The execution is no longer tracked, because its job was deleted. If its node reports a result later, the result is
+   * acknowledged and discarded.
+   */
+  | {
+      readonly type: 'executionDropped';
+      readonly id: ExecutionId;
+      readonly job: JobName;
+      /** The end of the execution, if it was still tracked until then. It is no longer stored. */
+      readonly end?: DroppedEnd;
+    }
+  | {
+      readonly type: 'launchBegan';
+      readonly job: JobName;
+      readonly group: Stamp;
+      readonly cause: Cause;
+      readonly scheduledAtMs: WallMs;
+    }
+  | {
+      readonly type: 'launchEnded';
+      readonly job: JobName;
+      readonly group: Stamp;
+      readonly status: JobStatus;
+      /** The status of the job before this run. */
+      readonly before: string;
+      /** How the run ended. Null if none of its executions was started. */
+      readonly result: RunResult | null;
+      /**
+       * Whether the run had already ended, and a node has now reported that an execution has succeeded that was recorded
+       * as lost.
+       */
+      readonly isCorrection?: true;
+      /** The execution that has succeeded after all, if its job was deleted. It is no longer stored. */
+      readonly dropped?: ExecutionRecord;
+      readonly isReported?: true;
+    }
+  | { readonly type: 'launchNoted'; readonly note: LaunchNote }
+  /** One of the job's parents has finished, and the job still waits for the others. */
+  | {
+      readonly type: 'parentEnded';
+      readonly job: JobName;
+      readonly parent: JobName;
+      readonly group: Stamp;
+      readonly status: Exclude<JobStatus, ''>;
+    };
+
+/**
+ * Whether the dispatcher needs this change. For example, it doesn't need to know about new jobs, because they have no
+ * runs yet.
+ */
+export const isWorkChange = (change: Change): boolean =>
+  change.type === 'jobSet' ? change.how !== 'created' : !nonWorkChanges.has(change.type);
+
+const nonWorkChanges: ReadonlySet<Change['type']> = new Set([
+  'launchBegan',
+  'launchNoted',
+  'parentEnded',
+  'audited',
+  'rolledBack',
+  'pauseChanged',
+  'bulkChangeBegan',
+]);
+
+const lateNs = BigInt(limits.lateNotificationThresholdMs) * 1_000_000n;
+
+/** Whether the execution is the first attempt of a scheduled run, and started so late that users can be notified. */
+export const isLateStart = ({ start }: Extract<Change, { type: 'executionOpened' }>): boolean =>
+  start.cause === 'schedule' && start.attempt === 1 && start.assignedAtNs - wallNsOf(start.scheduledAtMs) > lateNs;
+
+export const isFailedStatus = (status: string): boolean => status === 'failed' || status === 'partially_failed';
+
+/** Whether the run succeeded after the previous one had failed. */
+export const isRecovery = ({ status, before }: Extract<Change, { type: 'launchEnded' }>): boolean =>
+  status === 'success' && isFailedStatus(before);
+
+/**
+ * Whether the change can cause a notification: a problem, a recovery, a run that didn't take place, or anything else
+ * that the job's `notify` setting requests. Deleted jobs are included, so that their problems can be forgotten.
+ */
+export function isTroubleChange(change: Change): boolean {
+  switch (change.type) {
+    case 'executionEnded':
+      return change.outcome !== 'success' || change.isReported === true;
+    case 'executionOpened':
+      return isLateStart(change) || change.isReported === true;
+    case 'launchEnded':
+      return (
+        isFailedStatus(change.status) ||
+        isStoppedResult(change.result) ||
+        isRecovery(change) ||
+        change.isReported === true
+      );
+    case 'executionDropped':
+      return change.end !== undefined;
+    case 'jobSet':
+      return change.schedule.hasAlarm === true;
+    default:
+      return ['launchNoted', 'jobDeleted', 'jobRenamed'].includes(change.type);
+  }
+}
+
+/** Selects changes for subscribers that want to be notified of every start and end. */
+export const isRunChange = (change: Change): boolean =>
+  change.type === 'executionEnded' || change.type === 'executionOpened' || isTroubleChange(change);

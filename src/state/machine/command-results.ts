@@ -1,0 +1,62 @@
+import type { JobName, NodeName, Stamp } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Command, RefusalCode } from './commands.ts';
+
+export type {
+  AssignItem,
+  BulkChangeItem,
+  FinishItem,
+  ImportItem,
+  LaunchItem,
+  MissedItem,
+  PruneItem,
+  ReassignItem,
+  RewindItem,
+} from './command-fields.ts';
+export type { Command, CommandBody, RefusalCode } from './commands.ts';
+
+/** Commands that the scheduler sends for maintenance. */
+export type MaintenanceCommand = Extract<
+  Command,
+  {
+    type:
+      | 'prune'
+      | 'rewindClock'
+      | 'adoptRules'
+      | 'recordPastResults'
+      | 'setTimezone'
+      | 'correctNextRuns'
+      | 'resumeSchedules'
+      | 'continueBulkChange'
+      | 'startPlannedRuns';
+  }
+>;
+
+/**
+ * Identifies a command by the actor that sent it and a sequence number. The result is returned to this actor. If the
+ * actor sends the same command twice, it is applied only once (guarantee P5).
+ */
+export interface Origin {
+  readonly node: NodeName;
+  readonly actor: string;
+  readonly epoch: number;
+  readonly sequence: number;
+}
+
+export type CommandResult =
+  | { readonly type: 'done' }
+  /** The created or changed job. For a deletion, the job as it was before. */
+  | { readonly type: 'job'; readonly job: JobRecord }
+  | { readonly type: 'launched'; readonly group: Stamp }
+  | { readonly type: 'imported'; readonly refusals: readonly ImportRefusal[] }
+  | { readonly type: 'refused'; readonly code: RefusalCode; readonly message: string };
+
+/** A job in a backup that could not be restored. Its history isn't restored either. */
+export interface ImportRefusal {
+  readonly job: JobName;
+  readonly code: RefusalCode;
+  readonly message: string;
+}
+
+/** Result of commands that return nothing. */
+export const DONE: CommandResult = { type: 'done' };

@@ -1,0 +1,122 @@
+import { type JobName, jobName } from '../../common/units.ts';
+import { pooledText } from '../../encoding/msgpack.ts';
+import type { StoreReads } from '../../store/port.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import { SINGLES_CODE, type Single, type Table, tables } from './tables.ts';
+
+const hashedCodes: ReadonlySet<number> = new Set([
+  SINGLES_CODE,
+  ...Object.values(tables).flatMap(({ code, isHashed }) => (isHashed ? [code] : [])),
+]);
+
+/** The key ranges that the state hash covers, in order. Individual keys in them may be excluded; see `isHashedKey`. */
+export const hashedRanges: readonly KeyRange[] = [...hashedCodes].sort((a, b) => a - b).map(codeRange);
+
+function codeRange(code: number): KeyRange {
+  return { from: Uint8Array.of(code), to: Uint8Array.of(code + 1) };
+}
+
+const decoder = new TextDecoder();
+
+/** Returns the storage key of a record: the table's code, followed by the key in UTF-8. */
+export const tableKey = (table: Table, key: string): Uint8Array => pooledText(tables[table].code, key);
+
+/** Names of records about the store itself: its consistency check and its position in the log. */
+type StoreRecord = 'check' | 'mark';
+
+/** Returns the storage key of a record that exists only once. */
+export const singleKey = (name: Single | StoreRecord): Uint8Array => pooledText(SINGLES_CODE, name).slice();
+
+/** Returns the part of a storage key after the table's code, as text. */
+export const keyText = (key: Uint8Array): string => decoder.decode(key.subarray(1));
+
+/** Records about the store itself. The state hash doesn't cover them, because they can differ between servers. */
+const unhashedSingles: ReadonlySet<string> = new Set<Single | StoreRecord>(['applied', 'check', 'mark']);
+
+/**
+ * When the whole state is replaced, these keys are written last. If the replacement is interrupted, it therefore starts
+ * again from the beginning.
+ */
+export const isPositionKey = (key: Uint8Array): boolean => key[0] === SINGLES_CODE && unhashedSingles.has(keyText(key));
+
+export function isHashedKey(key: Uint8Array): boolean {
+  const [table] = key;
+  if (table === SINGLES_CODE) return !unhashedSingles.has(keyText(key));
+  return table !== undefined && hashedCodes.has(table);
+}
+
+export interface KeyRange {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+}
+
+export const tableRange = (table: Table): KeyRange => codeRange(tables[table].code);
+
+/** The range of keys in a table that start with `prefix`. The prefix must be empty or end in NUL. */
+export function prefixRange(table: Table, prefix: string): KeyRange {
+  if (prefix === '') return tableRange(table);
+  const from = tableKey(table, prefix);
+  const to = from.slice();
+  to[to.length - 1] = 1;
+  return { from, to };
+}
+
+/** The range of a job's records in a table with keys of the form `<job>\0...`. */
+export const jobRange = (table: Table, job: string): KeyRange => prefixRange(table, `${job}\0`);
+
+/**
+ * Returns the next jobs after `after` that have records in a table with keys of the form `<job>\0...`. It needs only
+ * one read per job, regardless of how many records the job has.
+ */
+export function jobsWith(
+  store: Pick<StoreReads, 'range'>,
+  { table, after, limit }: { readonly table: Table; readonly after: string; readonly limit: number },
+): readonly JobName[] {
+  const names: JobName[] = [];
+  const { to } = tableRange(table);
+  let from = after === '' ? tableRange(table).from : jobRange(table, after).to;
+  while (names.length < limit) {
+    const found: string[] = [];
+    store.range({ from, to, limit: 1, keysOnly: true }, (key) => found.push(keyText(key)) > 0);
+    const [key] = found;
+    if (key === undefined) break;
+    const name = jobName(key.slice(0, key.indexOf('\0')));
+    names.push(name);
+    from = jobRange(table, name).to;
+  }
+  return names;
+}
+
+/** Number of keys that `keysIn` reads at a time. */
+const KEYS_PER_READ = 1_000;
+
+/** Yields the keys in a range. Between two keys, records may be written. */
+export function* keysIn(store: Pick<StoreReads, 'range'>, { from, to }: KeyRange): Generator<Uint8Array, undefined> {
+  for (let next = from; ; ) {
+    const keys: Uint8Array[] = [];
+    store.range({ from: next, to, limit: KEYS_PER_READ, keysOnly: true }, (key) => keys.push(key.slice()) > 0);
+    yield* keys;
+    const last = keys.at(-1);
+    if (last === undefined) return;
+    next = new Uint8Array(last.length + 1);
+    next.set(last);
+  }
+}
+
+/** Within this range (years 2001 to 2286), Unix times in seconds have 10 digits and sort correctly as text. */
+const FIRST_SECOND = 1_000_000_000;
+const LAST_SECOND = 9_999_999_999;
+
+/** Returns the key of a job in the index by next run. Null if there is no next run. */
+export function nextRunKey({ next: [seconds], name }: Pick<JobRecord, 'next' | 'name'>): Uint8Array | null {
+  return seconds < FIRST_SECOND || seconds > LAST_SECOND ? null : tableKey('byNext', `${seconds}\0${name}`);
+}
+
+/** Returns the range of jobs in this index whose next run is before `seconds` (Unix time), earliest first. */
+export function nextRunRange(seconds: number): KeyRange {
+  const key = (at: number): Uint8Array => tableKey('byNext', String(at));
+  return { from: key(FIRST_SECOND), to: key(Math.min(Math.max(seconds, FIRST_SECOND), LAST_SECOND)) };
+}
+
+/** Returns the job name from a key of the index by next run. */
+export const parseNextRunKey = (key: Uint8Array): string => keyText(key).slice(String(FIRST_SECOND).length + 1);

@@ -1,0 +1,70 @@
+import { nodeName } from '../../common/units.ts';
+import { DecodeError, decodePlain, encodePlain, FieldReader } from '../../encoding/msgpack.ts';
+import { requester } from '../access/access.ts';
+import type { Origin } from './command-results.ts';
+import type { CommandRow } from './command-row.ts';
+import { type Command, commands } from './commands.ts';
+
+/** Version of the log entry format. It is the first field of every entry. */
+const FORMAT_VERSION = 1;
+
+const typesByCode: ReadonlyMap<number, Command['type']> = new Map(
+  Object.entries(commands).map(([type, { code }]) => [code, type as Command['type']]),
+);
+
+/** Returns the definition of a command, for code that handles all commands. */
+export const rowOf = ({ type }: Pick<Command, 'type'>): CommandRow<Command> =>
+  commands[type] as unknown as CommandRow<Command>;
+
+/** Returns the command level that servers need to read the command. */
+export const levelOf = (command: Command): number => rowOf(command).levelOf(command);
+
+export interface Entry {
+  readonly origin: Origin;
+  readonly command: Command;
+}
+
+/** Encodes a log entry. */
+export function encodeEntry(origin: Origin, command: Command): Uint8Array {
+  const { code, fields } = rowOf(command);
+  return encodePlain([
+    FORMAT_VERSION,
+    origin.node,
+    origin.actor,
+    origin.epoch,
+    origin.sequence,
+    code,
+    fields.write(command, ''),
+    // These fields can be missing. The first release ignores them.
+    ...(command.by === undefined ? [] : [requester.write(command.by, '')]),
+    ...(command.by === undefined || command.keepsFormer !== true ? [] : [true]),
+  ]);
+}
+
+/**
+ * Decodes a log entry. Throws `DecodeError` if it is invalid. An unknown command stops the node, because skipping it
+ * would make the states of the servers differ (guarantee P6).
+ */
+export function decodeEntry(bytes: Uint8Array): Entry {
+  const reader = new FieldReader(decodePlain(bytes), 'entry');
+  const version = reader.number();
+  if (version !== FORMAT_VERSION)
+    throw new DecodeError(`entry: format version ${version} isn't supported by this release`);
+  const origin: Origin = {
+    node: nodeName(reader.string()),
+    actor: reader.string(),
+    epoch: reader.number(),
+    sequence: reader.number(),
+  };
+  const command = readCommand(reader.number(), reader.plain());
+  if (reader.remaining === 0) return { origin, command };
+  const requested: Command = { ...command, by: requester.read(reader.plain(), '') };
+  const keepsFormer = reader.remaining > 0 && reader.boolean();
+  return { origin, command: keepsFormer ? { ...requested, keepsFormer } : requested };
+}
+
+function readCommand(code: number, fields: unknown): Command {
+  const type = typesByCode.get(code);
+  if (type === undefined) throw new DecodeError(`entry: command code ${code} isn't supported by this release`);
+  return Object.assign({ type }, rowOf({ type }).fields.read(fields, '')) as Command;
+}

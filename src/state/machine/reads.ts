@@ -1,0 +1,352 @@
+import { limits } from '../../common/limits.ts';
+import {
+  type ExecutionId,
+  type JobName,
+  type NodeName,
+  type Stamp,
+  type WallMs,
+  type WallNs,
+  wallMs,
+  wallNsOf,
+} from '../../common/units.ts';
+import type { AccessReads } from '../access/access.ts';
+import type { DeletedJobRecord, JobChangeRecord } from '../jobs/job-changes.ts';
+import type {
+  DefaultTimezone,
+  ExecutionRecord,
+  JobRecord,
+  LaunchNote,
+  UnplacedWork,
+  UntaggedRule,
+} from '../jobs/records.ts';
+import type { MinuteStats } from '../runs/history/minute-stats.ts';
+import type { EndState } from '../runs/run-results.ts';
+import type { TableReader } from './overlay.ts';
+import type { RecordOf, Table } from './tables.ts';
+
+/** The times from `fromMs` (inclusive) to `toMs` (exclusive). Null stands for no limit. */
+export interface TimeRange {
+  readonly fromMs: WallMs | null;
+  readonly toMs: WallMs | null;
+}
+
+/** The lists of the index of runs by time. See src/state/runs/history/runs-by-time.ts. */
+export type RunList = 'started' | EndState | 'late' | LaunchNote['kind'];
+
+/** An entry of a list in this index. */
+export interface RunEntry {
+  readonly job: JobName;
+  /** The key of the execution or note. */
+  readonly record: string;
+  /** Increases with the time, also between different lists of the index. */
+  readonly position: string;
+}
+
+/** Returns the time of an entry, in ns. */
+export const timeOfEntry = ({ position }: RunEntry): bigint => BigInt(position.slice(0, position.indexOf('\0')));
+
+/** Selects the latest entries from the time `from` (inclusive) to `to` (exclusive), in ns. */
+export interface EntryQuery {
+  readonly from?: bigint | null;
+  readonly to?: bigint | null;
+  /** Only entries before this one. */
+  readonly before?: RunEntry | undefined;
+  readonly limit: number;
+}
+
+/** Selects a page of recent problems, newest first. */
+export interface RecentQuery extends Partial<TimeRange> {
+  /** Only returns problems of this job. Null for all jobs. */
+  readonly job: JobName | null;
+  /** Only returns problems of jobs whose names start with this prefix. */
+  readonly prefix?: string;
+  /** Position of the first record on the page, starting at 0. */
+  readonly start: number;
+  /** Position after the last record on the page. Null for all remaining records. */
+  readonly end: number | null;
+}
+
+export interface RecentPage<Value> {
+  /** Number of matching records on all pages. Without a job filter, it is at most `limits.listedLaunches`. */
+  readonly total: number;
+  readonly records: readonly Value[];
+}
+
+export const hasRun = (
+  job: Pick<JobRecord, 'successCount' | 'errorCount' | 'executionsRunning'> | undefined,
+): boolean => job !== undefined && job.successCount + job.errorCount + job.executionsRunning > 0;
+
+/**
+ * Returns when an execution started. The leader assigns executions to nodes shortly before they are due, and a running
+ * execution only has the time of this assignment. So if that time is earlier, the due time is returned.
+ */
+export function startNs({
+  startedAtNs,
+  scheduledAtMs,
+  outcome,
+}: Pick<ExecutionRecord, 'startedAtNs' | 'scheduledAtMs' | 'outcome'>): WallNs {
+  const dueNs = wallNsOf(scheduledAtMs);
+  return outcome === 'running' && startedAtNs < dueNs ? dueNs : startedAtNs;
+}
+
+/** Delay between due time and start. Negative if the clock of the node is behind. */
+export const latenessNs = ({ startedAtNs, scheduledAtMs }: ExecutionRecord): bigint =>
+  startedAtNs - wallNsOf(scheduledAtMs);
+
+const LATE_NS = BigInt(limits.lateStartThresholdMs) * 1_000_000n;
+
+/**
+ * Whether this is the first attempt of a scheduled run and started late. Executions that are hidden, because the job's
+ * history was deleted, don't count.
+ */
+export const isLateExecution = (record: ExecutionRecord): boolean =>
+  !record.wiped && record.cause === 'schedule' && record.attempt === 1 && latenessNs(record) > LATE_NS;
+
+/** Describes where and when a backup is created. */
+export interface BackupOrigin {
+  readonly version: string;
+  readonly node: NodeName;
+  readonly createdAtMs: WallMs;
+  /** Id of the cluster. Null if it isn't known yet. */
+  readonly clusterId: string | null;
+  /** Where jobs without `tags` run as long as no user has configured this. */
+  readonly defaultUntagged: UntaggedRule;
+  /** The agents of the cluster. When the backup is restored, the new cluster can wait for them to join. */
+  readonly agents: readonly NodeName[];
+}
+
+/** A backup in progress (docs/api/backup.md). It contains the state at the time when it was started. */
+export interface Backup {
+  /** Returns the next part of the file, or null at the end. Each call takes a few milliseconds. */
+  next(): Uint8Array | null;
+  /**
+   * Ends the backup. This must be called exactly once, even if the backup is aborted, because the store can't reuse
+   * free space until then.
+   */
+  close(): void;
+}
+
+type ListedField =
+  | 'name'
+  | 'displayname'
+  | 'schedule'
+  | 'owner'
+  | 'disabled'
+  | 'successCount'
+  | 'errorCount'
+  | 'lastSuccess'
+  | 'lastError'
+  | 'status'
+  | 'next';
+
+/** The fields by which lists of jobs can be sorted and filtered. */
+export interface ListedJob extends Pick<JobRecord, ListedField> {
+  /** The job's metadata as a searchable text: all results of `metadataPair`, concatenated. */
+  readonly metadataPairs: string;
+  /** The job's tags in the same format as `metadataPairs`. */
+  readonly tagPairs: string;
+  /** The first part of the job's command, in lower case. */
+  readonly command: string;
+  /** Everything that determines the job's due times, as returned by `timingText`. */
+  readonly timing: string;
+  /** The result of `isPausedByFailures`. */
+  readonly isPaused: boolean;
+}
+
+type DayRules = Pick<JobRecord, 'clockChange' | 'calendars'>;
+type Timing = DayRules & Pick<JobRecord, 'parentJob' | 'timezone' | 'schedule' | 'startsAt' | 'expiresAt' | 'anchorMs'>;
+
+/**
+ * Combines everything that determines a job's due times, separated by NUL. Jobs with the same text are due at the same
+ * times. Empty for jobs that are triggered by other jobs.
+ */
+export function timingText(job: Timing): string {
+  const { parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars } = job;
+  if (parentJob !== '') return '';
+  const days = clockChange === null && calendars === null ? '' : JSON.stringify([clockChange, calendars]);
+  const anchor = schedule.includes('@every') ? Math.floor(anchorMs / 60_000) : '';
+  return `${timezone}\0${schedule}\0${anchor}\0${startsAt?.[0] ?? ''}\0${expiresAt?.[0] ?? ''}\0${days}`;
+}
+
+/** The contents of a `timingText`. */
+interface ReadTiming extends DayRules {
+  readonly timezone: string;
+  readonly schedule: string;
+  readonly anchorMs: WallMs;
+  /**
+   * The job is not due before `startsAtMs`, and not due after `expiresAtMs`. Each is null if there is no such limit.
+   */
+  readonly startsAtMs: number | null;
+  readonly expiresAtMs: number | null;
+}
+
+export function readTimingText(text: string): ReadTiming {
+  const [timezone = '', schedule = '', anchorMinute = '', startsAt = '', expiresAt = '', days = ''] = text.split('\0');
+  const [clockChange, calendars] = days === '' ? [null, null] : JSON.parse(days);
+  const msOf = (second: string): number | null => (second === '' ? null : Number(second) * 1_000);
+  return {
+    ...{ timezone, schedule, clockChange, calendars },
+    anchorMs: wallMs(Number(anchorMinute) * 60_000),
+    startsAtMs: msOf(startsAt),
+    expiresAtMs: msOf(expiresAt),
+  };
+}
+
+/**
+ * Formats a key and its value for the searchable text. The pair starts with a newline, which JSON escapes everywhere
+ * else, so a search for a pair can't match in the middle of another one.
+ */
+export const metadataPair = (key: string, value: string): string => `\n${JSON.stringify([key, value])}`;
+
+/** `index`: index of the log entry, which identifies the change. */
+export type JobChange = JobChangeRecord & { readonly index: number };
+export type DeletedJob = DeletedJobRecord & { readonly index: number };
+
+/**
+ * Reads the committed state from a snapshot that belongs to this thread. While an actor handles a message (a turn), all
+ * its reads use the same snapshot.
+ */
+export interface StateReads extends Pick<TableReader, 'get' | 'scan' | 'single'> {
+  /**
+   * Switches to a new snapshot, so that later reads in this turn see the latest changes. Call this when the `state`
+   * actor reports changes.
+   */
+  refresh(): void;
+  /** Returns records in key order. With `prefix`, only those whose keys start with it. */
+  list<Name extends Table>(table: Name, prefix?: string, limit?: number): readonly RecordOf<Name>[];
+  job(name: JobName): JobRecord | undefined;
+  jobCount(): number;
+  /** Returns only the fields that lists need. This takes a third of the time that `job` takes. */
+  listedJob(name: JobName): ListedJob | undefined;
+  /** Returns the names of the jobs that come after `name` in key order. Use '' to start with the first job. */
+  jobNamesAfter(name: string, limit: number): readonly JobName[];
+  /** Returns up to `limit` names after skipping the first `skipped`. */
+  jobNames(skipped: number, limit: number, descending: boolean): readonly JobName[];
+  /** Returns the names of jobs whose `next` is before `now`, earliest first. */
+  namesDueBefore(now: WallMs, limit: number): readonly JobName[];
+  /** Returns all stored executions of a job, sorted by stamp and then by node. */
+  executions(job: JobName): readonly ExecutionRecord[];
+  /**
+   * Returns the latest executions, newest first. They include running executions that are hidden because the job's
+   * history was deleted. `before` is a stamp or the ID of an execution: only earlier executions are returned.
+   */
+  latestExecutions(job: JobName, limit: number, before?: string): readonly ExecutionRecord[];
+  /** Returns running executions, except for hidden ones. */
+  openExecutions(job: JobName): readonly ExecutionRecord[];
+  /**
+   * Returns the names of jobs that have unfinished runs (`launches`) or attempts that wait for a node (`work`). They
+   * are sorted, and start with the first name after `after`.
+   */
+  jobsWith(what: 'launches' | 'work', after: string, limit: number): readonly JobName[];
+  /**
+   * Returns jobs that were due during a pause, sorted by name, and starting with the first one after `after`. `isOwed`:
+   * whether the job runs once when the pause ends.
+   */
+  pausedJobs(
+    pause: string,
+    after: string,
+    limit: number,
+  ): readonly { readonly job: JobName; readonly isOwed: boolean }[];
+  execution(job: JobName, id: ExecutionId): ExecutionRecord | undefined;
+  /** Returns the job of the run with this stamp. Undefined if the run isn't stored. */
+  jobOfRun(group: Stamp): JobName | undefined;
+  /** Returns the stored output. Empty if there is none. */
+  output(execution: ExecutionRecord): Uint8Array;
+  /** Returns a part of the output. */
+  outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array;
+  notes(job: JobName): readonly LaunchNote[];
+  recentNotes(kind: LaunchNote['kind'], query: RecentQuery): RecentPage<LaunchNote>;
+  /**
+   * Whether the index of runs by time is complete. After an upgrade from 0.5.0 or earlier, the server needs some minutes
+   * to create it.
+   */
+  hasRunIndex(): boolean;
+  /** Returns the latest entries of a list in this index, newest first. */
+  latestEntries(list: RunList, query: EntryQuery): readonly RunEntry[];
+  /** Returns executions that were recorded as lost. */
+  recentLosses(query: RecentQuery): RecentPage<ExecutionRecord>;
+  /** Returns the job's attempts that have no node yet. */
+  waitingWork(job: JobName): readonly UnplacedWork[];
+  /** Returns the changes to a job, latest first. */
+  jobChanges(job: JobName): readonly JobChange[];
+  /** Returns the last deleted job with this name. Undefined if none is stored. */
+  deletedJob(name: JobName): DeletedJob | undefined;
+  /** Returns executions that started late, whether finished or not. */
+  recentLates(query: RecentQuery): RecentPage<ExecutionRecord>;
+  /**
+   * Returns the statistics of each minute with activity, in no particular order. `from` (inclusive) and `to`
+   * (exclusive) are Unix times in minutes. If `job` is null, these are the statistics of all jobs together, which cover
+   * the last week. For a single job, only its latest active minutes are stored, and a minute may be split into several
+   * records.
+   */
+  minutesBetween(job: JobName | null, from: number, to: number): readonly MinuteStats[];
+  /**
+   * Number of jobs per status. The key '' counts jobs that never finished. Non-standard statuses that clients have set
+   * count as `other`.
+   */
+  statusCounts(): Readonly<Record<string, number>>;
+  /** Returns where jobs without `tags` run, or null if this was never configured. */
+  untagged(): UntaggedRule | null;
+  /** Returns the default time zone, or null if the cluster doesn't have one yet. */
+  timezone(): DefaultTimezone | null;
+  /** Returns the jobs that use a calendar or secret. */
+  jobsNaming(table: 'calendarUsers' | 'secretUsers', name: string): readonly JobName[];
+  readonly access: AccessReads;
+  backup(origin: BackupOrigin): Backup;
+}
+
+/** The fields by which a list of jobs can be sorted. */
+export const jobSortFields = [
+  'name',
+  'displayname',
+  'schedule',
+  'success_count',
+  'error_count',
+  'last_success',
+  'last_error',
+  'last_run',
+  'next',
+] as const;
+
+export type JobSortField = (typeof jobSortFields)[number];
+
+/** A query for a page of jobs, which works as in Dkron. Jobs must match all filters. */
+export interface JobQuery {
+  readonly sort: JobSortField;
+  readonly descending: boolean;
+  /** Matches a part of the name or display name, case-sensitively. Empty for no filter. */
+  readonly search: string;
+  /**
+   * Each word must occur in the name, display name, owner, tags, metadata or command. The words must be in lower case.
+   */
+  readonly words?: readonly string[];
+  /** Matches the start of the name. Empty for no filter. */
+  readonly prefix: string;
+  readonly metadata: readonly (readonly [key: string, value: string])[];
+  /** Tags that the job must have, without node counts: `web` instead of `web:1`. */
+  readonly tags: readonly (readonly [key: string, value: string])[];
+  /** The job's owner, which must match exactly. Null for no filter. */
+  readonly owner: string | null;
+  /** The stored status, which must match exactly; '' for jobs that never finished. Null for no filter. */
+  readonly status: string | null;
+  readonly disabled: boolean | null;
+  /**
+   * Position of the first job on the page, starting at 0. If the range is empty or reversed, no jobs are returned, but
+   * the total is correct.
+   */
+  readonly start: number;
+  /** Position after the last job on the page. Null for all remaining jobs. */
+  readonly end: number | null;
+}
+
+export interface JobPage {
+  /** Number of matching jobs on all pages. */
+  readonly total: number;
+  /** The names of the jobs on this page. Some may have been deleted in the meantime. */
+  readonly names: readonly JobName[];
+  /**
+   * The jobs on this page, which can be iterated only once. Each job is read when it is reached. Jobs that were deleted
+   * in the meantime are left out.
+   */
+  readonly jobs: Iterable<JobRecord>;
+}

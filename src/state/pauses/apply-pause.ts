@@ -1,0 +1,105 @@
+import { limits } from '../../common/limits.ts';
+import {
+  type JobName,
+  stamp,
+  type WallMs,
+  type WallNs,
+  wallMs,
+  wallMsOf,
+  wallMsOfInstant,
+} from '../../common/units.ts';
+import { refused } from '../jobs/apply-job.ts';
+import type { Change } from '../machine/changes.ts';
+import { release06Level } from '../machine/command-levels.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { beginRerun } from '../reruns/apply-rerun.ts';
+import { earlierRunAfterPauseFailed } from '../reruns/earlier-requested-runs.ts';
+import type { PlannedStep } from '../reruns/reruns.ts';
+import { settleLaunch } from '../runs/apply-finish.ts';
+import { startAfterPause } from '../runs/requested-runs.ts';
+import { skipWaitingRuns } from './pause-rules.ts';
+import type { PausedJob, SchedulePause } from './schedule-pauses.ts';
+
+/** Value of `PausedJob.note` if the job was only due during another pause, which ended earlier. */
+const NO_NOTE = stamp(0n);
+
+export function applyPauseSchedules(ledger: Ledger, pause: SchedulePause, out: Change[]): CommandResult {
+  if (ledger.pauses.all.length >= limits.schedulePauses)
+    return refused('limit_reached', `there are already ${limits.schedulePauses} pauses: end one of them first`);
+  ledger.pauses.put(pause);
+  out.push({ type: 'pauseChanged', how: 'began', pause });
+  return DONE;
+}
+
+export function applyResumeSchedules(
+  ledger: Ledger,
+  { id, nowNs, jobs }: { readonly id: string; readonly nowNs: WallNs; readonly jobs: number },
+  out: Change[],
+): CommandResult {
+  const stored = ledger.pauses.get(id);
+  if (stored === undefined) return refused('pause_not_found', `there is no pause ${id}`);
+  const pause: SchedulePause = { ...stored, untilMs: wallMs(Math.min(stored.untilMs, wallMsOf(nowNs))), isEnded: true };
+  if (!stored.isEnded) {
+    ledger.pauses.put(pause);
+    out.push({ type: 'pauseChanged', how: 'ended', pause });
+  }
+  if (jobs === 0) return DONE;
+  const steps: PlannedStep[] = [];
+  for (const { job: name } of ledger.pauses.pausedJobs(pause, jobs)) {
+    const job = ledger.job(name);
+    if (job !== undefined)
+      for (const launch of skipWaitingRuns(ledger, job, pause, nowNs, out)) settleLaunch(ledger, launch, nowNs, out);
+    // The record is read again, because skipping the waiting runs may have changed it.
+    const paused = ledger.pauses.pausedJob(pause, name);
+    const step = paused === undefined ? null : resumeJob(ledger, pause, name, paused, nowNs);
+    if (step !== null && ledger.hasRules(release06Level)) steps.push(step);
+    else if (step !== null) {
+      const begun = startAfterPause(ledger, step, { who: pause.by }, nowNs, out);
+      if (begun.type === 'refused') earlierRunAfterPauseFailed(ledger, step, begun.reason, nowNs, out);
+    }
+    ledger.reruns.jobChanged(name, nowNs);
+  }
+  if (steps.length > 0) {
+    const { by: who, selector, fromMs, untilMs: toMs } = pause;
+    const request = { fromMs, toMs, causes: ['skipped'], selector, skipsRecovered: false } as const;
+    beginRerun(ledger, { kind: 'pause', plan: id, who, request, atOnce: steps.length }, steps, nowNs, out);
+  }
+  if (ledger.pauses.pausedJobs(pause, 1).length === 0) ledger.pauses.delete(pause);
+  return DONE;
+}
+
+/** Returns the run of a job after a pause, or null if there is none. */
+function resumeJob(
+  ledger: Ledger,
+  pause: SchedulePause,
+  name: JobName,
+  paused: PausedJob,
+  nowNs: WallNs,
+): PlannedStep | null {
+  const job = ledger.job(name);
+  const nowMs = wallMsOf(nowNs);
+  if (job !== undefined && paused.isOwed && isAboutToStart(wallMsOfInstant(job.next), pause, nowMs)) return null;
+  ledger.pauses.deletePausedJob(pause, name);
+  if (job === undefined || !paused.isOwed) return null;
+  const [other] = ledger.pauses.covering(job, nowMs);
+  if (other !== undefined) {
+    const before = ledger.pauses.pausedJob(other, name);
+    // The job waits until the other pause ends, too. It then runs once, for the latest due time that it has skipped
+    // during one of the pauses.
+    const latest = before !== undefined && before.dueMs > paused.dueMs ? before : paused;
+    ledger.pauses.putPausedJob(other, name, { ...latest, note: before?.note ?? NO_NOTE, isOwed: true });
+    return null;
+  }
+  ledger.pauses.forget(name, nowMs);
+  const { dueMs: scheduledAtMs, follows } = paused;
+  const step = { job: name, scheduledAtMs, cause: 'skipped', after: [] } as const;
+  return follows === undefined ? step : { ...step, follows };
+}
+
+/**
+ * Whether a scheduled launch after the end of the pause is about to be committed. In this case, the job must not run a
+ * second time because of the pause. If the launch isn't committed in time, the job resumes like all other jobs.
+ */
+const isAboutToStart = (nextMs: WallMs, { untilMs }: SchedulePause, nowMs: WallMs): boolean =>
+  nextMs >= untilMs && nextMs <= nowMs && nextMs > nowMs - limits.catchupWindowMs;

@@ -1,0 +1,222 @@
+import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
+import type { JobRecord, LaunchNote, OpenLaunch, ParentEnd, UnplacedWork } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import { release06Level } from '../machine/command-levels.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { startedByParents } from '../runs/begin-launch.ts';
+import type { DueTimes } from '../runs/history/outcome-ranges.ts';
+import { isFirstAttempt } from '../runs/launch-rules.ts';
+import { pausedReason } from '../runs/note-reasons.ts';
+import type { SchedulePause } from './schedule-pauses.ts';
+
+interface PausedTimes extends DueTimes {
+  /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */
+  readonly follows?: readonly ParentEnd[];
+}
+
+/**
+ * Returns the pauses because of which the job can't start now. Pauses that have ended are left out, even if the clock
+ * of a new leader is behind and hasn't reached their end.
+ */
+const activePauses = ({ pauses }: Ledger, job: JobRecord, nowMs: WallMs): readonly SchedulePause[] =>
+  pauses.covering(job, nowMs).filter(({ isEnded }) => !isEnded);
+
+/**
+ * If the job's schedule is paused, records the due times as skipped and returns true. With `nowMs`, this also applies
+ * to a job that is launched late, if the pause began after its due time.
+ */
+export function skipIfPaused(
+  ledger: Ledger,
+  job: JobRecord,
+  due: PausedTimes,
+  out: Change[],
+  nowMs: WallMs = due.fromMs,
+): boolean {
+  const pauses = ledger.pauses.covering(job, due.fromMs);
+  const current = pauses.length > 0 || nowMs <= due.fromMs ? pauses : activePauses(ledger, job, nowMs);
+  recordPaused(ledger, job, due, current, out);
+  return current.length > 0;
+}
+
+/**
+ * Records that the job has skipped due times because of these pauses. A single note contains all due times of a job
+ * during a pause. If several pauses apply, the oldest one's note is used.
+ */
+function recordPaused(
+  ledger: Ledger,
+  job: JobRecord,
+  { follows, ...due }: PausedTimes,
+  pauses: readonly SchedulePause[],
+  out: Change[],
+): void {
+  const [pause] = pauses;
+  if (pause === undefined) return;
+  const before = ledger.pauses.pausedJob(pause, job.name);
+  const { fromMs, toMs, count } = due;
+  const startedBy = follows && startedByParents(follows);
+  const added: LaunchNote = {
+    ...{ job: job.name, kind: 'skipped', fromMs, toMs, count, reason: pausedReason(pause) },
+    ...ledger.startedBy(startedBy, release06Level),
+  };
+  // A run that was already waiting when the pause began may be recorded after later due times.
+  const latest = before !== undefined && before.dueMs > due.toMs ? before : { dueMs: due.toMs, follows };
+  ledger.pauses.putPausedJob(pause, job.name, {
+    note: before !== undefined && ledger.extendNote(before.note, added) ? before.note : addNote(ledger, added),
+    dueMs: latest.dueMs,
+    isOwed: before?.isOwed === true || pauses.some(({ onResume }) => onResume === 'run-once'),
+    ...(latest.follows === undefined ? {} : { follows: latest.follows }),
+  });
+  if (follows === undefined) ledger.outcomes.noted({ ...added, ...due });
+  out.push({ type: 'launchNoted', note: added });
+}
+
+export interface PauseRule {
+  /**
+   * Whether a user has started the chain of runs. If so, its runs start even if their jobs are paused. Undefined if a
+   * server may run an older release.
+   */
+  readonly ignoresPauses?: boolean;
+}
+
+/**
+ * Returns whether the runs that this run triggers start even if their jobs are paused. Older releases don't store this,
+ * and all servers must have the same state. So it is only set once the cluster has a default time zone, which requires
+ * that all servers support pauses.
+ */
+export const pauseRuleAfter = ({ timezone }: Ledger, launch: OpenLaunch): PauseRule =>
+  timezone === null ? {} : { ignoresPauses: ignoresPauses(launch) };
+
+const ignoresPauses = (launch: OpenLaunch): boolean => launch.ignoresPauses ?? launch.cause === 'manual';
+
+/**
+ * Called when a waiting run could start. If its job is paused, removes all work of the run, records it as skipped, and
+ * returns true.
+ */
+export function skipWaitingIfPaused(
+  ledger: Ledger,
+  job: JobRecord,
+  launch: OpenLaunch,
+  work: UnplacedWork,
+  nowNs: WallNs,
+  out: Change[],
+): boolean {
+  if (!isFirstAttempt(work.reason)) return false;
+  const pauses = activePauses(ledger, job, wallMsOf(nowNs));
+  if (pauses.length === 0) return false;
+  const waiting = launch.pending === 1 ? [work] : waitingWorkOf(ledger, job.name, launch.group);
+  return skipWaiting(ledger, job, launch, waiting, pauses, out);
+}
+
+/**
+ * Called when a job is about to run after a pause. Skips the runs that have waited during the whole pause, for example
+ * for a pool, so that the job runs only once. Returns the skipped runs. The caller must pass them to `settleLaunch`.
+ */
+export function skipWaitingRuns(
+  ledger: Ledger,
+  job: JobRecord,
+  pause: SchedulePause,
+  nowNs: WallNs,
+  out: Change[],
+): readonly OpenLaunch[] {
+  const pauses = [pause, ...activePauses(ledger, job, wallMsOf(nowNs)).filter(({ id }) => id !== pause.id)];
+  const launches = new Map<Stamp, UnplacedWork[]>();
+  for (const work of waitingWorkOf(ledger, job.name)) {
+    const others = launches.get(work.group);
+    if (others === undefined) launches.set(work.group, [work]);
+    else others.push(work);
+  }
+  return [...launches].flatMap(([group, waiting]) => {
+    const launch = ledger.launch(job.name, group);
+    if (launch === undefined || launch.scheduledAtMs >= pause.untilMs) return [];
+    return skipWaiting(ledger, job, launch, waiting, pauses, out) ? [launch] : [];
+  });
+}
+
+/**
+ * Removes the work of a run and records the run as skipped. Returns false if the run ignores pauses, or if it has
+ * already started on a node: it then continues on the other nodes.
+ */
+function skipWaiting(
+  ledger: Ledger,
+  job: JobRecord,
+  launch: OpenLaunch,
+  waiting: readonly UnplacedWork[],
+  pauses: readonly SchedulePause[],
+  out: Change[],
+): boolean {
+  if (ignoresPauses(launch) || !dropIfWaiting(ledger, launch, waiting)) return false;
+  ledger.reruns.setReason(launch, 'the schedule was paused again');
+  const { scheduledAtMs } = launch;
+  const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
+  recordPaused(
+    ledger,
+    job,
+    launch.cause === 'parent' ? { ...due, follows: parentEndsOf(ledger, launch) } : due,
+    pauses,
+    out,
+  );
+  return true;
+}
+
+/**
+ * Removes the work of a run that hasn't started on any node. The caller must then pass the run to `settleLaunch`. Returns
+ * false if the run has started.
+ */
+export function dropIfWaiting(
+  ledger: Ledger,
+  launch: OpenLaunch,
+  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, launch.job, launch.group),
+): boolean {
+  return !hasStarted(ledger, launch, waiting) && dropWaiting(ledger, launch, waiting);
+}
+
+/** Whether a run has started on at least one node. */
+export const hasStarted = (
+  ledger: Ledger,
+  launch: OpenLaunch,
+  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, launch.job, launch.group),
+): boolean => launch.succeeded + launch.failed > 0 || waiting.length < launch.pending;
+
+/**
+ * Removes the work of a run for all nodes on which it hasn't started. The caller must then pass the run to
+ * `settleLaunch`. Returns false if there are no such nodes.
+ */
+export function dropWaiting(
+  ledger: Ledger,
+  launch: OpenLaunch,
+  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, launch.job, launch.group),
+): boolean {
+  for (const each of waiting) ledger.deleteWork(each);
+  ledger.putLaunch({ ...launch, pending: launch.pending - waiting.length });
+  return waiting.length > 0;
+}
+
+/** Returns the first attempts of a job that are waiting, or only those of one run. */
+export function waitingWorkOf(ledger: Ledger, job: JobName, group?: Stamp): readonly UnplacedWork[] {
+  const waiting: UnplacedWork[] = [];
+  ledger.visitWork(job, (work) => {
+    if ((group === undefined || work.group === group) && isFirstAttempt(work.reason)) waiting.push(work);
+    return true;
+  });
+  return waiting;
+}
+
+/**
+ * Returns the parent runs that triggered this run, so that they can trigger it again when the pause ends. If the run
+ * began before all servers supported pauses, only some of them may have stored its parent runs, so none are returned.
+ */
+function parentEndsOf(ledger: Ledger, launch: OpenLaunch): readonly ParentEnd[] {
+  if (launch.ignoresPauses === undefined) return [];
+  return ledger.launchParents(launch).map((parent) => ({
+    ...parent,
+    endedAtMs: launch.scheduledAtMs,
+    origins: launch.origins ?? [{ job: parent.job, group: parent.group }],
+  }));
+}
+
+function addNote(ledger: Ledger, note: LaunchNote): Stamp {
+  const at = ledger.allotStamp(wallNsOf(note.toMs));
+  const job = ledger.job(note.job);
+  if (job !== undefined) ledger.putJob({ ...job, notesKept: ledger.addNote(note, job.notesKept, at) });
+  return at;
+}

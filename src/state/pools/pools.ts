@@ -1,0 +1,102 @@
+import { limits } from '../../common/limits.ts';
+import { count, nullable, record, type Static, text } from '../../encoding/shapes.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Overlay, OverlayTable } from '../machine/overlay.ts';
+
+/**
+ * A pool: jobs that share a limit on concurrent executions. Its record exists while a job uses the pool or a size is
+ * set.
+ */
+export const poolRecord = record({
+  name: text(),
+  /** Maximum number of concurrent executions of all its jobs. Null if there is no limit. */
+  size: nullable(count()),
+  jobs: count(),
+  running: count(),
+  /** Number of executions that count towards the pool's size, but still wait until their node has free capacity. */
+  waitingForNode: count(),
+  waiting: count(),
+});
+export type PoolRecord = Static<typeof poolRecord>;
+
+/** A pool with free capacity. `free` is the number of waiting executions that can start now. */
+export interface FreedPool {
+  readonly pool: string;
+  readonly free: number;
+}
+
+type Member = Pick<JobRecord, 'pool' | 'executionsRunning' | 'executionsWaitingForNode' | 'executionsWaitingForPool'>;
+
+/** Returns how many more executions the pool admits. */
+export const getFreeCapacity = ({ size, running, waitingForNode }: PoolRecord): number =>
+  size === null ? Number.POSITIVE_INFINITY : Math.max(0, size - running - waitingForNode);
+
+/** Stores the pools. Their counters are the sums of their jobs' counters. */
+export class PoolLedger {
+  readonly #table: OverlayTable<PoolRecord>;
+  readonly #touched = new Set<string>();
+
+  constructor(overlay: Overlay) {
+    this.#table = overlay.table('pools');
+  }
+
+  /** Returns the pool of a job, or null if it has none. */
+  of({ pool }: Pick<JobRecord, 'pool'>): PoolRecord | null {
+    return pool === null ? null : this.#get(pool);
+  }
+
+  setSize(name: string, size: number | null): void {
+    this.#put({ ...this.#get(name), size });
+  }
+
+  /**
+   * Updates the counters of the job's pool after the job was created, changed or deleted. `before` is undefined for a
+   * new job, `after` for a deleted one.
+   */
+  jobChanged(before: Member | undefined, after: Member | undefined): void {
+    if (before !== undefined && after !== undefined && isCountedAlike(before, after)) return;
+    if (before !== undefined) this.#count(before, -1);
+    if (after !== undefined) this.#count(after, 1);
+  }
+
+  /** Returns the pools that changed since the last call and have free capacity for waiting executions. */
+  takeFreed(): readonly FreedPool[] {
+    if (this.#touched.size === 0) return [];
+    const pools = [...this.#touched].map((name) => this.#get(name));
+    this.#touched.clear();
+    return pools
+      .map((pool) => ({ pool: pool.name, free: Math.min(getFreeCapacity(pool), pool.waiting) }))
+      .filter(({ free }) => free > 0);
+  }
+
+  #get(name: string): PoolRecord {
+    // A name that is too long for a storage key isn't looked up, because no pool can have it.
+    const stored = name.length > limits.jobNameBytes ? undefined : this.#table.get(name);
+    return stored ?? { name, size: null, jobs: 0, running: 0, waitingForNode: 0, waiting: 0 };
+  }
+
+  #count(job: Member, by: 1 | -1): void {
+    if (job.pool === null) return;
+    const pool = this.#get(job.pool);
+    this.#put({
+      ...pool,
+      jobs: pool.jobs + by,
+      running: pool.running + by * job.executionsRunning,
+      waitingForNode: pool.waitingForNode + by * job.executionsWaitingForNode,
+      waiting: pool.waiting + by * job.executionsWaitingForPool,
+    });
+  }
+
+  #put(pool: PoolRecord): void {
+    this.#touched.add(pool.name);
+    if (pool.size === null && pool.jobs === 0) this.#table.delete(pool.name);
+    else this.#table.put(pool.name, pool);
+  }
+}
+
+const isCountedAlike = (one: Member, other: Member): boolean =>
+  one.pool === other.pool &&
+  (one.pool === null ||
+    (one.executionsRunning === other.executionsRunning &&
+      one.executionsWaitingForNode === other.executionsWaitingForNode &&
+      one.executionsWaitingForPool === other.executionsWaitingForPool));

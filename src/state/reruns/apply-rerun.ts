@@ -1,0 +1,198 @@
+import { limits } from '../../common/limits.ts';
+import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
+import { refused } from '../jobs/apply-job.ts';
+import type { RunInput } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import type { StartBackfill, StartRerun, StopRerun } from '../machine/command-fields.ts';
+import { release06Level } from '../machine/command-levels.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { dropIfWaiting, dropWaiting } from '../pauses/pause-rules.ts';
+import { settleLaunch } from '../runs/apply-finish.ts';
+import { checkRun, type RunReads } from '../runs/apply-launch.ts';
+import type { Begun } from '../runs/begin-launch.ts';
+import { recordNotRepeated } from '../runs/dropped-runs.ts';
+import { hasTooManyLaunches, recordSkippedLaunch, tooManyLaunches } from '../runs/launch-rules.ts';
+import { isRunStoppedReason } from '../runs/note-reasons.ts';
+import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
+import { beginEarlierBackfill, earlierBackfillOf, restLeftOut, stopEarlierBackfill } from './earlier-requested-runs.ts';
+import { inputOfStep, isRerunActive, type NewRerun, type PlannedStep, type Rerun, stoppedReason } from './reruns.ts';
+
+/**
+ * Starts a rerun. A job can only belong to one unfinished rerun. Otherwise, two users who repeat the failed runs of the
+ * same night would repeat them twice.
+ */
+export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandResult {
+  const { nowNs, plan, who, request, atOnce, steps } = command;
+  for (const { job } of steps) {
+    const other = ledger.reruns.activeOf(job);
+    if (other !== undefined)
+      return refused(
+        'rerun_overlaps',
+        `rerun ${other.id} of ${other.who} includes job ${job}: wait for it, or stop it`,
+      );
+  }
+  if (ledger.reruns.all('rerun').filter(({ endedAtMs }) => endedAtMs === null).length >= limits.activeReruns)
+    return refused('limit_reached', `there are already ${limits.activeReruns} unfinished reruns: stop one of them`);
+  ledger.reruns.begin({ kind: 'rerun', plan, who, request, atOnce }, steps, nowNs);
+  return DONE;
+}
+
+/**
+ * Starts a backfill, which runs past due times of a job again. Its input is checked now, and again when each run starts.
+ */
+export function applyBackfill(ledger: Ledger, command: StartBackfill, out: Change[]): CommandResult {
+  const { name, nowNs, dueTimes, atOnce, input, ownParams = [] } = command;
+  const checked = checkRun(ledger, name, input);
+  if (!checked.ok) return checked.refusal;
+  for (const own of ownParams) {
+    const each = checkRun(ledger, name, { ...input, params: { ...input?.params, ...own } });
+    if (!each.ok) return each.refusal;
+  }
+  if ((ledger.reruns.backfillOf(name) ?? earlierBackfillOf(ledger, name)) !== undefined)
+    return refused(
+      'backfill_running',
+      `a backfill of job ${name} is already in progress: wait until it ends, or stop it`,
+    );
+  if (hasTooManyLaunches(checked.job)) return refused('limit_reached', tooManyLaunches);
+  if (!ledger.hasRules(release06Level)) {
+    beginEarlierBackfill(ledger, command, checked.input.input ?? { params: {} }, out);
+    return DONE;
+  }
+  const steps = dueTimes.map((scheduledAtMs, at): PlannedStep => {
+    const params = ownParams[at] ?? {};
+    const own = Object.keys(params).length === 0 ? {} : { input: { params } };
+    return { job: name, scheduledAtMs, cause: null, after: [], ...own };
+  });
+  const given = { kind: 'backfill', who: ledger.requester, atOnce, input: input ?? { params: {} } } as const;
+  ledger.reruns.begin(given, steps, nowNs);
+  return DONE;
+}
+
+/** Starts the first steps of a new rerun immediately, before other reruns continue. */
+export function beginRerun(
+  ledger: Ledger,
+  given: NewRerun,
+  steps: readonly PlannedStep[],
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  continueRerun(ledger, ledger.reruns.begin(given, steps, nowNs), nowNs, out);
+}
+
+/** Cancels the steps of a rerun that haven't started on any node. Running ones continue. */
+export function applyStopRerun(ledger: Ledger, { id, nowNs }: StopRerun, out: Change[]): CommandResult {
+  const rerun = ledger.reruns.get(id);
+  if (rerun === undefined || !isRerunActive(rerun))
+    return refused('rerun_not_found', `there is no unfinished rerun ${id}`);
+  stop(ledger, rerun, nowNs, out);
+  return DONE;
+}
+
+export function applyStopBackfill(ledger: Ledger, name: JobName, out: Change[]): CommandResult {
+  const backfill = ledger.reruns.backfillOf(name);
+  const isWaiting = backfill !== undefined && isRerunActive(backfill) && backfill.next < backfill.total;
+  if (isWaiting) stop(ledger, backfill, ledger.lastStampNs, out);
+  else if (!stopEarlierBackfill(ledger, name))
+    return refused('backfill_not_found', `job ${name} has no backfill in progress`);
+  return DONE;
+}
+
+function stop(ledger: Ledger, rerun: Rerun, nowNs: WallNs, out: Change[]): void {
+  const { reruns } = ledger;
+  const stoppedAtMs = wallMsOf(nowNs);
+  reruns.put({ ...rerun, stoppedAtMs, endedAtMs: rerun.running === 0 ? stoppedAtMs : null });
+  // In earlier releases, runs continue to wait for a node.
+  for (let at = 0; at < rerun.total && ledger.hasRules(release06Level); at += 1) {
+    const { state, group, planned } = reruns.step(rerun, at) ?? {};
+    const launch = state === 'running' && group && planned ? ledger.launch(planned.job, group) : undefined;
+    const drop = rerun.kind === 'failed_nodes' ? dropWaiting : dropIfWaiting;
+    if (launch === undefined || !drop(ledger, launch)) continue;
+    reruns.setReason(launch, stoppedReason);
+    settleLaunch(ledger, launch, nowNs, out);
+  }
+}
+
+/**
+ * Called after each command. If the command has ended runs, starts the next steps of the reruns that waited for them.
+ */
+export function continueReruns(ledger: Ledger, out: Change[]): void {
+  for (const [id, nowNs] of ledger.reruns.takeContinuable()) {
+    const rerun = ledger.reruns.get(id);
+    if (rerun !== undefined && rerun.endedAtMs === null) continueRerun(ledger, rerun, nowNs, out);
+  }
+}
+
+/**
+ * Starts waiting steps in order, until the concurrency limit is reached. Steps that depend on unfinished steps are left
+ * for later, and so are steps whose job is running, if its runs must not overlap.
+ */
+function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change[]): void {
+  const { reruns } = ledger;
+  const { total, atOnce } = before;
+  const nowMs = wallMsOf(nowNs);
+  const isActive = isRerunActive(before);
+  let { next, running, cancelled } = before;
+  /** The other runs of a backfill would fail in the same way, unless a user has only stopped some of them. */
+  const isHopeless = (): boolean =>
+    before.kind === 'backfill' && cancelled > 0 && cancelled > countStoppedSteps(ledger, before);
+  for (let at = next; isActive && at < total && running < atOnce && !isHopeless(); at += 1) {
+    const step = reruns.step(before, at);
+    const isAwaiting = step?.planned.after.some((other) => !hasEnded(ledger, before, other)) === true;
+    if (step?.state === 'waiting' && !isAwaiting) {
+      const begun = beginStep(ledger, before, at, step.planned, nowNs, out);
+      if (begun.type === 'started') {
+        reruns.putStep(before, at, { ...step, state: 'running', group: begun.group });
+        running += 1;
+      } else if (begun.type === 'refused') {
+        const { job, scheduledAtMs } = step.planned;
+        // Users find the reason in the steps of a rerun. For the other kinds, they look at the job.
+        if (before.kind !== 'rerun') recordNotRepeated(ledger, job, scheduledAtMs, begun.reason, nowNs, out);
+        reruns.putStep(before, at, { ...step, state: 'cancelled', endedAtMs: nowMs, reason: begun.reason });
+        cancelled += 1;
+      } else if (before.kind === 'backfill') break; // The other steps have the same job, so they have to wait, too.
+    }
+    if (next === at && reruns.step(before, at)?.state !== 'waiting') next += 1;
+  }
+  const stoppedAtMs = isActive && isHopeless() ? nowMs : before.stoppedAtMs;
+  if (stoppedAtMs !== before.stoppedAtMs && next < total)
+    recordSkippedLaunch(ledger, before.jobsPrefix as JobName, nowMs, restLeftOut(total - next), out, 'manual');
+  const isOver = running === 0 && (stoppedAtMs !== null || next === total);
+  reruns.put({ ...before, next, running, cancelled, stoppedAtMs, endedAtMs: isOver ? nowMs : null });
+}
+
+/** Returns how many runs users have stopped before they could start. */
+function countStoppedSteps({ reruns }: Ledger, rerun: Rerun): number {
+  const steps = Array.from({ length: rerun.next }, (_, at) => reruns.step(rerun, at));
+  return steps.filter((step) => step?.state === 'cancelled' && isRunStoppedReason(step.reason)).length;
+}
+
+function hasEnded({ reruns }: Ledger, rerun: Rerun, step: number): boolean {
+  const state = reruns.step(rerun, step)?.state;
+  return state !== 'waiting' && state !== 'running';
+}
+
+/**
+ * Returns why a run can't be repeated with the current definition of its job. Null if it can. Disabled jobs are always
+ * rejected. Users can manually start disabled jobs that are triggered by others, but wouldn't expect a rerun to do so.
+ */
+export function findStepObstacle(ledger: RunReads, name: JobName, input: RunInput | undefined): string | null {
+  if (ledger.job(name)?.disabled === true) return `job ${name} is disabled`;
+  const checked = checkRun(ledger, name, input);
+  return checked.ok ? null : checked.refusal.message;
+}
+
+/** Starts the run of a step. */
+function beginStep(ledger: Ledger, rerun: Rerun, at: number, step: PlannedStep, nowNs: WallNs, out: Change[]): Begun {
+  const { id, kind, who } = rerun;
+  const { job, scheduledAtMs } = step;
+  const ref = { rerun: id, step: at };
+  if (kind === 'pause') return startAfterPause(ledger, step, { who, rerun: ref }, nowNs, out);
+  // The input is stored even if it is empty. This tells `applyRewind` that the due time of the manual run may be in the
+  // past.
+  const input = inputOfStep(rerun, step) ?? { params: {} };
+  const obstacle = findStepObstacle(ledger, job, input);
+  if (obstacle !== null) return { type: 'refused', reason: obstacle };
+  const request = { rerun: ref, startedBy: { how: kind, who }, waitsForOthers: kind !== 'plan' };
+  return startRequestedRun(ledger, { job, scheduledAtMs, input, ...request }, nowNs, out);
+}

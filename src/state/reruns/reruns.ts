@@ -1,0 +1,382 @@
+import { limits } from '../../common/limits.ts';
+import { type JobName, type Stamp, type WallMs, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
+import {
+  absentAsNull,
+  amount,
+  count,
+  flag,
+  later,
+  listOf,
+  long,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  text,
+} from '../../encoding/shapes.ts';
+import { everyJob, jobSelector } from '../jobs/job-selector.ts';
+import { type OpenLaunch, parentEnd, type RerunRef, type RunInput, runInput } from '../jobs/records.ts';
+import type { Overlay, OverlayTable } from '../machine/overlay.ts';
+
+/** Outcomes of runs that a rerun can repeat. */
+export const rerunCauses = ['failed', 'lost', 'missed', 'skipped'] as const;
+export type RerunCause = (typeof rerunCauses)[number];
+
+/** Selects the runs that a user wants to repeat, by job, scheduled time (`fromMs` to `toMs`) and outcome (`causes`). */
+export const rerunRequest = record({
+  fromMs: amount<WallMs>(),
+  toMs: amount<WallMs>(),
+  causes: listOf(oneOf(...rerunCauses)),
+  selector: jobSelector,
+  /** Whether to leave out runs if their job has succeeded since, even if it was for another scheduled time. */
+  skipsRecovered: flag,
+});
+export type RerunRequest = Static<typeof rerunRequest>;
+
+/** A run that a rerun repeats. */
+export const plannedStep = record({
+  job: text<JobName>(),
+  scheduledAtMs: amount<WallMs>(),
+  /** Null in a backfill, which repeats due times regardless of their outcomes. */
+  cause: nullable(oneOf(...rerunCauses)),
+  /** The parameters and other input of the original run. In a backfill, only those that differ from the other steps. */
+  input: absentAsNull(runInput),
+  /** Positions of the steps that must end before this one starts. They all come before this step. */
+  after: listOf(count()),
+  /** The parent runs that would have triggered the job during a pause. Undefined if it was due by its own schedule. */
+  follows: later(listOf(parentEnd)),
+});
+export type PlannedStep = Static<typeof plannedStep>;
+
+/** `cancelled`: the step was not run, or its job was deleted during the run. */
+export const stepStates = ['waiting', 'running', 'succeeded', 'failed', 'partially_failed', 'cancelled'] as const;
+
+export const rerunStepRecord = record({
+  planned: plannedStep,
+  state: oneOf(...stepStates),
+  /** The run that the step has started. Null if there is none. */
+  group: nullable(long<Stamp>()),
+  endedAtMs: nullable(amount<WallMs>()),
+  /** Why the step was cancelled. */
+  reason: text(),
+});
+export type RerunStep = Static<typeof rerunStepRecord>;
+
+/**
+ * `rerun`: repeats runs of several jobs that had a certain outcome. `backfill`: runs a single job again for selected due
+ * times. It ends if one of them can't run. `plan`: a single run that was planned for a later time. `pause`: runs of jobs that
+ * were due during a pause, which has ended. `failed_nodes`: a single run on the nodes on which a job has not succeeded.
+ */
+export const rerunKinds = ['rerun', 'backfill', 'plan', 'pause', 'failed_nodes'] as const;
+
+/** A rerun of any kind. Its steps are stored separately. */
+export const rerunRecord = record({
+  id: count(),
+  /** Checksum of the plan that was started. For the kinds `plan` and `pause`, the ID of the planned run or the pause. */
+  plan: text(),
+  /** Name of the token with which the rerun was started. */
+  who: text(),
+  request: rerunRequest,
+  /** Maximum number of concurrent steps. */
+  atOnce: count(),
+  /** The longest prefix that the names of all jobs in the rerun have in common. */
+  jobsPrefix: text(),
+  startedAtMs: amount<WallMs>(),
+  /** When a user stopped the rerun, and when its last step ended. */
+  stoppedAtMs: nullable(amount<WallMs>()),
+  endedAtMs: nullable(amount<WallMs>()),
+  total: count(),
+  /** Position of the first step that is waiting. */
+  next: count(),
+  running: count(),
+  succeeded: count(),
+  failed: count(),
+  cancelled: count(),
+  kind: later(oneOf(...rerunKinds), 'rerun'),
+  /** The parameters and other input that all steps have in common. */
+  input: later(runInput),
+});
+export type Rerun = Static<typeof rerunRecord>;
+
+/** Zero-padded, so that keys sort by number. */
+export const rerunKey = (id: number): string => String(id).padStart(10, '0');
+export const stepsPrefix = ({ id }: Pick<Rerun, 'id'>): string => `${rerunKey(id)}\0`;
+export const stepKey = (rerun: Pick<Rerun, 'id'>, step: number): string =>
+  stepsPrefix(rerun) + String(step).padStart(6, '0');
+
+export const isRerunActive = ({ stoppedAtMs, endedAtMs }: Rerun): boolean => stoppedAtMs === null && endedAtMs === null;
+
+const notStarted = { succeeded: 0, failed: 0, cancelled: 0, stoppedAtMs: null, endedAtMs: null };
+
+/** By default, `request` selects the jobs and due times of the steps, and no step has started. */
+export type NewRerun = Pick<Rerun, 'kind' | 'who' | 'atOnce'> & Partial<Rerun>;
+
+function requestFor(steps: readonly PlannedStep[]): RerunRequest {
+  const times = steps.map(({ scheduledAtMs }) => scheduledAtMs);
+  const selector = { ...everyJob, names: [...new Set(steps.map(({ job }) => job))] };
+  const period = { fromMs: wallMs(Math.min(...times)), toMs: wallMs(Math.max(...times)) };
+  return { ...period, causes: [], selector, skipsRecovered: false };
+}
+
+function commonPrefix([first = '', ...others]: readonly string[]): string {
+  let length = first.length;
+  for (const other of others) while (!other.startsWith(first.slice(0, length))) length -= 1;
+  return first.slice(0, length);
+}
+
+/** Returns the input of a step: the input that all steps have in common, combined with its own. */
+export function inputOfStep({ input: common }: Rerun, { input: own }: PlannedStep): RunInput | undefined {
+  return common === undefined || own === undefined
+    ? (own ?? common)
+    : { ...common, ...own, params: { ...common.params, ...own.params } };
+}
+
+/** The reason of a step if the rerun was stopped before the step had started on all its nodes. */
+export const stoppedReason = 'the rerun was stopped';
+
+/** The run of a step. */
+type StepLaunch = Pick<OpenLaunch, 'job' | 'group'> & { readonly rerun?: RerunRef };
+
+/** Stores reruns, and keeps track of which ones can continue after a run has ended. */
+export class RerunLedger {
+  readonly #reruns: OverlayTable<Rerun>;
+  readonly #steps: OverlayTable<RerunStep>;
+  readonly #toContinue = new Map<number, WallNs>();
+  /** All reruns by number, oldest first. Cached, because they are needed often. Null until they are read. */
+  #all: Map<number, Rerun> | null = null;
+  /**
+   * The numbers of the active reruns of each job. They are derived from the records and held in memory, because they are
+   * needed whenever a run ends. Null until they are needed for the first time.
+   */
+  #byJob: Map<JobName, readonly number[]> | null = null;
+  /** For each rerun, the positions of its steps by the runs that they have started. Filled by `stepOfRun`. */
+  readonly #stepsByRun = new Map<number, Map<Stamp, number>>();
+
+  constructor(overlay: Overlay) {
+    this.#reruns = overlay.table('reruns');
+    this.#steps = overlay.table('rerunSteps', () => false);
+  }
+
+  get #known(): Map<number, Rerun> {
+    if (this.#all !== null) return this.#all;
+    const all = new Map<number, Rerun>();
+    this.#reruns.visit('', (_, rerun) => all.set(rerun.id, rerun).size > 0);
+    this.#all = all;
+    return all;
+  }
+
+  get(id: number): Rerun | undefined {
+    return this.#known.get(id);
+  }
+
+  all(kind: Rerun['kind']): readonly Rerun[] {
+    return [...this.#known.values()].filter((rerun) => rerun.kind === kind);
+  }
+
+  /** Returns the job's backfill that has not ended. A job has at most one. */
+  backfillOf(job: JobName): Rerun | undefined {
+    return this.all('backfill').find(({ endedAtMs, jobsPrefix }) => endedAtMs === null && jobsPrefix === job);
+  }
+
+  /** Returns the active rerun of the kind `rerun` that includes this job. Undefined if there is none. */
+  activeOf(job: JobName): Rerun | undefined {
+    const reruns = (this.#active.get(job) ?? []).flatMap((id) => this.get(id) ?? []);
+    return reruns.find(({ kind }) => kind === 'rerun');
+  }
+
+  step(rerun: Rerun, step: number): RerunStep | undefined {
+    return this.#steps.get(stepKey(rerun, step));
+  }
+
+  putStep(rerun: Rerun, at: number, step: RerunStep): void {
+    this.#steps.put(stepKey(rerun, at), step);
+    if (step.group !== null) this.#stepsByRun.get(rerun.id)?.set(step.group, at);
+  }
+
+  /** Returns the step that has started a run. Undefined if this rerun hasn't started it. */
+  stepOfRun(rerun: Rerun, run: Stamp): RerunStep | undefined {
+    let steps = this.#stepsByRun.get(rerun.id);
+    if (steps === undefined) {
+      steps = new Map();
+      this.#stepsByRun.set(rerun.id, steps);
+      for (let at = 0; at < rerun.total; at += 1) {
+        const group = this.step(rerun, at)?.group ?? null;
+        if (group !== null) steps.set(group, at);
+      }
+    }
+    const at = steps.get(run);
+    return at === undefined ? undefined : this.step(rerun, at);
+  }
+
+  /**
+   * Stores a new rerun with its last steps, and deletes the oldest finished ones of its kind if there are too many.
+   * `steps` contains all steps, unless some have already ended. `begun`: the runs of the first steps, if they have already
+   * begun.
+   */
+  begin(given: NewRerun, steps: readonly PlannedStep[], nowNs: WallNs, begun: readonly Stamp[] = []): Rerun {
+    const total = given.total ?? steps.length;
+    const first = total - steps.length;
+    const rerun: Rerun = {
+      ...{ id: ([...this.#known.keys()].at(-1) ?? 0) + 1, plan: '', request: requestFor(steps) },
+      ...{ ...notStarted, startedAtMs: wallMsOf(nowNs), total },
+      ...{ next: first + begun.length, running: begun.length, ...given },
+      jobsPrefix: commonPrefix(steps.map(({ job }) => job)),
+    };
+    const most = rerun.kind === 'plan' ? limits.finishedPlannedRuns : limits.finishedReruns;
+    const ended = this.all(rerun.kind).filter(({ endedAtMs }) => endedAtMs !== null);
+    for (const old of ended.slice(0, Math.max(0, ended.length - most + 1))) this.#delete(old);
+    for (const [at, planned] of steps.entries()) {
+      const group = begun[at] ?? null;
+      const state = group === null ? 'waiting' : 'running';
+      this.putStep(rerun, first + at, { planned, state, group, endedAtMs: null, reason: '' });
+    }
+    for (const job of new Set(steps.map(({ job }) => job))) addId(this.#active, job, rerun.id);
+    this.put(rerun);
+    this.#toContinue.set(rerun.id, nowNs);
+    return rerun;
+  }
+
+  put(rerun: Rerun): void {
+    this.#known.set(rerun.id, rerun);
+    this.#reruns.put(rerunKey(rerun.id), rerun);
+    if (isRerunActive(rerun)) return;
+    for (const [job, ids] of this.#active) {
+      const others = ids.filter((other) => other !== rerun.id);
+      if (others.length === 0) this.#active.delete(job);
+      else if (others.length < ids.length) this.#active.set(job, others);
+    }
+  }
+
+  #delete(rerun: Rerun): void {
+    this.#known.delete(rerun.id);
+    this.#stepsByRun.delete(rerun.id);
+    this.#reruns.delete(rerunKey(rerun.id));
+    for (let step = 0; step < rerun.total; step += 1) this.#steps.delete(stepKey(rerun, step));
+  }
+
+  /** Called when a run has ended. `isIdle`: whether the job has no other unfinished run. */
+  launchEnded(launch: OpenLaunch, isIdle: boolean, nowNs: WallNs): void {
+    if (launch.rerun !== undefined) this.#endStep(launch, nowNs);
+    // A step may have waited for this run, because runs of the job must not overlap.
+    if (isIdle) this.jobChanged(launch.job, nowNs);
+  }
+
+  /** Called when a run is deleted with its job. Earlier releases don't store its result (`hasResult`). */
+  launchDeleted(launch: OpenLaunch, nowNs: WallNs, hasResult: boolean): void {
+    this.setReason(launch, 'the job was deleted during the run');
+    this.#endStep(hasResult ? launch : { ...launch, succeeded: 0, failed: 0 }, nowNs);
+  }
+
+  /**
+   * Records why the run of a step can't start. Users see this reason if the run ends without an execution. Returns false
+   * if the run doesn't belong to a step.
+   */
+  setReason(launch: StepLaunch | undefined, reason: string): boolean {
+    const found = launch === undefined ? null : this.#runningStep(launch);
+    if (found !== null) this.putStep(found.rerun, found.at, { ...found.step, reason });
+    return found !== null;
+  }
+
+  /** Whether the rerun to which the run belongs was stopped before the run had started on all its nodes. */
+  wasStopped(launch: StepLaunch): boolean {
+    return launch.rerun !== undefined && this.#runningStep(launch)?.step.reason === stoppedReason;
+  }
+
+  /**
+   * Called when a job has no unfinished run any more, when it is deleted, or when it is changed so that its runs may
+   * overlap. Its waiting steps can then be started or cancelled.
+   */
+  jobChanged(job: JobName, nowNs: WallNs): void {
+    for (const id of this.#active.get(job) ?? []) this.#toContinue.set(id, nowNs);
+  }
+
+  /** Called when a job is deleted. This ends its backfill, so that a new job with the same name can have another one. */
+  jobDeleted(job: JobName, nowNs: WallNs): void {
+    const backfill = this.backfillOf(job);
+    const atMs = wallMsOf(nowNs);
+    if (backfill !== undefined) this.put({ ...backfill, stoppedAtMs: backfill.stoppedAtMs ?? atMs, endedAtMs: atMs });
+    this.jobChanged(job, nowNs);
+  }
+
+  /** Called when a job is renamed. Finished reruns keep the former name. */
+  jobRenamed(from: JobName, to: JobName): void {
+    const active = this.#active.get(from) ?? [];
+    for (const rerun of this.#known.values()) {
+      // The runs of a stopped rerun may still continue.
+      if (rerun.endedAtMs !== null || (isRerunActive(rerun) && !active.includes(rerun.id))) continue;
+      const jobs: JobName[] = [];
+      this.#steps.visit(stepsPrefix(rerun), (key, { planned, ...state }) => {
+        const job = planned.job === from ? to : planned.job;
+        this.#steps.put(key, { ...state, planned: { ...planned, job } });
+        return jobs.push(job) > 0;
+      });
+      const names = rerun.request.selector.names.map((name) => (name === from ? to : name)).sort();
+      const request = { ...rerun.request, selector: { ...rerun.request.selector, names } };
+      this.put({ ...rerun, request, jobsPrefix: commonPrefix(jobs) });
+    }
+    this.#byJob = null;
+  }
+
+  /** Records the result of a running step. */
+  #endStep(launch: OpenLaunch, nowNs: WallNs): void {
+    const found = this.#runningStep(launch);
+    if (found === null) return;
+    const { rerun, at, step } = found;
+    const isIncomplete = launch.pending > 0 || step.reason === stoppedReason;
+    const state = stateOf(launch, isIncomplete);
+    const reason = state === 'cancelled' || isIncomplete ? step.reason : '';
+    this.putStep(rerun, at, { ...step, state, endedAtMs: wallMsOf(nowNs), reason });
+    this.put({ ...rerun, running: rerun.running - 1, ...countStep(rerun, state) });
+    this.#toContinue.set(rerun.id, nowNs);
+  }
+
+  #runningStep({ group, rerun: ref }: StepLaunch): Readonly<{ rerun: Rerun; at: number; step: RerunStep }> | null {
+    const rerun = ref === undefined ? undefined : this.get(ref.rerun);
+    const step = ref === undefined || rerun === undefined ? undefined : this.step(rerun, ref.step);
+    const isRunning = step?.state === 'running' && step.group === group;
+    return ref === undefined || rerun === undefined || !isRunning ? null : { rerun, at: ref.step, step };
+  }
+
+  /** Returns the numbers of the reruns whose next steps may be able to start because of changes since the last call. */
+  takeContinuable(): readonly (readonly [id: number, nowNs: WallNs])[] {
+    if (this.#toContinue.size === 0) return [];
+    const reruns = [...this.#toContinue];
+    this.#toContinue.clear();
+    return reruns;
+  }
+
+  get #active(): Map<JobName, readonly number[]> {
+    if (this.#byJob !== null) return this.#byJob;
+    const active = new Map<JobName, readonly number[]>();
+    this.#byJob = active;
+    for (const rerun of this.#known.values())
+      if (isRerunActive(rerun))
+        this.#steps.visit(stepsPrefix(rerun), (_, { planned }) => addId(active, planned.job, rerun.id));
+    return active;
+  }
+}
+
+/** Keeps the numbers sorted, so that all servers continue the reruns of a job in the same order. */
+function addId(active: Map<JobName, readonly number[]>, job: JobName, id: number): true {
+  const ids = active.get(job) ?? [];
+  if (!ids.includes(id))
+    active.set(
+      job,
+      [...ids, id].sort((a, b) => a - b),
+    );
+  return true;
+}
+
+/** Returns the new counters of a rerun after one of its steps has ended with this result. */
+export function countStep(rerun: Rerun, state: RerunStep['state']): Pick<Rerun, 'succeeded' | 'failed' | 'cancelled'> {
+  const { succeeded, failed, cancelled } = rerun;
+  if (state === 'succeeded') return { succeeded: succeeded + 1, failed, cancelled };
+  if (state === 'cancelled') return { succeeded, failed, cancelled: cancelled + 1 };
+  return { succeeded, failed: failed + 1, cancelled };
+}
+
+function stateOf({ succeeded, failed }: OpenLaunch, isIncomplete: boolean): RerunStep['state'] {
+  if (succeeded + failed === 0) return 'cancelled';
+  if (failed === 0 && !isIncomplete) return 'succeeded';
+  return succeeded === 0 ? 'failed' : 'partially_failed';
+}

@@ -1,0 +1,569 @@
+import { limits } from '../../common/limits.ts';
+import {
+  executionId,
+  type JobName,
+  type NodeName,
+  type Stamp,
+  type WallMs,
+  type WallNs,
+  wallMsOf,
+  wallNs,
+  wallNsOf,
+  ZERO_INSTANT,
+} from '../../common/units.ts';
+import { type Refused, refused } from '../jobs/apply-job.ts';
+import { changedJob } from '../jobs/job-fields.ts';
+import { resolveParams } from '../jobs/params.ts';
+import {
+  type ExecutionRecord,
+  hasNotificationFor,
+  type JobRecord,
+  type LaunchNote,
+  type LaunchRef,
+  type OpenLaunch,
+  type RunInput,
+  type Target,
+  type UnplacedWork,
+  type WorkWait,
+} from '../jobs/records.ts';
+import type { Change, ExecutionStart } from '../machine/changes.ts';
+import type {
+  Assign,
+  AssignItem,
+  Launch,
+  LaunchItem,
+  Missed,
+  MissedItem,
+  Reassign,
+  ReassignItem,
+  Run,
+} from '../machine/command-fields.ts';
+import { release05Level, release06Level } from '../machine/command-levels.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
+import { skipIfPaused, skipWaitingIfPaused, skipWaitingRuns } from '../pauses/pause-rules.ts';
+import { beginSeries, continueSeries } from '../reruns/run-series.ts';
+import { dropPassedRanges } from '../schedules/apply-rewind.ts';
+import { currentSchedule } from '../schedules/past-schedules.ts';
+import { admitLaunch, dropUnplacedWork, endDisabledRun, settleLaunch } from './apply-finish.ts';
+import { beginLaunch, openUnplacedLaunch, openUnplacedWork, type PlannedLaunch } from './begin-launch.ts';
+import { queueFull, waitOf } from './capacity.ts';
+import { recordDroppedWork } from './dropped-runs.ts';
+import { forgetExecution } from './history/deleted-runs.ts';
+import type { DueTimes, LateStartCause } from './history/outcome-ranges.ts';
+import { dropSurplus, hasSurplusExecutions } from './history/retention.ts';
+import {
+  addLaunchNote,
+  defaultInput,
+  disabledReason,
+  findRunObstacle,
+  hasTooManyLaunches,
+  isCapacityWait,
+  isExclusive,
+  isFirstAttempt,
+  isLimited,
+  isWorkDisabled,
+  recordSkippedLaunch,
+  retryPauses,
+  rolledBackReason,
+  tooManyLaunches,
+} from './launch-rules.ts';
+import { cordonedReason, manualRunWords, noTargets } from './note-reasons.ts';
+import { findRunOfKey, storeRunKey } from './run-keys.ts';
+import { earlyLaunchMs } from './start-delay.ts';
+
+/**
+ * Applies launches requested by the scheduler. Whether each one starts, waits or is skipped is only decided here,
+ * because only the replicated state is authoritative.
+ */
+export function applyLaunch(ledger: Ledger, command: Launch, out: Change[]): CommandResult {
+  for (const item of command.items) launchOne(ledger, item, command.nowNs, out);
+  return DONE;
+}
+
+/**
+ * Returns the job of a planned launch, or null if the plan is outdated. This is the case if the schedule has changed,
+ * the job is now triggered by other jobs, or the due time is already recorded. The scheduler will then plan again.
+ */
+function plannedJob(ledger: Ledger, item: LaunchItem | MissedItem, atMs: WallMs): JobRecord | null {
+  const job = ledger.job(item.name);
+  if (job === undefined || job.scheduleRevision !== item.scheduleRevision || job.parentJob !== '') return null;
+  if (job.recordedAhead.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs)) return null;
+  return atMs <= job.highWaterMs || atMs <= job.effectiveFromMs ? null : job;
+}
+
+function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[]): void {
+  const stored = plannedJob(ledger, item, item.scheduledAtMs);
+  if (stored === null || item.scheduledAtMs <= (ledger.rollback?.untilMs ?? 0)) return;
+  // Whether this launch can start is only known when it is due. Its leader will then propose it again.
+  if (isExclusive(stored) && stored.openLaunches > 0 && item.scheduledAtMs > wallMsOf(nowNs)) return;
+  const job = changedJob(stored, {
+    highWaterMs: raiseHighWater(stored, item.scheduledAtMs),
+    next: item.next ?? ZERO_INSTANT,
+    recordedAhead: dropPassedRanges(stored.recordedAhead, item.scheduledAtMs),
+  });
+  ledger.putJob(job);
+  const { name, scheduledAtMs, targets } = item;
+  const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
+  if (skipIfPaused(ledger, job, due, out, wallMsOf(nowNs))) return;
+  const absent = item.absentNodes ?? [];
+  const hasNode = targets.length + absent.length > 0 || item.awaitsNode === true;
+  const filled = ledger.withVariables(job);
+  const reason = findRunObstacle(filled, scheduledAtMs) ?? (hasNode ? null : noTargets(name));
+  if (reason !== null) {
+    recordSkippedLaunch(ledger, name, scheduledAtMs, reason, out);
+    return;
+  }
+  // The job runs now, so it doesn't have to run again because of a pause that has just ended.
+  for (const pause of ledger.pauses.endedFor(name, scheduledAtMs))
+    for (const launch of skipWaitingRuns(ledger, job, pause, nowNs, out)) settleLaunch(ledger, launch, nowNs, out);
+  ledger.pauses.forget(name, scheduledAtMs);
+  const stampAtNs = wallNsOf(scheduledAtMs);
+  const planned: PlannedLaunch = {
+    job: name,
+    cause: 'schedule',
+    scheduledAtMs,
+    stampAtNs,
+    nowNs,
+    ...defaultInput(filled),
+  };
+  noteLateLaunch(ledger, planned, 'launch');
+  const admission = admitLaunch(ledger, planned, out);
+  if ('reason' in admission) {
+    recordSkippedLaunch(ledger, name, scheduledAtMs, admission.reason, out);
+    return;
+  }
+  if (admission.waitsFor !== null || targets.length + absent.length === 0) {
+    openUnplacedLaunch(ledger, planned, admission.waitsFor, out);
+    return;
+  }
+  const full = queueFull(ledger, ledger.job(name) ?? job, targets);
+  if (full === null) openLaunch(ledger, planned, targets, out, absent);
+  else recordSkippedLaunch(ledger, name, scheduledAtMs, full, out);
+}
+
+/** Records what a scheduled run had to wait for, if it starts late. */
+function noteLateLaunch(
+  { outcomes }: Ledger,
+  { job, cause, scheduledAtMs, nowNs }: Pick<PlannedLaunch, 'job' | 'cause' | 'scheduledAtMs' | 'nowNs'>,
+  waitedFor: LateStartCause,
+): void {
+  const nowMs = wallMsOf(nowNs);
+  if (cause !== 'schedule' || nowMs - scheduledAtMs <= limits.lateStartThresholdMs) return;
+  outcomes.waited(job, scheduledAtMs, waitedFor, nowMs);
+}
+
+function openLaunch(
+  ledger: Ledger,
+  planned: PlannedLaunch,
+  targets: readonly Target[],
+  out: Change[],
+  absent: readonly NodeName[] = [],
+): Stamp {
+  const { job: name, cause, scheduledAtMs, stampAtNs, nowNs, input, series } = planned;
+  const job = ledger.job(name);
+  const group = ledger.allotStamp(stampAtNs);
+  if (job === undefined) return group;
+  const pending = targets.length + absent.length;
+  const launch: OpenLaunch = {
+    ...{ job: name, group, scheduledAtMs, cause, pending, succeeded: 0, failed: 0 },
+    ...(input === undefined ? {} : { input }),
+    ...ledger.startedBy(planned.startedBy),
+  };
+  beginLaunch(ledger, job, launch);
+  if (series !== undefined) continueSeries(ledger.overlay, name, group, series);
+  out.push({ type: 'launchBegan', job: name, group, cause, scheduledAtMs });
+  const opening: Opening = { stamp: group, group, job: name, attempt: 1, scheduledAtMs, cause };
+  for (const target of targets) openOrQueue(ledger, opening, launch, target, nowNs, out);
+  for (const node of absent) {
+    const work = { ...opening, stamp: ledger.allotStamp(nowNs), reason: 'start', dueAtMs: wallMsOf(nowNs) } as const;
+    openUnplacedWork(ledger, { ...work, node, waits: null }, job, out);
+  }
+  return group;
+}
+
+/** The details of a run that are stored in each of its executions. */
+type RunDetails = Pick<OpenLaunch, 'input' | 'startedBy'>;
+type Opening = Pick<ExecutionRecord, 'stamp' | 'group' | 'job' | 'attempt' | 'scheduledAtMs' | 'cause'>;
+
+/** Starts the first attempt on one node, or queues it. */
+function openOrQueue(
+  ledger: Ledger,
+  opening: Opening,
+  launch: RunDetails,
+  target: Target,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const job = ledger.job(opening.job);
+  const waitsFor = job === undefined ? null : waitOf(ledger, job, target, { reason: 'start', waits: null });
+  if (job === undefined || waitsFor === null) {
+    openExecution(ledger, opening, launch, target, nowNs, out);
+    return;
+  }
+  const sinceMs = wallMsOf(nowNs);
+  const stamp = ledger.allotStamp(nowNs);
+  const waits: WorkWait = { for: waitsFor, sinceMs };
+  openUnplacedWork(
+    ledger,
+    { ...opening, stamp, reason: 'start', dueAtMs: sinceMs, node: target.node, waits },
+    job,
+    out,
+  );
+}
+
+function openExecution(
+  ledger: Ledger,
+  opening: Opening,
+  launch: RunDetails,
+  target: Target,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const job = ledger.job(opening.job);
+  if (job === undefined) return;
+  // Lists all fields, because object spread took 5 % of the time for applying commands.
+  const plain: ExecutionRecord = {
+    stamp: opening.stamp,
+    group: opening.group,
+    job: opening.job,
+    attempt: opening.attempt,
+    scheduledAtMs: opening.scheduledAtMs,
+    cause: opening.cause,
+    node: target.node,
+    epoch: target.epoch,
+    startedAtNs: nowNs,
+    finishedAtNs: wallNs(0n),
+    outcome: 'running',
+    outputBytes: 0,
+    wiped: false,
+    droppedBytes: 0,
+    late: null,
+    stop: null,
+  };
+  const { input, startedBy } = launch;
+  const isPlain = (input ?? startedBy) === undefined;
+  const details = { ...(input === undefined ? {} : { input }), ...(startedBy === undefined ? {} : { startedBy }) };
+  const record = isPlain ? plain : { ...plain, ...details };
+  ledger.putExecution(record, undefined);
+  beginSeries(ledger.overlay, job, record);
+  const { retention } = job;
+  const executionsKept = job.executionsKept + 1;
+  const executionsRunning = job.executionsRunning + 1;
+  const kept = { executionsKept, executionsRunning, retention };
+  const hasSurplus = hasSurplusExecutions(kept) || !ledger.hasRules(release06Level);
+  const dropped = hasSurplus ? dropSurplus(ledger, job.name, kept) : 0;
+  ledger.putJob(changedJob(job, { executionsKept: executionsKept - dropped, executionsRunning }));
+  const start = executionStart(job, record, ledger.pools.of(job));
+  const change = { type: 'executionOpened', start } as const;
+  out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
+}
+
+type StartedJob = Parameters<typeof isExclusive>[0] &
+  Parameters<typeof isLimited>[0] &
+  Pick<JobRecord, 'executor' | 'executorConfig' | 'envSecrets' | 'processors' | 'retries' | 'retry'>;
+
+/**
+ * Settings for an execution whose job was deleted. If it has already begun, it continues. Otherwise it fails, because
+ * there is no executor.
+ */
+export const deletedJob: StartedJob = {
+  concurrency: '',
+  maxExecutions: null,
+  executor: '',
+  executorConfig: null,
+  envSecrets: null,
+  processors: null,
+  retries: 0,
+  retry: null,
+};
+
+/** `pool`: the pool of the job, if it has one. */
+export function executionStart(
+  job: StartedJob,
+  record: ExecutionRecord,
+  pool: Parameters<typeof isLimited>[1],
+): ExecutionStart {
+  const start: ExecutionStart = {
+    id: executionId(record.stamp, record.node),
+    job: record.job,
+    ...(record.startedAs === undefined ? {} : { startedAs: record.startedAs }),
+    stamp: record.stamp,
+    node: record.node,
+    epoch: record.epoch,
+    group: record.group,
+    attempt: record.attempt,
+    scheduledAtMs: record.scheduledAtMs,
+    cause: record.cause,
+    assignedAtNs: record.startedAtNs,
+    executor: job.executor,
+    executorConfig: job.executorConfig,
+    processors: job.processors,
+    retries: job.retries,
+    retry: retryPauses(job.retry),
+    exclusive: isExclusive(job),
+    stop: record.stop,
+    ...(job.envSecrets === null ? {} : { envSecrets: job.envSecrets }),
+    ...(isLimited(job, pool) ? { limited: true } : {}),
+  };
+  return record.input === undefined ? start : withInput(start, record.input);
+}
+
+function withInput(start: ExecutionStart, { params, command, env }: RunInput): ExecutionStart {
+  const executorConfig = {
+    ...start.executorConfig,
+    ...(command === undefined ? {} : { command }),
+    ...(env === undefined ? {} : { env }),
+  };
+  const given = Object.keys(params).length === 0 ? {} : { params };
+  return { ...start, executorConfig, ...given };
+}
+
+/**
+ * Starts a manual run. As in Dkron, the checks for scheduled runs don't apply. Only disabled jobs are rejected, unless
+ * they are triggered by other jobs.
+ */
+export function applyRun(ledger: Ledger, command: Run, out: Change[]): CommandResult {
+  const { name, key, input, nowNs } = command;
+  if (key === undefined) return launchManually(ledger, command, out);
+  const known = findRunOfKey(ledger.overlay, name, key, input, wallMsOf(nowNs));
+  if (known === 'reused') return refused('run_invalid', 'this Idempotency-Key belongs to a run with other parameters');
+  if (known !== null) return { type: 'launched', group: known };
+  const result = launchManually(ledger, command, out);
+  if (result.type === 'launched')
+    storeRunKey(ledger.overlay, name, key, { group: result.group, input, nowMs: wallMsOf(nowNs) });
+  return result;
+}
+
+function launchManually(ledger: Ledger, command: Run, out: Change[]): CommandResult {
+  const checked = checkRun(ledger, command.name, command.input);
+  if (!checked.ok) return checked.refusal;
+  const { job, input } = checked;
+  if (command.targets.length === 0) {
+    const reason = `${manualRunWords}: ${missingNodeReason(job.name, command)}`;
+    if (command.notesRefusal === true)
+      recordSkippedLaunch(ledger, job.name, wallMsOf(command.nowNs), reason, out, 'manual');
+    return refused('no_targets', noTargets(job.name));
+  }
+  if (hasTooManyLaunches(job)) return refused('limit_reached', tooManyLaunches);
+  const full = queueFull(ledger, job, command.targets);
+  if (full !== null) return refused('limit_reached', full);
+  const { name, nowNs, targets, series } = command;
+  const isRerun = series !== undefined && ledger.hasRules(release06Level);
+  const scheduledAtMs = earlyLaunchDueMs(job, nowNs) ?? wallMsOf(nowNs);
+  const planned: PlannedLaunch = {
+    job: name,
+    cause: 'manual',
+    scheduledAtMs,
+    stampAtNs: nowNs,
+    nowNs,
+    ...input,
+    ...(series === undefined ? {} : { series }),
+    startedBy: { how: isRerun ? 'failed_nodes' : 'request', who: ledger.requester },
+  };
+  const group = openLaunch(ledger, planned, targets, out);
+  if (isRerun) listAsRerun(ledger, { job: name, group }, nowNs);
+  return { type: 'launched', group };
+}
+
+/** Lists a run on failed nodes as a rerun with one step, so that users can see its progress and stop it. */
+function listAsRerun(ledger: Ledger, { job, group }: LaunchRef, nowNs: WallNs): void {
+  const launch = ledger.launch(job, group);
+  if (launch === undefined) return;
+  const { scheduledAtMs, input } = launch;
+  const step = { job, scheduledAtMs, cause: null, after: [], ...(input === undefined ? {} : { input }) };
+  const given = { kind: 'failed_nodes', who: ledger.requester, atOnce: 1 } as const;
+  const { id } = ledger.reruns.begin(given, [step], nowNs, [group]);
+  ledger.putLaunch({ ...launch, rerun: { rerun: id, step: 0 } });
+}
+
+export type CheckedRun =
+  | { readonly ok: true; readonly job: JobRecord; readonly input: { readonly input?: RunInput } }
+  | { readonly ok: false; readonly refusal: Refused };
+
+/** The job to run. Without the other functions, variables in parameters are not replaced. */
+export type RunReads = Pick<Ledger, 'job'> & Partial<Pick<Ledger, 'withVariables' | 'fillParams'>>;
+
+/** Checks whether a job can be run manually with this input, and adds the default parameters. */
+export function checkRun(ledger: RunReads, name: JobName, given: RunInput | undefined): CheckedRun {
+  const job = ledger.job(name);
+  if (job === undefined) return { ok: false, refusal: refused('job_not_found', `there is no job ${name}`) };
+  if (job.disabled && job.parentJob === '')
+    return { ok: false, refusal: refused('job_disabled', `job ${name} is disabled: enable it first`) };
+  const params = given?.params ?? {};
+  const { params: declared } = ledger.withVariables?.(job) ?? job;
+  const resolved = resolveParams(declared ?? [], ledger.fillParams?.(params) ?? params);
+  if (!resolved.ok) return { ok: false, refusal: refused('run_invalid', resolved.message) };
+  const isGiven = job.params !== null || given !== undefined;
+  return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };
+}
+
+/**
+ * If a scheduled launch of the job was committed before its due time, and the job's runs must not overlap, returns this
+ * due time. Until then, manual runs have to wait, because they would block the scheduled run. In all other cases,
+ * returns null.
+ */
+export function earlyLaunchDueMs(job: JobRecord, nowNs: WallNs): WallMs | null {
+  const aheadMs = job.highWaterMs - wallMsOf(nowNs);
+  const isEarly = isExclusive(job) && job.openLaunches > 0 && aheadMs > 0 && aheadMs <= earlyLaunchMs;
+  return isEarly ? job.highWaterMs : null;
+}
+
+/** Records due times that were missed, or skipped because of a pause (guarantee P1). */
+export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): CommandResult {
+  for (const item of command.items) {
+    // If a part of the range was launched in the meantime, the count is wrong, so the range is ignored. The scheduler
+    // will send a new one.
+    const stored = plannedJob(ledger, item, item.fromMs);
+    if (stored === null) continue;
+    const { name, fromMs, toMs, count, reason, next, gapsMs } = item;
+    const schedule = ledger.hasRules(release05Level) ? currentSchedule(stored, ledger.timezone) : undefined;
+    const dueTimes: DueTimes = { fromMs, toMs, count, gapsMs, schedule };
+    const job = changedJob(stored, { highWaterMs: raiseHighWater(stored, toMs), next: next ?? ZERO_INSTANT });
+    if (ledger.pauses.covering(stored, fromMs).length > 0) {
+      ledger.putJob(job);
+      skipIfPaused(ledger, stored, dueTimes, out);
+      continue;
+    }
+    const note: LaunchNote = { job: name, kind: 'missed', fromMs, toMs, count, reason };
+    ledger.putJob(addLaunchNote(ledger, job, note, out, 'schedule', dueTimes));
+  }
+  return DONE;
+}
+
+/**
+ * Assigns nodes to waiting attempts. If an attempt has no node and doesn't wait for one, or if its job was disabled,
+ * the attempt is recorded as skipped, and its run may end. Only retries of a disabled job are dropped without a record.
+ */
+export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): CommandResult {
+  for (const given of command.items) {
+    const isKnown = ledger.work(given.job, given.stamp) !== undefined;
+    const item = isKnown ? given : (ledger.renamed(given) ?? given);
+    const work = ledger.work(item.job, item.stamp);
+    const job = ledger.job(item.job);
+    if (work === undefined || job === undefined) continue;
+    if (work.stamp <= (ledger.rollback?.stamp ?? 0n)) {
+      dropUnplaced(ledger, work, rolledBackReason, command.nowNs, out);
+      continue;
+    }
+    const stops = isWorkDisabled(job, work.reason);
+    if (!stops && item.awaitsNode === true) {
+      // While the attempt waits for its node, it gives up its capacity and its place in the queue, so that it doesn't
+      // block other attempts.
+      openUnplacedWork(ledger, { ...work, waits: null }, job, out);
+      continue;
+    }
+    if (!stops && item.targets.length > 0) {
+      place(ledger, work, job, item.targets, command.nowNs, out);
+      continue;
+    }
+    if (stops && isFirstAttempt(work.reason) && endDisabledRun(ledger, work, command.nowNs, out)) continue;
+    const reason = stops ? disabledReason : missingNodeReason(job.name, item);
+    if (!stops || isFirstAttempt(work.reason)) dropUnplaced(ledger, work, reason, command.nowNs, out);
+    else dropUnplaced(ledger, work, null, command.nowNs, out);
+  }
+  return DONE;
+}
+
+const missingNodeReason = (job: JobName, { cordonedNode }: Pick<AssignItem | Run, 'cordonedNode'>): string =>
+  cordonedNode === undefined ? noTargets(job) : cordonedReason(cordonedNode);
+
+/** Drops a waiting attempt and records the reason. If `reason` is null, nothing is recorded. */
+function dropUnplaced(ledger: Ledger, work: UnplacedWork, reason: string | null, nowNs: WallNs, out: Change[]): void {
+  ledger.deleteWork(work);
+  if (reason !== null) recordDroppedWork(ledger, work, reason, nowNs, out);
+  dropUnplacedWork(ledger, work, nowNs, out);
+}
+
+/** Starts a waiting attempt on its nodes, or lets it continue to wait. The dispatcher is notified in both cases. */
+function place(
+  ledger: Ledger,
+  work: UnplacedWork,
+  job: JobRecord,
+  targets: readonly Target[],
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const launch = ledger.launch(work.job, work.group);
+  if (launch === undefined) {
+    ledger.deleteWork(work);
+    return;
+  }
+  const { waits } = work;
+  if (waits !== null && !isItsTurn(job, waits)) {
+    openUnplacedWork(ledger, work, job, out);
+    return;
+  }
+  if (skipWaitingIfPaused(ledger, job, launch, work, nowNs, out)) {
+    settleLaunch(ledger, work, nowNs, out);
+    return;
+  }
+  // A rollout that has begun isn't limited by the queue, so work for one of its nodes always finds space.
+  const isOfRollout = job.rollout !== null && work.node !== null;
+  const full = isOfRollout || isCapacityWait(waits?.for) ? null : queueFull(ledger, job, targets);
+  if (full !== null) {
+    dropUnplaced(ledger, work, full, nowNs, out);
+    return;
+  }
+  ledger.deleteWork(work);
+  ledger.putLaunch({ ...launch, pending: launch.pending + targets.length - 1 });
+  const { reason, dueAtMs, node, waits: waited, ...opening } = work;
+  if (isFirstAttempt(reason)) noteLateLaunch(ledger, { ...opening, nowNs }, waited?.for ?? 'nodes');
+  const [only, ...others] = targets;
+  if (only !== undefined && others.length === 0) placeOne(ledger, work, launch, only, nowNs, out);
+  else for (const target of targets) openOrQueue(ledger, opening, launch, target, nowNs, out);
+}
+
+/** Assigns the attempt to one node. If it still has to wait, it keeps its position in the queue. */
+function placeOne(
+  ledger: Ledger,
+  work: UnplacedWork,
+  launch: RunDetails,
+  target: Target,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const job = ledger.job(work.job);
+  if (job === undefined) return;
+  const { reason, dueAtMs, node, waits, ...opening } = work;
+  const waitsFor = waitOf(ledger, job, target, work);
+  if (waitsFor === null) {
+    openExecution(ledger, opening, launch, target, nowNs, out);
+    return;
+  }
+  const sinceMs = waits?.sinceMs ?? wallMsOf(nowNs);
+  openUnplacedWork(ledger, { ...work, node: target.node, waits: { for: waitsFor, sinceMs } }, job, out);
+}
+
+/**
+ * Whether a waiting attempt may be able to start now. If it waits for other runs of the job, it can start if all
+ * unfinished runs are waiting, or if the job's `concurrency` was changed to `allow`.
+ */
+function isItsTurn(job: JobRecord, waits: WorkWait): boolean {
+  if (isCapacityWait(waits.for)) return true;
+  return job.concurrency === 'allow' || job.concurrency === '' || job.openLaunches === job.launchesWaiting;
+}
+
+/** If a node was restarted before it began an execution, the execution is assigned to the node's new epoch. */
+export function applyReassign(ledger: Ledger, command: Reassign, out: Change[]): CommandResult {
+  for (const item of command.items) reassignOne(ledger, item, command.nowNs, out);
+  return DONE;
+}
+
+function reassignOne(ledger: Ledger, item: ReassignItem, nowNs: WallNs, out: Change[]): void {
+  const record = ledger.execution(item.job, item.stamp, item.node);
+  const job = ledger.job(item.job);
+  if (record === undefined) {
+    const renamed = ledger.renamed(item);
+    if (renamed !== null) reassignOne(ledger, renamed, nowNs, out);
+    return;
+  }
+  if (record.outcome !== 'running' || record.epoch >= item.epoch) return;
+  if (job === undefined) {
+    forgetExecution(ledger, record, out);
+    return;
+  }
+  const moved: ExecutionRecord = { ...record, epoch: item.epoch, startedAtNs: nowNs };
+  ledger.putExecution(moved, record);
+  out.push({ type: 'executionOpened', start: executionStart(job, moved, ledger.pools.of(job)), isMoved: true });
+}

@@ -1,0 +1,71 @@
+import { executionId } from '../../common/units.ts';
+import { refused, stopExecution, stopRequester } from '../jobs/apply-job.ts';
+import type { ExecutionRecord, UnplacedWork } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import type { Stop, StopRun } from '../machine/command-fields.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { dropIfWaiting, dropWaiting, waitingWorkOf } from '../pauses/pause-rules.ts';
+import { dropUnplacedWork, settleLaunch } from './apply-finish.ts';
+import { recordDroppedWork } from './dropped-runs.ts';
+import { runStoppedReason } from './note-reasons.ts';
+
+/**
+ * Stops an execution at a client's request. If it has already ended, its pending retry is dropped, which ends the run.
+ * Repeating the request has no further effect.
+ */
+export function applyStop(ledger: Ledger, command: Stop, out: Change[]): CommandResult {
+  const { job, stamp, node } = command;
+  const record = ledger.execution(job, stamp, node);
+  if (record === undefined && ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
+  const id = executionId(stamp, node);
+  if (record === undefined) return refused('execution_not_found', `job ${job} has no execution ${id}`);
+  if (record.outcome === 'running') {
+    stopExecution(ledger, record, 'request', out);
+    return DONE;
+  }
+  const next = nextAttemptOf(ledger, record);
+  if (next === null) return refused('execution_ended', `execution ${id} has ended, and nothing follows it`);
+  ledger.putExecution({ ...record, stop: 'request', ...stopRequester(ledger) }, record);
+  // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.
+  out.push({ type: 'executionStopping', id, job, group: record.group, reason: 'request' });
+  ledger.deleteWork(next);
+  dropUnplacedWork(ledger, next, command.nowNs, out);
+  return DONE;
+}
+
+/**
+ * Stops a run on all nodes, at a client's request. On nodes where it hasn't started, it won't start. If it hasn't
+ * started on any node, it is recorded as skipped.
+ */
+export function applyStopRun(ledger: Ledger, { job, group, nowNs }: StopRun, out: Change[]): CommandResult {
+  if (ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
+  const launch = ledger.launch(job, group);
+  if (launch === undefined) return refused('execution_ended', 'the run has already ended');
+  const executions = ledger.executionsOf(launch);
+  const waiting = waitingWorkOf(ledger, job, group);
+  const [first] = waiting;
+  if (first !== undefined) {
+    if (dropIfWaiting(ledger, launch, waiting))
+      recordDroppedWork(ledger, first, runStoppedReason(ledger.requester), nowNs, out);
+    else dropWaiting(ledger, launch, waiting);
+    settleLaunch(ledger, launch, nowNs, out);
+  }
+  // Those that have ended and are not retried are refused, which has no effect.
+  for (const { stamp, node } of executions) applyStop(ledger, { job, stamp, node, nowNs }, out);
+  return DONE;
+}
+
+/**
+ * Returns the attempt that will follow this one. A lost execution may be repeated on any node. If a run has several
+ * lost executions, it doesn't matter which repetition is returned for which execution.
+ */
+function nextAttemptOf(ledger: Ledger, ended: ExecutionRecord): UnplacedWork | null {
+  let next: UnplacedWork | null = null;
+  ledger.visitWork(ended.job, (work) => {
+    const follows = work.group === ended.group && work.attempt === ended.attempt + 1;
+    if (follows && (work.node === null || work.node === ended.node)) next = work;
+    return next === null;
+  });
+  return next;
+}

@@ -1,0 +1,121 @@
+import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
+import { changedJob } from '../jobs/job-fields.ts';
+import type {
+  Cause,
+  JobRecord,
+  OpenLaunch,
+  ParentEnd,
+  RerunRef,
+  RunInput,
+  RunPlan,
+  StartedBy,
+  UnplacedWork,
+  WaitCause,
+} from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { neededTags } from '../nodes/targets.ts';
+import type { SeriesSoFar } from '../reruns/run-series.ts';
+import { lateLaunches } from '../schedules/schedule-changes.ts';
+import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
+import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
+
+/** What has become of a run that should start now. */
+export type Begun =
+  | { readonly type: 'started'; readonly group: Stamp }
+  /** Another run of the job has to end first. */
+  | { readonly type: 'blocked' }
+  | { readonly type: 'refused'; readonly reason: string };
+
+/** A run that is about to begin. */
+export interface PlannedLaunch {
+  readonly job: JobName;
+  readonly cause: Cause;
+  readonly scheduledAtMs: WallMs;
+  readonly stampAtNs: bigint;
+  readonly nowNs: WallNs;
+  readonly input?: RunInput;
+  /** The series that the run continues, if it is a rerun on failed nodes. */
+  readonly series?: SeriesSoFar;
+  /** The parent runs that triggered this run. */
+  readonly follows?: readonly ParentEnd[];
+  /** See `OpenLaunch`. */
+  readonly ignoresPauses?: boolean;
+  /** The step of a rerun that starts this run. */
+  readonly rerun?: RerunRef;
+  /** The plan of a planned run, while a server may run an earlier release. */
+  readonly plan?: RunPlan;
+  /** Undefined for scheduled runs. */
+  readonly startedBy?: StartedBy;
+}
+
+export const startedByParents = (parents: readonly ParentEnd[]): StartedBy => ({
+  how: 'parents',
+  who: '',
+  parents: parents.map(({ job, group, status }) => ({ job, group, status })),
+});
+
+/** Begins a run whose first attempt has no node yet. */
+export function openUnplacedLaunch(
+  ledger: Ledger,
+  planned: PlannedLaunch,
+  waitsFor: WaitCause | null,
+  out: Change[],
+): Stamp | null {
+  const { job: name, cause, scheduledAtMs, stampAtNs, nowNs, input, ignoresPauses, follows = [], rerun } = planned;
+  const job = ledger.job(name);
+  if (job === undefined) return null;
+  const group = ledger.allotStamp(stampAtNs);
+  const sinceMs = wallMsOf(nowNs);
+  const work: UnplacedWork = {
+    stamp: group,
+    job: name,
+    group,
+    attempt: 1,
+    scheduledAtMs,
+    cause,
+    reason: cause === 'parent' ? 'child' : 'start',
+    dueAtMs: sinceMs,
+    // The input only contains a node if the run is part of a rerun. For other runs that begin without a node, it only
+    // contains parameters.
+    node: input?.node ?? null,
+    waits: waitsFor === null ? null : { for: waitsFor, sinceMs },
+  };
+  const origins = follows.length === 0 ? undefined : originsAfter(ledger, job, follows, { job: name, group });
+  const launch: OpenLaunch = { job: name, group, scheduledAtMs, cause, pending: 1, succeeded: 0, failed: 0 };
+  beginLaunch(ledger, job, {
+    ...launch,
+    ...(input === undefined ? {} : { input }),
+    ...(origins === undefined ? {} : { origins }),
+    ...(ignoresPauses === undefined ? {} : { ignoresPauses }),
+    ...(rerun === undefined ? {} : { rerun }),
+    ...(planned.plan === undefined ? {} : { plan: planned.plan }),
+    ...ledger.startedBy(planned.startedBy),
+  });
+  if (follows.length > 0) ledger.putLaunchParents(launch, follows);
+  out.push({ type: 'launchBegan', job: name, group, cause, scheduledAtMs });
+  openUnplacedWork(ledger, work, job, out);
+  return group;
+}
+
+/** Stores a new run and updates the job's number of unfinished runs. */
+export function beginLaunch(ledger: Ledger, job: JobRecord, launch: OpenLaunch): void {
+  ledger.putLaunch(launch);
+  ledger.putJob(changedJob(job, { openLaunches: job.openLaunches + 1 }));
+  dropEarlierEnds(ledger, job, launch);
+}
+
+/** Stores an attempt that has no node yet, and notifies the dispatcher. */
+export function openUnplacedWork(ledger: Ledger, work: UnplacedWork, job: JobRecord, out: Change[]): void {
+  ledger.putWork(work);
+  out.push({
+    type: 'workOpened',
+    work,
+    tags: neededTags(job),
+    retry: retryPauses(job.retry),
+    ...placementOf(job),
+    ...poolOf(job),
+    ...boundToNode(job, work, ledger.launch(work.job, work.group)),
+    late: lateLaunches(job.catchup),
+  });
+}

@@ -1,0 +1,67 @@
+import { limits } from '../../common/limits.ts';
+import type { JobRecord, Target, UnplacedWork } from '../jobs/records.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { getFreeCapacity } from '../pools/pools.ts';
+import { isCapacityWait, isFirstAttempt } from './launch-rules.ts';
+
+type Capacity = Pick<Ledger, 'pools' | 'visitWork'>;
+
+/**
+ * Returns what an execution has to wait for, or null if it can start. The job's own limit is checked first, then the
+ * pool, then the node. `waits` is what the execution has waited for so far. If it already has capacity of the job or
+ * the pool, it keeps this capacity, because it might otherwise switch between queues forever. New executions are queued
+ * behind all waiting ones.
+ */
+export function waitOf(
+  ledger: Capacity,
+  job: JobRecord,
+  target: Target,
+  { reason, waits }: Pick<UnplacedWork, 'reason' | 'waits'>,
+): 'job' | 'pool' | 'node' | null {
+  const hasPlace = job.rollout !== null && !isFirstAttempt(reason);
+  if (freeOfJob(ledger, job, !hasPlace && !isCapacityWait(waits?.for)) <= 0) return 'job';
+  if (freeInPool(ledger, job, waits?.for !== 'pool' && waits?.for !== 'node') <= 0) return 'pool';
+  return target.waits === true ? 'node' : null;
+}
+
+/** Returns how many more executions the job's `maxExecutions` and `rollout` allow. */
+function freeOfJob(ledger: Capacity, job: JobRecord, isNew: boolean): number {
+  const most = Math.min(job.maxExecutions ?? Number.POSITIVE_INFINITY, job.rollout?.atOnce ?? Number.POSITIVE_INFINITY);
+  if (most === Number.POSITIVE_INFINITY) return most;
+  if (isNew && job.executionsWaiting > 0) return 0;
+  const taken = job.executionsRunning + job.executionsWaitingForNode + job.executionsWaitingForPool;
+  const free = Math.max(0, most - taken);
+  return free === 0 || job.rollout === null ? free : Math.max(0, free - countPendingRetries(ledger, job));
+}
+
+/**
+ * Returns the number of nodes that wait for their next attempt. During a rollout, they keep their place. Otherwise, a
+ * faulty upgrade would fail on all nodes before the last attempt on any of them ends and `stopAfter` applies.
+ */
+function countPendingRetries(ledger: Capacity, { name }: JobRecord): number {
+  let count = 0;
+  ledger.visitWork(name, ({ reason, waits }) => {
+    if (waits === null && !isFirstAttempt(reason)) count += 1;
+    return true;
+  });
+  return count;
+}
+
+function freeInPool({ pools }: Capacity, job: JobRecord, isNew: boolean): number {
+  const pool = pools.of(job);
+  if (pool === null) return Number.POSITIVE_INFINITY;
+  return isNew && pool.size !== null && pool.waiting > 0 ? 0 : getFreeCapacity(pool);
+}
+
+/**
+ * Returns an error if too many executions of the job are waiting. Null if there is space in the queue. A rollout can
+ * include any number of nodes, so only the executions of earlier launches count for it.
+ */
+export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Target[]): string | null {
+  const free = Math.min(freeOfJob(ledger, job, true), freeInPool(ledger, job, true));
+  const waiting = targets.filter((target, index) => target.waits === true || index >= free).length;
+  const most = limits.queuedExecutionsPerJob;
+  const queued = job.executionsWaiting + job.executionsWaitingForNode + job.executionsWaitingForPool;
+  const counted = job.rollout === null ? queued + waiting : queued;
+  return waiting > 0 && counted > most ? `${most} executions of the job wait: no more may` : null;
+}

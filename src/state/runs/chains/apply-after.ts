@@ -1,0 +1,278 @@
+import { limits } from '../../../common/limits.ts';
+import { type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
+import type { AfterRule, JobRecord, LaunchRef, OpenLaunch, ParentEnd } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import { release06Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { type PlannedStep, type Rerun, stepsPrefix } from '../../reruns/reruns.ts';
+import { awaitsAll, followsStatus, getParentWaitMs, hasCompatibleOrigins, parentsOf } from './after.ts';
+import { originsOf, ParentCycles } from './parent-cycles.ts';
+
+/**
+ * Returns the origins of a new run, which are the runs at the start of the chain that led to it. Undefined if no job
+ * uses `after`: servers that don't support `after` don't store origins, and all servers must have the same state.
+ */
+export function originsAfter(
+  ledger: Ledger,
+  { after }: JobRecord,
+  ends: readonly ParentEnd[],
+  launch: LaunchRef,
+): readonly LaunchRef[] | undefined {
+  if (ledger.followers === 0) return undefined;
+  const origins = new Map(ends.flatMap((end) => end.origins.map((origin) => [origin.job, origin])));
+  // This job may run once for each of its parents, even if the same run of an ancestor has triggered them all. Adding
+  // the new run to its origins makes it possible to distinguish these runs.
+  if (after?.when === 'any' && after.jobs.length > 1) origins.set(launch.job, launch);
+  return [...origins.values()];
+}
+
+/** Finds the ancestors of a job's parents. A job counts as its own ancestor. */
+class Ancestry {
+  readonly #ledger: Ledger;
+  readonly #known = new Map<string, ReadonlySet<string>>();
+  readonly cycles: ParentCycles;
+
+  constructor(ledger: Ledger, child: JobRecord) {
+    this.#ledger = ledger;
+    this.cycles = new ParentCycles(ledger, child, (name) => this.of(name));
+  }
+
+  of(name: string): ReadonlySet<string> {
+    const known = this.#known.get(name);
+    if (known !== undefined) return known;
+    // The set grows while it is iterated, so this visits all ancestors.
+    const found = new Set([name]);
+    for (const one of found) {
+      if (found.size > limits.ancestorsCompared) break;
+      const job = this.#ledger.job(one);
+      if (job !== undefined) for (const parent of parentsOf(job)) found.add(parent);
+    }
+    this.#known.set(name, found);
+    return found;
+  }
+
+  /**
+   * Whether two parent runs can trigger a job together. If the parents have a common ancestor, the same run of that
+   * ancestor must have led to both. Otherwise, both must belong to the same cycle of their schedules. A parent that was
+   * started manually matches any run.
+   */
+  belongTogether(one: ParentEnd, other: ParentEnd): boolean {
+    const [shared, sharedByOther] = [this.#shared(one, other.job), this.#shared(other, one.job)];
+    if (shared.length === 0 || sharedByOther.length === 0) return this.cycles.belongTogether(one, other);
+    const hasCommon = shared.some(({ group }) => sharedByOther.some((origin) => origin.group === group));
+    return hasCommon && hasCompatibleOrigins({ ...one, origins: shared }, { ...other, origins: sharedByOther });
+  }
+
+  /** Whether this parent's run originates from a job that is also an ancestor of another parent. */
+  isShared({ jobs }: AfterRule, end: Pick<ParentEnd, 'job' | 'origins'>): boolean {
+    return jobs.some((other) => other !== end.job && this.#shared(end, other).length > 0);
+  }
+
+  #shared({ origins }: Pick<ParentEnd, 'origins'>, other: string): readonly LaunchRef[] {
+    return origins.filter(({ job }) => this.of(other).has(job));
+  }
+}
+
+/**
+ * Called when a parent has finished. Returns the parent runs that trigger the child now, in the order of the child's
+ * parents, or null if it isn't triggered yet.
+ */
+export function takeParentEnds(
+  ledger: Ledger,
+  child: JobRecord,
+  end: ParentEnd,
+  out: Change[],
+): readonly ParentEnd[] | null {
+  const { after } = child;
+  if (after === null || !awaitsAll(child)) return takeCurrentEnds(ledger, child, end, out);
+  const repetition = findRepetition(ledger, end.origins);
+  if (repetition === null) {
+    const others = child.parentEnds.filter((one) => isOfRepeatedNight(ledger, after, one, end.endedAtMs));
+    return takeEndsWithout(ledger, child, others, end, out);
+  }
+  // If the parents have a common ancestor, its runs determine which results belong together.
+  return new Ancestry(ledger, child).isShared(after, end)
+    ? takeCurrentEnds(ledger, child, end, out)
+    : takeRepeatedEnds(ledger, { ...child, after }, end, repetition, out);
+}
+
+/** Handles `end` as if the results in `others` were not stored, but keeps them for later runs. */
+function takeEndsWithout(
+  ledger: Ledger,
+  child: JobRecord,
+  others: readonly ParentEnd[],
+  end: ParentEnd,
+  out: Change[],
+): readonly ParentEnd[] | null {
+  if (others.length === 0) return takeCurrentEnds(ledger, child, end, out);
+  const parentEnds = child.parentEnds.filter((one) => !others.includes(one));
+  const follows = takeCurrentEnds(ledger, ledger.putJob({ ...child, parentEnds }), end, out);
+  const changed = ledger.job(child.name) ?? child;
+  ledger.putJob({ ...changed, parentEnds: [...others, ...changed.parentEnds].slice(-limits.parentEndsPerJob) });
+  return follows;
+}
+
+/** The step of a rerun that has started a run, directly or through other jobs. */
+interface Repetition {
+  readonly rerun: Rerun;
+  readonly step: PlannedStep;
+  readonly startedAtMs: WallMs;
+}
+
+/** Returns null if no rerun has started the run with these origins. */
+function findRepetition({ reruns }: Ledger, origins: readonly LaunchRef[]): Repetition | null {
+  for (const { group } of origins) {
+    const startedAtMs = wallMsOf(wallNs(group));
+    for (const rerun of reruns.all('rerun')) {
+      if (startedAtMs < rerun.startedAtMs || (rerun.endedAtMs !== null && startedAtMs > rerun.endedAtMs)) continue;
+      const step = reruns.stepOfRun(rerun, group);
+      if (step !== undefined) return { rerun, step: step.planned, startedAtMs };
+    }
+  }
+  return null;
+}
+
+/**
+ * Whether an unfinished rerun has produced this result, and it is too old to be combined with results of the time
+ * `atMs`. It then waits for other results of the same rerun, and regular runs of the parents don't affect it.
+ */
+const isOfRepeatedNight = (ledger: Ledger, after: AfterRule, end: ParentEnd, atMs: WallMs): boolean =>
+  end.endedAtMs < atMs - getParentWaitMs(after) && findRepetition(ledger, end.origins)?.rerun.endedAtMs === null;
+
+/** The time at which the run that led to this result was originally due. */
+function originallyDueMs(ledger: Ledger, { origins }: ParentEnd): WallMs {
+  const dueMs = origins.map(({ job, group }) => {
+    let foundMs = wallMsOf(wallNs(group));
+    ledger.visitExecutions(job, (record) => {
+      if (record.group === group) foundMs = record.scheduledAtMs;
+      return record.group !== group;
+    });
+    return foundMs;
+  });
+  return wallMs(Math.min(...dueMs));
+}
+
+/**
+ * Called when a parent has finished that was started by a rerun. A rerun can repeat several nights, and results of
+ * different nights must not trigger the child together. So the result is treated as if the run had started on time, and
+ * is only combined with results that are at most `within` older or newer.
+ */
+function takeRepeatedEnds(
+  ledger: Ledger,
+  child: JobRecord & { readonly after: AfterRule },
+  ended: ParentEnd,
+  { rerun, step, startedAtMs }: Repetition,
+  out: Change[],
+): readonly ParentEnd[] | null {
+  const end = { ...ended, endedAtMs: wallMs(ended.endedAtMs - startedAtMs + step.scheduledAtMs) };
+  const waitMs = getParentWaitMs(child.after);
+  const isSameNight = (atMs: WallMs): boolean => Math.abs(atMs - end.endedAtMs) <= waitMs;
+  const others = child.parentEnds.filter(({ endedAtMs }) => !isSameNight(endedAtMs));
+  const ancestors = new Ancestry(ledger, child).of(child.name);
+  let hasOthers = false;
+  ledger.overlay.table('rerunSteps').visit(stepsPrefix(rerun), (_, { planned: { job, scheduledAtMs } }) => {
+    hasOthers = job !== step.job && ancestors.has(job) && isSameNight(scheduledAtMs);
+    return !hasOthers;
+  });
+  // Without results of the other parents, the child would seem to wait for them, although they don't run again.
+  if (others.length === child.parentEnds.length && !hasOthers && !isSameNight(ended.endedAtMs)) return null;
+  return takeEndsWithout(ledger, child, others, end, out);
+}
+
+/**
+ * If the child waits for all its parents, the result of this one is stored until the others have finished. Each result
+ * is used for one run only.
+ */
+function takeCurrentEnds(ledger: Ledger, child: JobRecord, end: ParentEnd, out: Change[]): readonly ParentEnd[] | null {
+  const { after } = child;
+  if (!followsStatus(child, end.status)) return null;
+  if (after === null) return [end];
+  if (!awaitsAll(child)) return [end];
+  const waiting = child.parentEnds.filter(({ endedAtMs }) => endedAtMs >= end.endedAtMs - getParentWaitMs(after));
+  const ancestry = new Ancestry(ledger, { ...child, parentEnds: waiting });
+  // Only the latest run of each parent is stored. If parents have a common ancestor, this applies separately to each
+  // run of that ancestor.
+  const isReplaced = (one: ParentEnd, by: ParentEnd): boolean => {
+    const areShared = ancestry.isShared(after, one) && ancestry.isShared(after, by);
+    if (one.job !== by.job) return !areShared && ancestry.cycles.isOutdated(one, by);
+    return areShared ? hasCompatibleOrigins(one, by) : !ancestry.cycles.isNeeded(one, by);
+  };
+  const set = completeSet(after, end, waiting, ancestry);
+  if (set !== null) {
+    // An earlier result of the same parent may have waited for a run that was lost.
+    const isOver = (one: ParentEnd): boolean =>
+      set.some((used) => used.job === one.job && used.group > one.group && isReplaced(one, used));
+    const hasRules = ledger.hasRules(release06Level);
+    const parentEnds = waiting.filter((one) => !set.includes(one) && !(hasRules && isOver(one)));
+    ancestry.cycles.triggered(set);
+    ledger.putJob({ ...child, parentEnds });
+    return set;
+  }
+  const parentEnds = [...waiting.filter((one) => !isReplaced(one, end)), end].slice(-limits.parentEndsPerJob);
+  ledger.putJob({ ...child, parentEnds });
+  out.push({ type: 'parentEnded', job: child.name, parent: end.job, group: end.group, status: end.status });
+  return null;
+}
+
+/** Returns this parent run and the latest matching run of each other parent. Null if a parent has no matching run. */
+function completeSet(
+  { jobs }: AfterRule,
+  end: ParentEnd,
+  waiting: readonly ParentEnd[],
+  ancestry: Ancestry,
+): readonly ParentEnd[] | null {
+  const [first, ...others] = jobs.filter((job) => job !== end.job);
+  const latestOf = (job: string | undefined): ParentEnd[] => waiting.filter((one) => one.job === job).reverse();
+  if (others.some((job) => latestOf(job).length === 0)) return null;
+  // A manually started parent matches any run of an ancestor. The other parents still have to match each other.
+  for (const candidate of latestOf(first)) {
+    const set = [end];
+    for (const options of [[candidate], ...others.map(latestOf)]) {
+      const fitting = options.find((one) => set.every((chosen) => ancestry.belongTogether(chosen, one)));
+      if (fitting !== undefined) set.push(fitting);
+    }
+    if (set.length === jobs.length) return set.sort((a, b) => jobs.indexOf(a.job) - jobs.indexOf(b.job));
+  }
+  return null;
+}
+
+/**
+ * Called when a run begins. The results of earlier runs of the same job then no longer trigger its children. This
+ * doesn't apply to results that belong to an earlier run of a common ancestor, because the other parents may still be
+ * processing that run. A rerun of an earlier night doesn't affect the results of later nights, and regular runs don't
+ * affect the results of a rerun.
+ */
+export function dropEarlierEnds(ledger: Ledger, { name, dependentJobs }: JobRecord, launch: OpenLaunch): void {
+  if (dependentJobs === null || ledger.followers === 0) return;
+  const begun = { job: name, origins: originsOf(launch) };
+  for (const childName of new Set(dependentJobs)) {
+    const child = ledger.job(childName);
+    if (child === undefined || child.after === null || !child.parentEnds.some(({ job }) => job === name)) continue;
+    const { after } = child;
+    const ancestry = new Ancestry(ledger, child);
+    const isApart = ancestry.isShared(after, begun);
+    // When a rerun starts a run, its step doesn't refer to this run yet. Release 0.4 doesn't store `startedBy`.
+    const isStep = launch.rerun !== undefined && (launch.startedBy?.how ?? 'rerun') === 'rerun';
+    const repeated = isStep ? launch : findRepetition(ledger, begun.origins)?.step;
+    const isOfOtherNight = (end: ParentEnd): boolean =>
+      repeated === undefined
+        ? isOfRepeatedNight(ledger, after, end, launch.scheduledAtMs)
+        : originallyDueMs(ledger, end) > repeated.scheduledAtMs ||
+          isOfRepeatedNight(ledger, after, end, repeated.scheduledAtMs);
+    const isKept = (end: ParentEnd): boolean =>
+      (isApart && ancestry.isShared(after, end)) || isOfOtherNight(end) || ancestry.cycles.isNeeded(end, begun);
+    const parentEnds = child.parentEnds.filter((end) => end.job !== name || isKept(end));
+    ledger.putJob({ ...child, parentEnds });
+  }
+}
+
+/**
+ * Called when a job is created or changed. Returns the finished parent runs that can still trigger the job. There are
+ * none if the job is new or if its parents were changed, because earlier parent runs must not trigger it.
+ */
+export const retainParentEnds = (after: AfterRule | null, stored: JobRecord | undefined): readonly ParentEnd[] => {
+  const before = stored?.after ?? null;
+  if (stored === undefined || after === null || before === null) return [];
+  const isSame = after.when === before.when && after.on === before.on && `${after.jobs}` === `${before.jobs}`;
+  return isSame ? stored.parentEnds : [];
+};

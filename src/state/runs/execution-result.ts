@@ -1,0 +1,86 @@
+import {
+  bytes,
+  count,
+  later,
+  listOf,
+  record,
+  type Static,
+  type StaticFields,
+  sortedStringMap,
+  text,
+} from '../../encoding/shapes.ts';
+import { oldestLevel, release06Level } from '../machine/command-levels.ts';
+
+/** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
+export const measurements = record({
+  /** Processor time of all processes in ms. */
+  cpuMs: later(count()),
+  /** Highest memory usage of all processes together, in bytes. */
+  memoryBytes: later(count()),
+  /** For an HTTP job: the start lines and headers of request and response, and the length of the response body. */
+  exchange: later(text()),
+  responseBytes: later(count()),
+});
+export type Measurements = Static<typeof measurements>;
+
+/** The Kubernetes pod in which a job has run. */
+const podFacts = record({
+  namespace: text(),
+  /** Empty if no pod was created. */
+  name: text(),
+  /** The Kubernetes node. Empty if the pod was never assigned to one. */
+  node: text(),
+  /** What Kubernetes has reported about the pod, such as `Pulled: Successfully pulled image`. */
+  events: listOf(text()),
+});
+export type PodFacts = Static<typeof podFacts>;
+
+/**
+ * The optional part of an execution's result. The journal of the node, the messages to the leader, the log and the
+ * execution's record all contain these fields, and derive their encodings from this list. Fields are identified by
+ * their positions, so new ones must be added at the end.
+ */
+export const resultDetails = {
+  /** Values that are passed to the jobs that follow this one. */
+  values: later(sortedStringMap),
+  /**
+   * When the parts of the output were written. See `marksOf`. Absent if everything was written at the start, or if the
+   * node runs an older release.
+   */
+  outputTimes: later(bytes),
+  /** Number of line breaks in the dropped output. Absent if none was dropped, or if its node didn't count them. */
+  droppedLines: later(count()),
+  measured: later(measurements),
+  pod: later(podFacts),
+};
+export type ResultDetails = StaticFields<typeof resultDetails>;
+
+/** The command level that servers need to read each field. */
+const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
+  values: oldestLevel,
+  outputTimes: oldestLevel,
+  droppedLines: oldestLevel,
+  measured: oldestLevel,
+  pod: release06Level,
+};
+const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
+
+/** Returns the details in `result` that are set, without its other fields. */
+export function detailsOf(
+  result: { readonly [Name in keyof ResultDetails]: ResultDetails[Name] | undefined },
+): ResultDetails {
+  const details: { -readonly [Name in keyof ResultDetails]?: unknown } = {};
+  for (const name of names) if (result[name] !== undefined) details[name] = result[name];
+  return details as ResultDetails;
+}
+
+/** Returns the command level that servers need to read the details in `result`. */
+export const levelOfDetails = (result: ResultDetails): number =>
+  names.reduce((level, name) => (result[name] === undefined ? level : Math.max(level, levels[name])), oldestLevel);
+
+/** Removes the details that servers with this command level can't read. */
+export function readableBy<Result extends ResultDetails>(level: number, result: Result): Result {
+  if (levelOfDetails(result) <= level) return result;
+  const tooNew: readonly string[] = names.filter((name) => levels[name] > level);
+  return Object.fromEntries(Object.entries(result).filter(([name]) => !tooNew.includes(name))) as Result;
+}

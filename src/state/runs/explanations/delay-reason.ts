@@ -1,0 +1,149 @@
+import { limits } from '../../../common/limits.ts';
+import { type JobName, jobName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
+import type {
+  AfterRule,
+  ExecutionRecord,
+  JobDefinition,
+  JobRecord,
+  LaunchNote,
+  UnplacedWork,
+} from '../../jobs/records.ts';
+import type { LocalTimes } from '../../schedules/local-time.ts';
+import { parentsOf } from '../chains/after.ts';
+import { isPausedReason } from '../note-reasons.ts';
+import { isFailedResult, lastAttempts, type RunResult, resultOfNote } from '../run-results.ts';
+import { groupRuns } from '../runs.ts';
+import { describeNextAttempt, nextAttemptOf } from './next-attempt.ts';
+import { endWords } from './repetition.ts';
+import { describeSkip } from './skip-reasons.ts';
+
+/** The latest run of a job at a certain time. */
+export interface LastRun {
+  readonly job: string;
+  /** Null if the run hadn't ended, or if no run is stored. */
+  readonly result: RunResult | null;
+  /** When the run ended, or started if it hadn't ended. Null if no run is stored. */
+  readonly atMs: WallMs | null;
+  readonly run: ExecutionRecord | null;
+  /** Whether the run was recorded as lost, and its success was only reported later. No other job starts after it. */
+  readonly isCorrected: boolean;
+  /** The retry of a failed attempt that is still to come. */
+  readonly retry: UnplacedWork | null;
+}
+
+interface RunReads {
+  /** Returns the stored executions of a job, oldest first. */
+  executions(job: JobName): readonly ExecutionRecord[];
+  waitingWork(name: JobName): readonly UnplacedWork[];
+}
+
+/** Returns the latest run of a job that had started by the given time. */
+export function findLastRun(reads: RunReads, job: string, atMs: WallMs): LastRun {
+  const name = jobName(job);
+  const runs = groupRuns(reads.executions(name));
+  const last = runs.findLast(({ executions }) => executions.some((one) => wallMsOf(one.startedAtNs) <= atMs));
+  const run = last?.executions.at(-1);
+  const open = { job, result: null, isCorrected: false, retry: null };
+  if (last === undefined || run === undefined) return { ...open, atMs: null, run: null };
+  const { result, executions } = last;
+  const endMs = wallMs(Math.max(...executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs))));
+  const retry = result === 'succeeded' ? undefined : reads.waitingWork(name).find(({ group }) => group === last.group);
+  if (result === null || retry !== undefined || endMs > atMs + limits.lateStartThresholdMs)
+    return { ...open, atMs: wallMsOf(run.startedAtNs), run, retry: retry ?? null };
+  const isCorrected = result === 'succeeded' && lastAttempts(executions).some(({ late }) => late !== null);
+  return { job, result, atMs: endMs, run, isCorrected, retry: null };
+}
+
+/** Describes the end of a run, such as `import failed at 02:14`. */
+export const describeEnd = (job: string, result: RunResult, time: string): string =>
+  `${job} ${endWords[result]} at ${time}`;
+
+/** Whether a job starts after a parent run that ended in this way. */
+export function startsAfter(on: AfterRule['on'], result: RunResult): boolean {
+  if (on === 'end') return true;
+  return on === 'success' ? result === 'succeeded' : isFailedResult(result);
+}
+
+export interface DelayReads extends RunReads {
+  job(name: JobName): JobRecord | undefined;
+  /** Returns the missed and skipped runs of a job, oldest first. */
+  notes(name: JobName): readonly LaunchNote[];
+}
+
+interface DelayPeriod {
+  readonly sinceMs: number;
+  /** The end of the period. */
+  readonly nowMs: WallMs;
+  readonly times: LocalTimes;
+  /** Whether the period has ended in the past, so that the reason must be in the past tense. */
+  readonly isOver?: boolean;
+}
+
+/** Maximum number of parent jobs that are followed to find the reason. */
+const MAX_CHAIN = 32;
+
+/**
+ * Returns why a job has not succeeded in a period, such as `import failed at 02:14`. Returns an empty text if no reason
+ * is known.
+ */
+export function findDelayReason(reads: DelayReads, name: JobName, period: DelayPeriod): string {
+  return delayOf(reads, { name, subject: 'it', needs: 'success', isParent: false }, period, MAX_CHAIN);
+}
+
+type Follower = Pick<JobDefinition, 'after' | 'parentJob'>;
+
+interface DelayedJob {
+  readonly name: JobName;
+  readonly subject: string;
+  /** How a run of the job must end. */
+  readonly needs: AfterRule['on'];
+  /** Whether the reason is needed because another job has not started after this one. */
+  readonly isParent: boolean;
+}
+
+function delayOf(reads: DelayReads, delayed: DelayedJob, period: DelayPeriod, maxParents: number): string {
+  const { name, subject, needs, isParent } = delayed;
+  const { sinceMs, nowMs, times, isOver = false } = period;
+  const is = isOver ? 'was' : 'is';
+  const job = reads.job(name);
+  if (job === undefined) return `${subject} no longer exists`;
+  const { run, result, atMs, isCorrected, retry } = findLastRun(reads, name, nowMs);
+  const next = retry === null ? null : nextAttemptOf(retry, job, nowMs);
+  if (next !== null) return `${subject} ${describeNextAttempt(next, (dueMs) => times.at(dueMs))}`;
+  if (run !== null && result === null) return `${subject} ${is} still running`;
+  const endMs = atMs ?? 0;
+  const notes = reads.notes(name).filter(({ fromMs, toMs }) => toMs >= sinceMs && fromMs <= nowMs && toMs > endMs);
+  const describeNote = (note: LaunchNote): string => {
+    const { text } = describeSkip(note.reason, { times, nowMs, pauses: [] });
+    return `${subject} was ${resultOfNote(note)} at ${times.at(Math.min(note.toMs, nowMs))}: ${text}`;
+  };
+  const note = notes.findLast(({ reason }) => !isPausedReason(reason));
+  if (note !== undefined) return describeNote(note);
+  if (result !== null && endMs >= sinceMs) {
+    const time = times.at(endMs);
+    if (!startsAfter(needs, result)) return describeEnd(subject, result, time);
+    return isParent && isCorrected ? `${subject} was lost at ${time}, and its success was only reported later` : '';
+  }
+  // A pause is only the reason if the job hasn't failed before it.
+  const paused = notes.at(-1);
+  if (paused !== undefined) return describeNote(paused);
+  if (job.disabled) return `${subject} ${is} disabled`;
+  if (reads.waitingWork(name).length > 0) return `${subject} ${is} still waiting to start`;
+  return maxParents === 0 ? '' : delayOfParents(reads, job, period, maxParents - 1);
+}
+
+function delayOfParents(reads: DelayReads, job: Follower, period: DelayPeriod, maxParents: number): string {
+  for (const parent of parentsOf(job)) {
+    const next = { name: jobName(parent), subject: parent, needs: job.after?.on ?? 'success', isParent: true };
+    const reason = delayOf(reads, next, period, maxParents);
+    if (reason !== '') return reason;
+  }
+  return '';
+}
+
+/**
+ * Returns why the parents of a job have not triggered it in a period, such as `import failed at 02:14`. If a parent has
+ * not run because of its own parents, returns their reason. Returns an empty text if no reason is known.
+ */
+export const findParentDelay = (reads: DelayReads, job: Follower, period: DelayPeriod): string =>
+  delayOfParents(reads, job, period, MAX_CHAIN);

@@ -1,0 +1,39 @@
+import { type Stamp, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
+import { startNs } from '../../machine/reads.ts';
+import type { RunResult } from '../run-results.ts';
+import { describeTrigger, isRepetition, type StoredRun } from '../runs.ts';
+
+/**
+ * Returns the latest run that has repeated the run for a due time. Null if there is none. `runs` are all runs of the job,
+ * oldest first. With `after`, only later runs than that one are considered.
+ */
+export const findRepetition = (runs: readonly StoredRun[], dueMs: WallMs, after: Stamp | null): StoredRun | null =>
+  runs.findLast((run) => run.dueMs === dueMs && (after === null || run.group > after) && isRepetition(run)) ?? null;
+
+/** Returns when a run ended or, if it is still running, when it started. */
+export function endOrStartOf({ result, executions }: Pick<StoredRun, 'result' | 'executions'>): WallMs {
+  const times = executions.map((one) => wallMsOf(result === null ? startNs(one) : one.finishedAtNs));
+  return wallMs(Math.max(0, ...times));
+}
+
+/** Describes a run that has repeated another one, such as `rerun of 02:00 by ben succeeded at 07:12`. */
+export function describeRepetition(run: StoredRun, timeOf: (atMs: WallMs) => string): string {
+  const ended = run.result === null ? 'has been running since' : `${endWords[run.result]} at`;
+  return `${subjectOf(describeTrigger(run, timeOf))} ${ended} ${timeOf(endOrStartOf(run))}`;
+}
+
+/** Completes a text such as `after the pause`, so that a sentence can begin with it. */
+function subjectOf(trigger: string): string {
+  if (/^(?:rerun|backfill)\b/.test(trigger)) return trigger;
+  return trigger === 'manually' ? 'manual run' : `run ${trigger}`;
+}
+
+/** How a run ended, in the past tense. */
+export const endWords: Readonly<Record<RunResult, string>> = {
+  succeeded: 'succeeded',
+  failed: 'failed',
+  partially_failed: 'failed on some nodes',
+  lost: 'was lost',
+  stopped: 'was stopped',
+  replaced: 'was replaced',
+};

@@ -1,0 +1,182 @@
+import { limits } from '../../../common/limits.ts';
+import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
+import type { ExecutionRecord, LaunchNote } from '../../jobs/records.ts';
+import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
+import { latenessNs } from '../../machine/reads.ts';
+
+/** A histogram of durations. */
+export interface Spread {
+  readonly count: number;
+  readonly sumMs: number;
+  readonly maxMs: number;
+  /** Number of durations per bucket. The upper bounds are in `spreadBoundsMs`; the last bucket has no upper bound. */
+  readonly histogram: readonly number[];
+}
+
+/** Upper bounds of the histogram buckets in ms. They must never change, because stored histograms depend on them. */
+export const spreadBoundsMs = [
+  5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000, 60_000, 300_000, 900_000, 3_600_000,
+] as const;
+
+/** Statistics of all jobs, or of a single job, in one minute. */
+export interface MinuteStats {
+  /** The minute as Unix time, divided by 60. */
+  readonly minute: number;
+  /** Number of runs that finished in this minute. */
+  readonly launches: number;
+  /** Number of executions whose end was recorded in this minute. Each attempt counts. */
+  readonly succeeded: number;
+  readonly failed: number;
+  readonly lost: number;
+  /**
+   * Number of due times that were skipped or missed. Due times that were recorded together all count in the minute of
+   * the last one.
+   */
+  readonly skipped: number;
+  readonly missed: number;
+  /** Delay between due time and start, for the first attempts of scheduled runs. */
+  readonly lateness: Spread;
+  /** Duration of executions, except for those whose end is unknown. */
+  readonly duration: Spread;
+}
+
+/** Statistics of one job in one minute. Only minutes with activity are stored. */
+export interface JobMinute {
+  /** Sequence number of this minute among all minutes in which the job was active. */
+  readonly ordinal: number;
+  readonly stats: MinuteStats;
+}
+
+const noSpread: Spread = { count: 0, sumMs: 0, maxMs: 0, histogram: Array.from({ length: 17 }, () => 0) };
+
+export const emptyMinute = (minute: number): MinuteStats => ({
+  minute,
+  launches: 0,
+  succeeded: 0,
+  failed: 0,
+  lost: 0,
+  skipped: 0,
+  missed: 0,
+  lateness: noSpread,
+  duration: noSpread,
+});
+
+export const minuteOf = (atMs: WallMs): number => Math.floor(atMs / 60_000);
+
+/**
+ * Key of the statistics of all jobs in one minute. These records form a ring buffer: each is overwritten after a week.
+ */
+export const minuteKey = (minute: number): string => String(minute % limits.statMinutes).padStart(5, '0');
+
+/** Key of the job's latest active minute. */
+const latestKey = (job: JobName): string => `${job}\0latest`;
+/** Key of an earlier active minute of the job. These records form a ring buffer as well. */
+const earlierKey = (job: JobName, ordinal: number): string => `${job}\0${ordinal % (limits.statMinutesPerJob - 1)}`;
+
+/**
+ * Updates the statistics while commands are applied. All servers must compute the same values, so all times are taken
+ * from the commands, and all values are integers.
+ */
+export class StatsLedger {
+  readonly #minutes: OverlayTable<MinuteStats>;
+  readonly #jobMinutes: OverlayTable<JobMinute>;
+
+  constructor(overlay: Overlay) {
+    this.#minutes = overlay.table('minutes');
+    this.#jobMinutes = overlay.table('jobMinutes');
+  }
+
+  launchEnded(job: JobName, nowNs: WallNs): void {
+    this.#add(job, { ...emptyMinute(minuteOf(wallMsOf(nowNs))), launches: 1 });
+  }
+
+  noted({ job, kind, toMs, count }: LaunchNote): void {
+    this.#add(job, { ...emptyMinute(minuteOf(toMs)), [kind]: count });
+  }
+
+  /** `nowNs`: when the end of the execution was recorded. */
+  ended(record: ExecutionRecord, nowNs: WallNs): void {
+    const { outcome } = record;
+    if (outcome === 'running') return;
+    const key = outcome === 'success' ? 'succeeded' : outcome;
+    const isTimed = record.cause === 'schedule' && record.attempt === 1;
+    this.#add(record.job, {
+      ...emptyMinute(minuteOf(wallMsOf(nowNs))),
+      [key]: 1,
+      lateness: isTimed ? spreadOf(latenessNs(record)) : noSpread,
+      duration: outcome === 'lost' ? noSpread : spreadOf(record.finishedAtNs - record.startedAtNs),
+    });
+  }
+
+  /** Deletes the statistics of a single job. The statistics of all jobs together still include its runs. */
+  forget(job: JobName): void {
+    const keys: string[] = [];
+    this.#jobMinutes.visit(`${job}\0`, (key) => keys.push(key) > 0);
+    for (const key of keys) this.#jobMinutes.delete(key);
+  }
+
+  #add(job: JobName, added: MinuteStats): void {
+    const { minute } = added;
+    const all = this.#minutes.get(minuteKey(minute));
+    this.#minutes.put(minuteKey(minute), all?.minute === minute ? addStats(all, added) : added);
+    const latest = this.#jobMinutes.get(latestKey(job));
+    if (latest?.stats.minute === minute) {
+      this.#jobMinutes.put(latestKey(job), { ordinal: latest.ordinal, stats: addStats(latest.stats, added) });
+      return;
+    }
+    if (latest !== undefined) this.#jobMinutes.put(earlierKey(job, latest.ordinal), latest);
+    const ordinal = latest === undefined ? 0 : latest.ordinal + 1;
+    this.#jobMinutes.put(latestKey(job), { ordinal, stats: added });
+  }
+}
+
+/** Describes a single duration. If it is negative, because its start and end come from different clocks, it counts as 0. */
+function spreadOf(ns: bigint): Spread {
+  const ms = ns > 0n ? Number(ns / 1_000_000n) : 0;
+  const found = spreadBoundsMs.findIndex((bound) => ms <= bound);
+  const histogram = noSpread.histogram.with(found < 0 ? spreadBoundsMs.length : found, 1);
+  return { count: 1, sumMs: ms, maxMs: ms, histogram };
+}
+
+export function addStats(a: MinuteStats, b: MinuteStats): MinuteStats {
+  return {
+    minute: a.minute,
+    launches: a.launches + b.launches,
+    succeeded: a.succeeded + b.succeeded,
+    failed: a.failed + b.failed,
+    lost: a.lost + b.lost,
+    skipped: a.skipped + b.skipped,
+    missed: a.missed + b.missed,
+    lateness: addSpread(a.lateness, b.lateness),
+    duration: addSpread(a.duration, b.duration),
+  };
+}
+
+const addSpread = (a: Spread, b: Spread): Spread =>
+  b.count === 0
+    ? a
+    : {
+        count: a.count + b.count,
+        sumMs: a.sumMs + b.sumMs,
+        maxMs: Math.max(a.maxMs, b.maxMs),
+        histogram: a.histogram.map((times, at) => times + (b.histogram[at] ?? 0)),
+      };
+
+/** Returns how many durations in a histogram are longer than the given bound. */
+export function countAbove({ count, histogram }: Spread, boundMs: (typeof spreadBoundsMs)[number]): number {
+  const within = histogram.slice(0, spreadBoundsMs.indexOf(boundMs) + 1);
+  return count - within.reduce((sum, times) => sum + times, 0);
+}
+
+/**
+ * Returns a percentile of the durations in ms. `permille` is 990 for the 99th percentile. The result is the upper bound
+ * of a histogram bucket, or the longest duration if that is lower.
+ */
+export function permilleMs({ count, maxMs, histogram }: Spread, permille: number): number {
+  let left = Math.ceil((count * permille) / 1000);
+  for (const [at, bound] of spreadBoundsMs.entries()) {
+    left -= histogram[at] ?? 0;
+    if (left <= 0) return Math.min(bound, maxMs);
+  }
+  return maxMs;
+}

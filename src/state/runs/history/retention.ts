@@ -1,0 +1,113 @@
+import { limits } from '../../../common/limits.ts';
+import { type JobName, type WallMs, type WallNs, wallMs, wallNs, wallNsOf } from '../../../common/units.ts';
+import { goDurationMs } from '../../../encoding/go-text.ts';
+import type { ExecutionRecord, JobRecord } from '../../jobs/records.ts';
+import type { Prune } from '../../machine/command-fields.ts';
+import { type CommandResult, DONE } from '../../machine/command-results.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+
+type Kept = Pick<JobRecord, 'executionsKept' | 'executionsRunning' | 'retention'>;
+
+/** Returns how long a job's executions are retained, in ms. Null if their age doesn't matter. */
+export function retentionAgeMs({ retention }: Pick<JobRecord, 'retention'>): number | null {
+  return retention === null || retention.age === null ? null : goDurationMs(retention.age);
+}
+
+/**
+ * Returns how many finished executions exceed the job's limit. Running executions count towards the limit but are never
+ * deleted.
+ */
+function countSurplusExecutions(kept: Kept): number {
+  const { executionsKept, executionsRunning } = kept;
+  return Math.max(0, Math.min(executionsKept - maxExecutions(kept), executionsKept - executionsRunning));
+}
+
+const maxExecutions = ({ retention }: Pick<Kept, 'retention'>): number => retention?.count ?? limits.executionsPerJob;
+
+/**
+ * Whether so many executions exceed the job's limit that they should be deleted. They are deleted in groups of a tenth of
+ * the limit, because finding the oldest one takes a tenth of the time for applying a launch and its end.
+ */
+export const hasSurplusExecutions = (kept: Kept): boolean =>
+  countSurplusExecutions(kept) >= Math.max(1, maxExecutions(kept) / 10);
+
+/**
+ * Deletes surplus executions and their outputs, oldest first, and returns their number. One command deletes a limited
+ * number; `prune` deletes the rest.
+ */
+export function dropSurplus(ledger: Ledger, name: JobName, kept: Kept): number {
+  return dropEnded(ledger, name, {
+    surplus: countSurplusExecutions(kept),
+    endedBefore: null,
+    nowNs: wallNs(0n),
+    most: limits.executionsPerPrune,
+  });
+}
+
+/** Deletes surplus executions, and those that are too old by the clock of the leader. */
+export function applyPrune(ledger: Ledger, { items }: Prune): CommandResult {
+  let most: number = limits.executionsPerPrune;
+  for (const { job: name, endedBeforeMs } of items) {
+    const job = ledger.job(name);
+    if (job === undefined || most === 0) continue;
+    const endedBefore = endedBeforeMs === null ? null : wallNsOf(endedBeforeMs);
+    const nowNs = wallNsOf(wallMs((endedBeforeMs ?? 0) + (retentionAgeMs(job) ?? 0)));
+    const dropped = dropEnded(ledger, name, { surplus: countSurplusExecutions(job), endedBefore, nowNs, most });
+    most -= dropped;
+    if (dropped > 0) ledger.putJob({ ...job, executionsKept: job.executionsKept - dropped });
+  }
+  return DONE;
+}
+
+interface Dropping {
+  readonly surplus: number;
+  /** Executions that ended before this time are deleted. Null if age doesn't matter. */
+  readonly endedBefore: WallNs | null;
+  /** The time by the clock of the leader. */
+  readonly nowNs: WallNs;
+  readonly most: number;
+}
+
+/**
+ * Whether the execution started after `before`. Executions are sorted by start time, so all following ones then ended
+ * after `before`, too. An execution that started while the clock was ahead doesn't count.
+ */
+const beganSince = ({ stamp, startedAtNs }: ExecutionRecord, before: WallNs, nowNs: WallNs): boolean =>
+  stamp >= before && startedAtNs >= before && startedAtNs <= nowNs;
+
+function dropEnded(ledger: Ledger, name: JobName, dropping: Dropping): number {
+  const { surplus, endedBefore, nowNs, most } = dropping;
+  // If age doesn't matter, no execution after the last surplus one has to be read.
+  const limit = endedBefore === null ? Math.min(surplus, most) : most;
+  if (limit === 0) return 0;
+  const going: ExecutionRecord[] = [];
+  ledger.visitExecutions(name, (record) => {
+    const isSurplus = going.length < surplus;
+    if (!isSurplus && (endedBefore === null || beganSince(record, endedBefore, nowNs))) return false;
+    if (record.outcome === 'running') return true;
+    if (isSurplus || (endedBefore !== null && record.finishedAtNs < endedBefore)) going.push(record);
+    return going.length < limit;
+  });
+  for (const record of going) ledger.deleteExecution(record);
+  return going.length;
+}
+
+/**
+ * Returns when the first of the job's finished executions ended, or null if there is none. Stops at the first execution
+ * that started after `beforeMs`.
+ */
+export function earliestEnd(
+  visit: (each: (record: ExecutionRecord) => boolean) => void,
+  beforeMs: WallMs,
+  nowMs: WallMs,
+): WallNs | null {
+  const before = wallNsOf(beforeMs);
+  let earliest: WallNs | null = null;
+  visit((record) => {
+    const { outcome, finishedAtNs } = record;
+    if (outcome === 'running') return true;
+    if (earliest === null || finishedAtNs < earliest) earliest = finishedAtNs;
+    return earliest >= before && !beganSince(record, before, wallNsOf(nowMs));
+  });
+  return earliest;
+}

@@ -1,0 +1,172 @@
+import { limits } from '../../common/limits.ts';
+import { compareInstants, instantOfMs, type JobName, type WallMs, wallMs } from '../../common/units.ts';
+import { goDurationMs } from '../../encoding/go-text.ts';
+import { changedJob } from '../jobs/job-fields.ts';
+import { resolveParams, unattendedError } from '../jobs/params.ts';
+import {
+  type Cause,
+  isPausedByFailures,
+  type JobRecord,
+  type LaunchNote,
+  type OpenLaunch,
+  type RetryPolicy,
+  type RunInput,
+  type StartedBy,
+  type UnplacedWork,
+  type WaitCause,
+} from '../jobs/records.ts';
+import type { Change, PlacementWish, RetryPauses } from '../machine/changes.ts';
+import { release06Level } from '../machine/command-levels.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { neededTags, parseTags, UNLIMITED } from '../nodes/targets.ts';
+import type { PoolRecord } from '../pools/pools.ts';
+import type { DueTimes } from './history/outcome-ranges.ts';
+import { pausedReason } from './note-reasons.ts';
+
+export const disabledReason = 'job is disabled';
+export const notStartedReason = 'job is not due to start yet';
+export const expiredReason = 'job is expired';
+export const overlapReason = 'concurrent execution (forbid)';
+
+/** Reason for dropping work that may already have run, because the state was restored from an older copy. */
+export const rolledBackReason = 'may have run: the cluster came back from an older copy of its data';
+
+export const replacedReason = 'a newer launch takes its place (replace)';
+
+/** Returns why a due job isn't run now, or null if it is. */
+export function findRunObstacle(job: JobRecord, scheduledAtMs: WallMs): string | null {
+  const at = instantOfMs(scheduledAtMs);
+  if (job.quarantine !== null) return `job is quarantined: ${job.quarantine}`;
+  if (job.disabled) return disabledReason;
+  if (isPausedByFailures(job)) return pausedReason({ reason: `${job.failuresInRow} failures in a row` });
+  if (job.startsAt !== null && compareInstants(at, job.startsAt) < 0) return notStartedReason;
+  if (job.expiresAt !== null && compareInstants(at, job.expiresAt) > 0) return expiredReason;
+  if (job.concurrency === 'forbid' && job.openLaunches > 0) return overlapReason;
+  const needed = job.params === null ? null : unattendedError(job.params);
+  if (needed !== null) return needed;
+  return hasTooManyLaunches(job) ? tooManyLaunches : null;
+}
+
+/**
+ * Returns the input of a run for which no input was given: the default parameters. Empty for jobs without `params`, so
+ * that their records don't change.
+ */
+export function defaultInput({ params }: Pick<JobRecord, 'params'>): { readonly input?: RunInput } {
+  const resolved = params === null ? null : resolveParams(params, {});
+  return resolved?.ok === true ? { input: { params: resolved.values } } : {};
+}
+
+/**
+ * Whether executions of the job must not overlap. If so, their node has to stop them when it loses contact with the
+ * leader (guarantee P3).
+ */
+export const isExclusive = (job: Pick<JobRecord, 'concurrency'>): boolean =>
+  ['forbid', 'replace', 'queue'].includes(job.concurrency);
+
+/** Whether the number of concurrent executions is limited. `pool` is the pool of the job, if it has one. */
+export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<PoolRecord, 'size'> | null): boolean =>
+  job.maxExecutions !== null || (pool !== null && pool.size !== null);
+
+export const tooManyLaunches = `${limits.openLaunchesPerJob} launches of the job have not ended: it takes no more`;
+
+export const hasTooManyLaunches = (job: JobRecord): boolean => job.openLaunches >= limits.openLaunchesPerJob;
+
+/**
+ * Whether a waiting attempt is dropped because its job is disabled. As in Dkron, retries are not dropped if the job is
+ * triggered by other jobs.
+ */
+export const isWorkDisabled = (job: JobRecord, reason: UnplacedWork['reason']): boolean =>
+  job.disabled && (isFirstAttempt(reason) || job.parentJob === '');
+
+/** Whether the attempt is the first one of its run. */
+export const isFirstAttempt = (reason: UnplacedWork['reason']): boolean => reason === 'child' || reason === 'start';
+
+/** Whether an attempt waits for capacity, and not for other runs to finish. */
+export const isCapacityWait = (cause: WaitCause | null | undefined): boolean =>
+  cause === 'job' || cause === 'pool' || cause === 'node';
+
+/**
+ * Records a run that was skipped. For a scheduled run, this is also stored as the outcome of its due time. `startedBy`: what
+ * would have started any other run.
+ */
+export function recordSkippedLaunch(
+  ledger: Ledger,
+  name: JobName,
+  atMs: WallMs,
+  reason: string,
+  out: Change[],
+  cause: Cause = 'schedule',
+  startedBy?: StartedBy,
+): void {
+  const job = ledger.job(name);
+  if (job === undefined) return;
+  const skipped: LaunchNote = { job: name, kind: 'skipped', fromMs: atMs, toMs: atMs, count: 1, reason };
+  const note = { ...skipped, ...ledger.startedBy(startedBy, release06Level) };
+  ledger.putJob(addLaunchNote(ledger, job, note, out, cause));
+}
+
+/**
+ * Stores a note about missed or skipped runs, and returns the job with its updated counter. `dueTimes` contains details
+ * of the due times that are only stored with their outcome.
+ */
+export function addLaunchNote(
+  ledger: Ledger,
+  job: JobRecord,
+  note: LaunchNote,
+  out: Change[],
+  cause: Cause = 'schedule',
+  dueTimes: DueTimes = note,
+): JobRecord {
+  if (cause === 'schedule') ledger.outcomes.noted({ ...note, ...dueTimes });
+  out.push({ type: 'launchNoted', note });
+  return changedJob(job, { notesKept: ledger.addNote(note, job.notesKept) });
+}
+
+/**
+ * Returns the job's placement rule and priority as an object to spread into a message. It is empty if there are none, to keep
+ * messages small.
+ */
+export const placementOf = (job: Pick<JobRecord, 'placement' | 'priority'> | undefined): PlacementWish => ({
+  ...(job === undefined || job.placement === null ? {} : { placement: job.placement }),
+  ...(job === undefined || job.priority === null ? {} : { priority: job.priority }),
+});
+
+/**
+ * Returns whether only the assigned node can do the work, as an object to spread into a message. This is the case for
+ * rollouts, for runs that a user has limited to one node, and for first attempts of a job that runs on all matching
+ * nodes: any other node has its own execution.
+ */
+export function boundToNode(
+  job: Pick<JobRecord, 'rollout' | 'tags' | 'executor' | 'executorConfig'> | undefined,
+  { node, reason }: Pick<UnplacedWork, 'node' | 'reason'>,
+  launch: Pick<OpenLaunch, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed'> | undefined,
+): { readonly needsItsNode?: true } {
+  if (job === undefined || node === null) return {};
+  // A manual run may only repeat the job on the nodes on which it has failed, even if this is a single one.
+  const isForEachNode = hasSeveralNodes(launch) || (launch?.cause === 'manual' && job.tags !== null);
+  const isBound =
+    job.rollout !== null ||
+    launch?.input?.node === node ||
+    (isFirstAttempt(reason) && isForEachNode && parseTags(neededTags(job)).cardinality === UNLIMITED);
+  return isBound ? { needsItsNode: true } : {};
+}
+
+const hasSeveralNodes = (launch: Pick<OpenLaunch, 'pending' | 'succeeded' | 'failed'> | undefined): boolean =>
+  launch !== undefined && launch.pending + launch.succeeded + launch.failed > 1;
+
+/** Returns the job's pool as an object to spread into a message. It is empty if there is no pool. */
+export const poolOf = (job: Pick<JobRecord, 'pool'> | undefined): { readonly pool?: string } =>
+  job === undefined || job.pool === null ? {} : { pool: job.pool };
+
+/** Value of `retryAtMs` that prevents a retry. */
+export const noRetry = wallMs(0);
+
+/** Converts a job's `retry` setting to milliseconds. */
+export function retryPauses(policy: RetryPolicy | null): RetryPauses | null {
+  if (policy === null) return null;
+  const intervalMs = goDurationMs(policy.interval);
+  const maxIntervalMs = goDurationMs(policy.maxInterval);
+  if (intervalMs === null || maxIntervalMs === null) return null;
+  const pauses = { intervalMs, backoff: policy.backoff, maxIntervalMs };
+  return policy.elsewhere === true ? { ...pauses, elsewhere: true } : pauses;
+}

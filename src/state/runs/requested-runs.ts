@@ -1,0 +1,73 @@
+import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
+import { refused } from '../jobs/apply-job.ts';
+import type { JobRecord, RerunRef, RunInput } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import { release06Level } from '../machine/command-levels.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import type { PlannedStep } from '../reruns/reruns.ts';
+import { startByRules } from './apply-finish.ts';
+import { type CheckedRun, checkRun, earlyLaunchDueMs, type RunReads } from './apply-launch.ts';
+import { type Begun, openUnplacedLaunch, type PlannedLaunch, startedByParents } from './begin-launch.ts';
+import { hasTooManyLaunches, isExclusive, rolledBackReason, tooManyLaunches } from './launch-rules.ts';
+
+/** A run that a user has requested in advance or together with others. `rerun` and `plan`: the request. */
+interface RequestedRun extends Pick<PlannedLaunch, 'rerun' | 'plan' | 'startedBy'> {
+  readonly job: JobName;
+  readonly scheduledAtMs: WallMs;
+  readonly input: RunInput | undefined;
+  /** Whether the run waits until the job's other runs have ended, if these must not overlap. */
+  readonly waitsForOthers: boolean;
+}
+
+/** Starts a step of a rerun, or a run of a bulk change, with the current definition of its job. */
+export function startRequestedRun(
+  ledger: Ledger,
+  { job: name, scheduledAtMs, input, waitsForOthers, ...request }: RequestedRun,
+  nowNs: WallNs,
+  out: Change[],
+): Begun {
+  if (!waitsForOthers && scheduledAtMs <= (ledger.rollback?.untilMs ?? 0))
+    return { type: 'refused', reason: rolledBackReason };
+  const checked = checkRequestedRun(ledger, name, input);
+  if (!checked.ok) return { type: 'refused', reason: checked.refusal.message };
+  const { job } = checked;
+  if (waitsForOthers && isExclusive(job) && isBusy(ledger, job, nowNs)) return { type: 'blocked' };
+  if (hasTooManyLaunches(job)) return { type: 'refused', reason: tooManyLaunches };
+  const times = { scheduledAtMs: earlyLaunchDueMs(job, nowNs) ?? scheduledAtMs, stampAtNs: nowNs, nowNs };
+  const planned: PlannedLaunch = { job: name, cause: 'manual', ...times, ...checked.input, ...request };
+  const group = openUnplacedLaunch(ledger, planned, null, out);
+  return group === null ? { type: 'blocked' } : { type: 'started', group };
+}
+
+/**
+ * Starts the run of a job after a pause. It takes the place of a scheduled run, or of one that other jobs have triggered,
+ * so the rules for these runs apply, such as `concurrency`.
+ */
+export function startAfterPause(
+  ledger: Ledger,
+  { job, scheduledAtMs, follows }: PlannedStep,
+  { who, rerun }: { readonly who: string; readonly rerun?: RerunRef },
+  nowNs: WallNs,
+  out: Change[],
+): Begun {
+  const trigger =
+    follows === undefined
+      ? ({ cause: 'manual', startedBy: { how: 'pause', who } } as const)
+      : ({ cause: 'parent', startedBy: startedByParents(follows), follows } as const);
+  const run = { job, scheduledAtMs, stampAtNs: nowNs, nowNs, ...trigger, ignoresPauses: false };
+  return startByRules(ledger, rerun === undefined ? run : { ...run, rerun }, out);
+}
+
+/** Whether another run of the job is unfinished, or is about to start because a pause has ended. */
+const isBusy = (ledger: Ledger, { name, openLaunches }: JobRecord, nowNs: WallNs): boolean =>
+  openLaunches > 0 || (ledger.hasRules(release06Level) && ledger.pauses.endedFor(name, wallMsOf(nowNs)).length > 0);
+
+/**
+ * Like `checkRun`, but always refuses disabled jobs, even if they are triggered by other jobs. The run doesn't have a
+ * node yet, and work of a disabled job is dropped when it would get one.
+ */
+export function checkRequestedRun(ledger: RunReads, name: JobName, input: RunInput | undefined): CheckedRun {
+  const checked = checkRun(ledger, name, input);
+  if (!checked.ok || !checked.job.disabled) return checked;
+  return { ok: false, refusal: refused('job_disabled', `job ${name} is disabled: enable it first`) };
+}

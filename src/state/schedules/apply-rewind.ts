@@ -1,0 +1,139 @@
+import { limits } from '../../common/limits.ts';
+import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
+import { putAndNotify } from '../jobs/apply-job.ts';
+import type { JobRecord, LaunchNote, OpenLaunch, TimeRange } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import type { RewindClock } from '../machine/command-fields.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+
+/**
+ * Corrects a job after the clock was ahead and was set back to `nowMs`. Due times in the future that were recorded as
+ * missed become due again. Those that were already launched or skipped are not launched a second time (P1,
+ * docs/promises.md).
+ */
+export function applyRewind(
+  ledger: Ledger,
+  { nowMs, items }: RewindClock,
+  out: Change[],
+  index: LogIndex,
+): CommandResult {
+  for (const { job: name, next } of items) {
+    const stored = ledger.job(name);
+    if (stored === undefined) continue;
+    const ahead = aheadOf(ledger, stored, nowMs);
+    const again = dueAgain(stored, ahead, nowMs);
+    const isSettled = stored.effectiveFromMs <= nowMs && (stored.highWaterMs <= nowMs || !lacksNotes(stored));
+    if (again.length === 0 && isSettled) continue;
+    let dropped = 0;
+    ledger.deleteNotes(name, (note) => {
+      const isDropped = isMissedAhead(note, nowMs);
+      if (isDropped) dropped += 1;
+      return isDropped;
+    });
+    for (const period of again) ledger.outcomes.dueAgain(name, period);
+    const job: JobRecord = {
+      ...stored,
+      // Because of the new revision, launches that were planned while the clock was ahead are ignored.
+      scheduleRevision: index,
+      effectiveFromMs: wallMs(Math.min(stored.effectiveFromMs, nowMs)),
+      highWaterMs: wallMs(Math.min(stored.highWaterMs, nowMs, ...again.map(({ fromMs }) => fromMs - 1))),
+      recordedAhead: recordedBeside(again, stored, ahead, nowMs),
+      notesKept: stored.notesKept - dropped,
+      next: stored.schedule === '' ? stored.next : (next ?? ZERO_INSTANT),
+    };
+    putAndNotify(ledger, job, 'updated', out);
+  }
+  return DONE;
+}
+
+type Followed = Pick<JobRecord, 'effectiveFromMs' | 'highWaterMs'>;
+
+/** Whether the job's latest recorded due time is so far in the future that the clock must have been wrong. */
+export const isSeenAhead = ({ effectiveFromMs, highWaterMs }: Followed, nowMs: WallMs): boolean =>
+  Math.max(effectiveFromMs, highWaterMs) > nowMs + limits.clockAheadMs;
+
+/** Whether `applyRewind` may have to change the job. */
+export const mayBeDueAgain = (job: JobRecord, notes: readonly LaunchNote[], nowMs: WallMs): boolean =>
+  job.effectiveFromMs > nowMs || lacksNotes(job) || notes.some((note) => isMissedAhead(note, nowMs));
+
+const isMissedAhead = ({ kind, toMs }: LaunchNote, nowMs: WallMs): boolean => kind === 'missed' && toMs > nowMs;
+
+/**
+ * Whether the job's list of notes (missed and skipped runs) is full. In this case, older notes may have been deleted,
+ * including those about due times that were missed while the clock was ahead.
+ */
+const lacksNotes = ({ notesKept }: JobRecord): boolean => notesKept >= limits.notesPerJob;
+
+/** The recorded due times of a job that are in the future. */
+interface Ahead {
+  readonly missed: readonly TimeRange[];
+  /** The first future due time that was launched or skipped. Infinity if there is none. */
+  readonly firstMs: number;
+  /** Whether earlier launches may have been deleted from the job's history. */
+  readonly isCut: boolean;
+}
+
+type Looked = Pick<OpenLaunch, 'cause' | 'scheduledAtMs' | 'group' | 'input'>;
+
+function aheadOf(ledger: Ledger, job: JobRecord, nowMs: WallMs): Ahead {
+  const missed: TimeRange[] = [];
+  let firstMs = Number.POSITIVE_INFINITY;
+  let reachesBack = false;
+  ledger.visitNotes(job.name, (note) => {
+    const { fromMs, toMs } = note;
+    if (isMissedAhead(note, nowMs)) missed.push({ fromMs, toMs });
+    else if (toMs > nowMs) firstMs = Math.min(firstMs, fromMs);
+    return true;
+  });
+  const look = ({ cause, scheduledAtMs, group, input }: Looked): boolean => {
+    // A backfill run may be for a due time in the past. Its stamp shows when it really began.
+    const isPast = cause === 'manual' && input !== undefined;
+    if (isPast ? group / 1_000_000n <= nowMs : scheduledAtMs <= nowMs) reachesBack = true;
+    else if (cause === 'schedule') firstMs = Math.min(firstMs, scheduledAtMs);
+    return true;
+  };
+  ledger.visitExecutions(job.name, look);
+  ledger.visitLaunches(job.name, look);
+  const dropsSome =
+    job.executionsKept >= (job.retention?.count ?? limits.executionsPerJob) || job.retention?.age != null;
+  return { missed, firstMs, isCut: !reachesBack && dropsSome };
+}
+
+/** Returns the ranges after `nowMs` in which nothing was launched or skipped. Their due times are due again. */
+function dueAgain(job: JobRecord, { missed, firstMs }: Ahead, nowMs: WallMs): readonly TimeRange[] {
+  const isYoung = job.effectiveFromMs > nowMs;
+  if (!isYoung && (missed.length > 0 || !lacksNotes(job))) return missed;
+  // If notes may have been deleted, all due times before the first known launch are due again.
+  const toMs = wallMs(Math.min(isYoung ? job.effectiveFromMs : job.highWaterMs, firstMs - 1));
+  return toMs > nowMs ? [...missed, { fromMs: wallMs(nowMs + 1), toMs }] : missed;
+}
+
+/**
+ * Returns the recorded ranges in the future, except for those that become due again. If there are too many, the latest
+ * ones are dropped.
+ */
+function recordedBeside(
+  again: readonly TimeRange[],
+  job: JobRecord,
+  ahead: Ahead,
+  nowMs: WallMs,
+): readonly TimeRange[] {
+  const fromMs = wallMs(ahead.isCut ? nowMs + 1 : Math.min(ahead.firstMs, job.highWaterMs + 1));
+  let recorded: readonly TimeRange[] = [{ fromMs, toMs: job.highWaterMs }];
+  for (const gap of again) {
+    recorded = recorded.flatMap((range) => [
+      { fromMs: range.fromMs, toMs: wallMs(Math.min(range.toMs, gap.fromMs - 1)) },
+      { fromMs: wallMs(Math.max(range.fromMs, gap.toMs + 1)), toMs: range.toMs },
+    ]);
+    recorded = recorded.filter((range) => range.fromMs <= range.toMs);
+  }
+  return [...recorded, ...dropPassedRanges(job.recordedAhead, nowMs)]
+    .filter((range) => range.fromMs <= range.toMs)
+    .sort((a, b) => a.fromMs - b.fromMs)
+    .slice(0, limits.notesPerJob);
+}
+
+/** Removes ranges that are in the past. */
+export const dropPassedRanges = (recorded: readonly TimeRange[], atMs: WallMs): readonly TimeRange[] =>
+  recorded.length === 0 ? recorded : recorded.filter(({ toMs }) => toMs > atMs);

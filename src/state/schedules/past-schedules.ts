@@ -1,0 +1,26 @@
+import type { WallMs } from '../../common/units.ts';
+import { amount, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import type { DefaultTimezone, JobRecord } from '../jobs/records.ts';
+
+/** Everything that determined when a job was due at some time in the past. */
+export const pastSchedule = record({
+  schedule: text(),
+  timezone: text(),
+  /** The time from which `@every` intervals are counted. */
+  anchorMs: amount<WallMs>(),
+  clockChange: nullable(oneOf('once')),
+  calendars: nullable(record({ except: listOf(text()), only: listOf(text()) })),
+});
+export type PastSchedule = Static<typeof pastSchedule>;
+
+/** Returns the current schedule of a job, to be stored with due times that it has missed. */
+export const currentSchedule = (
+  { schedule, timezone, anchorMs, clockChange, calendars }: JobRecord,
+  defaultZone: Pick<DefaultTimezone, 'name'> | null,
+): PastSchedule => ({
+  schedule,
+  timezone: timezone === '' ? (defaultZone?.name ?? '') : timezone,
+  anchorMs,
+  clockChange,
+  calendars,
+});

@@ -1,0 +1,123 @@
+import { assertNever } from '../../common/assert.ts';
+import { limits } from '../../common/limits.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
+import { goDurationMs } from '../../encoding/go-text.ts';
+import type { CatchupPolicy, PlacementRule, Priority, StringMap, TimeRange } from '../jobs/records.ts';
+import type { Change, JobSchedule } from '../machine/changes.ts';
+import type { LaunchItem, MissedItem } from '../machine/command-results.ts';
+
+export type PlannerInput =
+  /**
+   * The planner is about to receive all jobs again: a `jobSet` for each job, and then `scanEnded`. Jobs for which it
+   * receives no `jobSet` no longer exist.
+   */
+  | { readonly type: 'scanStarted' }
+  | { readonly type: 'scanEnded' }
+  | { readonly type: 'jobSet'; readonly job: JobSchedule }
+  | { readonly type: 'jobDeleted'; readonly name: JobName }
+  /** All due times of the job until `upToMs` have been launched, skipped or recorded as missed. */
+  | { readonly type: 'recorded'; readonly name: JobName; readonly upToMs: WallMs }
+  /**
+   * The default time zone has changed. It is followed by `jobSet` for each job. Due times before `sinceMs` are not
+   * launched.
+   */
+  | { readonly type: 'defaultZoneSet'; readonly sinceMs: WallMs }
+  /**
+   * The cluster was restored from an older copy of its data. Due times up to `untilMs` may already have run, so they
+   * are recorded as missed and not launched.
+   */
+  | { readonly type: 'rolledBack'; readonly untilMs: WallMs }
+  /**
+   * Pauses of schedules have begun or ended. For each time at which a pause begins or ends, `limits` contains an empty
+   * range. It makes the planner record the due times before and after that time separately.
+   */
+  | { readonly type: 'pausesChanged'; readonly limits: readonly TimeRange[] }
+  /** This server became leader, and its state includes everything that previous leaders committed. */
+  | { readonly type: 'lead' }
+  /** This server is not the leader. The planner continues to track due times, but launches nothing. */
+  | { readonly type: 'follow' }
+  /** Sent by the dispatcher. `isHeld`: too many starts are pending, so due jobs have to wait. */
+  | { readonly type: 'dueWanted'; readonly isHeld: boolean }
+  | { readonly type: 'time'; readonly nowMs: WallMs };
+
+export type DueLaunch = Omit<LaunchItem, 'targets' | 'absentNodes'> & {
+  readonly tags: StringMap | null;
+  readonly placement?: PlacementRule;
+  readonly priority?: Priority;
+  readonly awaitsAbsentNodes?: true;
+};
+
+export type PlannerEffect =
+  /**
+   * Jobs that are due, in chronological order and in batches of limited size. Each job is in only one batch, either
+   * with launches or with missed due times. Otherwise, if a batch was lost, a later due time of a job could be recorded
+   * before an earlier one.
+   */
+  | { readonly type: 'due'; readonly launches: readonly DueLaunch[]; readonly missed: readonly MissedItem[] }
+  /** This server can't parse the job's schedule, so the job is never due. */
+  | { readonly type: 'unschedulable'; readonly name: JobName; readonly error: string };
+
+/** Converts a state change into an input for the planner. Null if the planner isn't affected. */
+export function plannerInput(
+  change: Change,
+): PlannerInput | { readonly type: 'readAgain'; readonly name: JobName } | null {
+  switch (change.type) {
+    case 'jobSet':
+      return { type: 'jobSet', job: change.schedule };
+    case 'jobDeleted':
+    case 'jobRenamed':
+      return { type: 'jobDeleted', name: change.name };
+    case 'launchBegan': {
+      const { cause, job, scheduledAtMs } = change;
+      return cause === 'schedule' ? { type: 'recorded', name: job, upToMs: scheduledAtMs } : null;
+    }
+    case 'launchNoted':
+      // The missed or skipped run may have been a manual one. Therefore, only the job record shows which due times have
+      // been recorded.
+      return { type: 'readAgain', name: change.note.job };
+    case 'rolledBack':
+      return { type: 'rolledBack', untilMs: change.untilMs };
+    case 'workOpened':
+    case 'executionOpened':
+    case 'executionEnded':
+    case 'executionStopping':
+    case 'executionDropped':
+    case 'launchEnded':
+    case 'parentEnded':
+    case 'poolFreed':
+    case 'untaggedSet':
+    case 'timezoneSet':
+    case 'cordonSet':
+    case 'pauseChanged':
+    case 'bulkChangeBegan':
+    case 'audited':
+      return null;
+    default:
+      return assertNever(change);
+  }
+}
+
+/** Whether the scheduler needs this change, for schedules or for retention. */
+export function isScheduleChange(change: Change): boolean {
+  if (change.type === 'executionEnded') return change.hasSurplus || change.hasRetentionAge;
+  return (
+    change.type === 'timezoneSet' ||
+    change.type === 'pauseChanged' ||
+    change.type === 'bulkChangeBegan' ||
+    plannerInput(change) !== null
+  );
+}
+
+/** Which missed due times of a job may still be launched: the latest `cap` of those in the last `windowMs`. */
+export interface LateLaunches {
+  readonly windowMs: number;
+  readonly cap: number;
+}
+
+export function lateLaunches(catchup: CatchupPolicy | null): LateLaunches {
+  if (catchup === null) return { windowMs: limits.catchupWindowMs, cap: limits.catchupCap };
+  const cap = Math.min(Math.max(1, catchup.cap), limits.maxCatchupCap);
+  if (catchup.policy === 'skip') return { windowMs: limits.punctualMs, cap };
+  const windowMs = Math.max(goDurationMs(catchup.window) ?? limits.catchupWindowMs, limits.punctualMs);
+  return catchup.policy === 'once' ? { windowMs, cap: 1 } : { windowMs, cap };
+}

@@ -1,0 +1,49 @@
+import { type CalendarSource, dayNumbers } from '../../schedule/calendars.ts';
+import type { StateReader } from '../machine/state-reader.ts';
+
+/** Provides the calendars of the committed state. They are cached until the state changes. */
+export class StoredCalendars implements CalendarSource {
+  readonly #reader: Pick<StateReader, 'appliedIndex' | 'get'>;
+  readonly #days = new Map<string, ReadonlySet<number>>();
+  #index = -1;
+
+  constructor(reader: Pick<StateReader, 'appliedIndex' | 'get'>) {
+    this.#reader = reader;
+  }
+
+  days(name: string): ReadonlySet<number> {
+    const index = this.#reader.appliedIndex();
+    if (index !== this.#index) this.#days.clear();
+    this.#index = index;
+    const known = this.#days.get(name) ?? dayNumbers(this.#reader.get('calendars', name)?.days ?? {});
+    this.#days.set(name, known);
+    return known;
+  }
+
+  readonly firstNameOf = (job: string): string | undefined => this.#reader.get('firstNames', job);
+}
+
+/** Caches the state's default time zone, which is needed for every schedule. */
+export class StoredDefaultZone {
+  readonly #reader: Pick<StateReader, 'timezone'>;
+  /**
+   * The name of the cached time zone, or null if the cluster doesn't have a default yet. Undefined if it has to be read
+   * again.
+   */
+  #name: string | null | undefined;
+
+  constructor(reader: Pick<StateReader, 'timezone'>) {
+    this.#reader = reader;
+  }
+
+  /** Returns the default time zone, or null if the cluster doesn't have one yet. */
+  read(): string | null {
+    if (this.#name === undefined) this.#name = this.#reader.timezone()?.name ?? null;
+    return this.#name;
+  }
+
+  /** Discards the cached time zone. Must be called when the state has changed. */
+  invalidate(): void {
+    this.#name = undefined;
+  }
+}

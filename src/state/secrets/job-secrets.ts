@@ -1,0 +1,316 @@
+import type { StringMap } from '../jobs/records.ts';
+
+interface HasRecipients {
+  readonly to: readonly string[];
+}
+
+/**
+ * The config keys of one executor or processor that contain secrets. Each is mapped to the name of the function in
+ * `finders` that finds the secrets in its value.
+ */
+type Row = Readonly<Record<string, Finder>>;
+
+const nothing: Row = {};
+
+/**
+ * The config keys with secrets of all built-in executors and processors. The command of a `shell` job isn't hidden,
+ * because users and Dkron's clients need to read it.
+ */
+export const secretKeys: Readonly<Record<'executors' | 'processors', Readonly<Record<string, Row>>>> = {
+  executors: {
+    shell: nothing,
+    container: { registry_password: 'whole' },
+    kubernetes: nothing,
+    http: { url: 'addresses', headers: 'headers' },
+    kafka: { saslPassword: 'whole' },
+    nats: { url: 'addresses', password: 'whole' },
+    rabbitmq: { url: 'addresses' },
+    grpc: { url: 'addresses', headers: 'headers' },
+    gcppubsub: nothing,
+  },
+  processors: {
+    elasticsearch: { url: 'addresses' },
+    email: nothing,
+    files: nothing,
+    fluent: nothing,
+    log: nothing,
+    s3: nothing,
+    slack: nothing,
+    syslog: nothing,
+    webhook: { url: 'webhooks', headers: 'headers' },
+  },
+};
+
+/** For each plugin, the config keys that the configuration declares as secret. */
+export interface DeclaredSecrets {
+  readonly executors: Readonly<Record<string, readonly string[]>>;
+  readonly processors: Readonly<Record<string, readonly string[]>>;
+}
+
+const noneDeclared: DeclaredSecrets = { executors: {}, processors: {} };
+
+/** The fields of a job that may contain secrets. */
+export interface WithSecrets {
+  readonly executor: string;
+  readonly executorConfig: StringMap | null;
+  readonly processors: Readonly<Record<string, StringMap | null>> | null;
+  readonly notify: HasRecipients | null;
+}
+
+export type SecretRestoreResult<Job> =
+  | { readonly ok: true; readonly job: Job }
+  /** `key`: path of the affected key, such as `executor_config.password`. */
+  | { readonly ok: false; readonly key: string };
+
+/** Replaces secrets with `***` when a job is displayed, and restores them when a client sends the job back. */
+export class JobSecrets {
+  readonly #declared: DeclaredSecrets;
+
+  constructor(declared = noneDeclared) {
+    this.#declared = declared;
+  }
+
+  hide<Job extends WithSecrets>(job: Job): Job {
+    const executorConfig = this.hideConfig('executors', job.executor, job.executorConfig);
+    const processors = mapValues(job.processors, (config, name) => this.hideConfig('processors', name, config));
+    const notify = hideRecipients(job.notify);
+    const isSame = executorConfig === job.executorConfig && processors === job.processors && notify === job.notify;
+    return isSame ? job : { ...job, executorConfig, processors, notify };
+  }
+
+  hideConfig(kind: keyof DeclaredSecrets, name: string, config: StringMap | null): StringMap | null {
+    // Avoids copying configs without secrets, since lists may contain many jobs.
+    if (ownValue(secretKeys[kind], name) === nothing && !Object.hasOwn(this.#declared[kind], name)) return config;
+    return mapValues(config, (value, key) => {
+      const finder = this.#finder(kind, name, key, value);
+      return finder === null ? value : hidden(value, finder);
+    });
+  }
+
+  /** Replaces each `***` in `job` with the secret from the stored job. */
+  keep<Job extends WithSecrets>(job: Job, stored: WithSecrets | undefined): SecretRestoreResult<Job> {
+    const missing: string[] = [];
+    const keepConfig = (
+      kind: keyof DeclaredSecrets,
+      name: string,
+      config: StringMap | null,
+      known: StringMap | null | undefined,
+      path: string,
+    ): StringMap | null =>
+      mapValues(config, (value, key) => {
+        const finder = value.includes(HIDDEN) ? this.#finder(kind, name, key, value) : null;
+        if (finder === null) return value;
+        const kept = revealed(value, ownValue(known, key), finder);
+        if (kept === null) missing.push(`${path}.${key}`);
+        return kept ?? value;
+      });
+    const known = stored?.executor === job.executor ? stored.executorConfig : null;
+    const executorConfig = keepConfig('executors', job.executor, job.executorConfig, known, 'executor_config');
+    const processors = mapValues(job.processors, (config, name) =>
+      keepConfig('processors', name, config, ownValue(stored?.processors, name), `processors.${name}`),
+    );
+    const notify = job.notify && keepRecipients(job.notify, stored?.notify ?? null);
+    if (notify === null && job.notify !== null) missing.push('notify.to');
+    const [key] = missing;
+    if (key !== undefined) return { ok: false, key };
+    const isSame = executorConfig === job.executorConfig && processors === job.processors && notify === job.notify;
+    return { ok: true, job: isSame ? job : { ...job, executorConfig, processors, notify } };
+  }
+
+  /**
+   * Returns the name of the function in `finders` that finds the secrets in this value. Null if the value contains
+   * none.
+   */
+  #finder(kind: keyof DeclaredSecrets, name: string, key: string, value: string): Finder | null {
+    if (ownValue(this.#declared[kind], name)?.includes(key) === true) return 'whole';
+    const row = ownValue(secretKeys[kind], name);
+    if (row !== undefined) return ownValue(row, key) ?? null;
+    // For plugin keys that aren't declared, the name determines whether they are secret.
+    if (key.endsWith('.file')) return null;
+    if (key === 'headers') return 'headers';
+    if (isSecretName(key)) return 'whole';
+    return /^[a-z][\w+.-]*:\/\//i.test(value) ? 'addresses' : null;
+  }
+}
+
+export const describeLostSecret = (key: string): string =>
+  `${key} contains the placeholder "${HIDDEN}" for a hidden secret, but no stored job has that secret. Enter the value itself, or export the job with GET /v1/jobs?secrets=shown`;
+
+const ownValue = <Value>(table: Readonly<Record<string, Value>> | null | undefined, name: string): Value | undefined =>
+  table && Object.hasOwn(table, name) ? table[name] : undefined;
+
+type Table<Value> = Readonly<Record<string, Value>>;
+
+/** Applies `change` to each value. Returns the same object if nothing changes, since most jobs have no secrets. */
+function mapValues<Value>(table: Table<Value> | null, change: (value: Value, key: string) => Value): typeof table {
+  let copy: Record<string, Value> | null = null;
+  if (table === null) return table;
+  for (const key of Object.keys(table)) {
+    const value = table[key] as Value;
+    const changed = change(value, key);
+    if (changed === value) continue;
+    copy ??= Object.assign<Record<string, Value>, typeof table>(Object.create(null), table);
+    copy[key] = changed;
+  }
+  return copy ?? table;
+}
+
+const isWebhook = (recipient: string): boolean => /^(?:[a-z_]+:)?(?:webhook|ping|slack):https?:/.test(recipient);
+
+/** Returns an entry of `notify.to` without the secret part of its URL. */
+export const hideRecipient = (recipient: string): string =>
+  isWebhook(recipient) ? hidden(recipient, 'webhooks') : recipient;
+
+function hideRecipients<Policy extends HasRecipients>(notify: Policy | null): Policy | null {
+  return notify?.to.some(isWebhook) === true ? { ...notify, to: notify.to.map(hideRecipient) } : notify;
+}
+
+/**
+ * Replaces each recipient that contains `***` with the stored recipient that was displayed in this form. Null if there
+ * is no such recipient.
+ */
+function keepRecipients<Policy extends HasRecipients>(notify: Policy, stored: HasRecipients | null): Policy | null {
+  if (!notify.to.some((recipient) => isWebhook(recipient) && recipient.includes(HIDDEN))) return notify;
+  const left = [...(stored?.to ?? [])];
+  const to: string[] = [];
+  for (const recipient of notify.to) {
+    const isMark = isWebhook(recipient) && recipient.includes(HIDDEN);
+    const at = left.findIndex((one) => (isMark ? hideRecipient(one) : one) === recipient);
+    const [known] = at < 0 ? [] : left.splice(at, 1);
+    if (isMark && known === undefined) return null;
+    to.push(known ?? recipient);
+  }
+  return { ...notify, to };
+}
+
+/** Displayed in place of a secret. */
+export const HIDDEN = '***';
+
+/** The position of a secret within a value. `label` identifies the same secret in another version of the value. */
+interface Span {
+  readonly start: number;
+  readonly end: number;
+  readonly label: string;
+}
+
+/** Matches names of settings, URL parameters and headers that contain secrets. */
+const secretNames =
+  /passw(?:or)?d|passphrase|secret|token|credential|api[-_]?key|access[-_]?key|private[-_]?key|signature|service[-_]?account|dsn|auth(?!ors?\b)|cookie/i;
+
+export const isSecretName = (name: string): boolean => secretNames.test(name);
+
+const whole = (value: string): readonly Span[] =>
+  value === '' ? [] : [{ start: 0, end: value.length, label: 'value' }];
+
+/**
+ * Matches the user and password before the `@` of a URL. The second alternative finds passwords that contain a slash,
+ * which isn't valid in a URL. Its length is limited to keep the search fast.
+ */
+const user = /(^|\/\/)([^\s/?#]*|[^\s/?#:@[]*:(?!\d*(?:[/?#,]|$))[^\s@]{1,200})@/g;
+const parameter = /([?&]([^=&#\s]+)=)([^&#\s]*)/g;
+
+/** Finds secrets in one or more URLs: user names, passwords, and parameters with secret names. */
+function inAddresses(value: string): readonly Span[] {
+  // Called for each header of each response, so it must be fast for values that can't be a URL with a secret.
+  if (!/[@?&]/.test(value)) return [];
+  const users = [...value.matchAll(user)].map(({ index, 1: before = '', 2: text = '' }) =>
+    spanAt(index + before.length, text, 'user'),
+  );
+  const parameters = [...value.matchAll(parameter)]
+    .filter(({ 2: name = '' }) => isSecretName(name) || name === 'key' || name === 'sig')
+    .map(({ index, 1: before = '', 2: name = '', 3: text = '' }) => spanAt(index + before.length, text, `?${name}`));
+  return inOrder(users, parameters);
+}
+
+const path = /(\/\/[^\s/]+\/)(\S+)/g;
+
+/**
+ * Finds the paths of webhook URLs. Anyone who knows the path can use the webhook, so only the server name is displayed.
+ */
+function inWebhooks(value: string): readonly Span[] {
+  const paths = [...value.matchAll(path)].map(({ index, 1: server = '', 2: text = '' }) =>
+    spanAt(index + server.length, text, server.replace(/^.*@/, '//')),
+  );
+  return inOrder(paths, inAddresses(value));
+}
+
+/**
+ * Merges two lists of positions of secrets, in order. Positions in `more` that start within a secret of `first` are
+ * left out.
+ */
+function inOrder(first: readonly Span[], more: readonly Span[]): readonly Span[] {
+  const others = more.filter(({ start }) => first.every((span) => start < span.start || start >= span.end));
+  return [...first, ...others].sort((a, b) => a.start - b.start);
+}
+
+const literal = /"(?:[^"\\]|\\.)*"/g;
+
+/** Finds the values of secret headers in a JSON array of `"Name: value"` strings. */
+function inHeaders(value: string): readonly Span[] {
+  if (!isJsonArray(value)) return whole(value);
+  return [...value.matchAll(literal)].flatMap(({ index, 0: text }) => {
+    const [head = '', name = ''] = /^"([^:]*):\s*/.exec(text) ?? [];
+    if (head === '' || !isSecretName(name)) return [];
+    return [spanAt(index + head.length, text.slice(head.length, -1), name.trim().toLowerCase())];
+  });
+}
+
+function isJsonArray(text: string): boolean {
+  try {
+    return Array.isArray(JSON.parse(text));
+  } catch {
+    return false;
+  }
+}
+
+const spanAt = (start: number, text: string, label: string): Span => ({ start, end: start + text.length, label });
+
+const finders = { whole, addresses: inAddresses, webhooks: inWebhooks, headers: inHeaders } as const;
+type Finder = keyof typeof finders;
+
+/** Whether the text only refers to a stored secret, as in `${secret.NAME}`. Such a text doesn't need to be hidden. */
+const isPlaceholder = (text: string): boolean => /^(?:(?:Basic|Bearer|Token) )?\$\{secret\.[\w-]+\}$/i.test(text);
+
+/**
+ * Replaces the secrets in a value with `***`. If `revealed` couldn't restore the secrets from this text, replaces the
+ * whole value with `***`.
+ */
+export function hidden(value: string, finder: Finder): string {
+  const spans = finders[finder](value);
+  if (spans.length === 0) return value;
+  const text = replaced(value, spans, ({ start, end }) => {
+    const found = value.slice(start, end);
+    return isPlaceholder(found) ? found : HIDDEN;
+  });
+  return revealed(text, value, finder) === value ? text : HIDDEN;
+}
+
+/** Replaces each `***` in `value` with the secret from `stored`. Null if one of them isn't stored. */
+function revealed(value: string, stored: string | undefined, finder: Finder): string | null {
+  if (value === HIDDEN) return stored ?? null;
+  const spans = finders[finder](value);
+  const isMark = ({ start, end }: Span): boolean => value.slice(start, end) === HIDDEN;
+  if (!spans.some(isMark)) return value;
+  const known = stored === undefined ? [] : finders[finder](stored);
+  const seen = new Map<string, number>();
+  let isComplete = true;
+  const text = replaced(value, spans, (span) => {
+    const at = seen.get(span.label) ?? 0;
+    seen.set(span.label, at + 1);
+    if (!isMark(span)) return value.slice(span.start, span.end);
+    const secret = known.filter(({ label }) => label === span.label)[at];
+    if (secret === undefined) isComplete = false;
+    return secret === undefined ? '' : (stored ?? '').slice(secret.start, secret.end);
+  });
+  return isComplete ? text : null;
+}
+
+function replaced(value: string, spans: readonly Span[], replacement: (span: Span) => string): string {
+  let from = 0;
+  let text = '';
+  for (const span of spans) {
+    text += value.slice(from, span.start) + replacement(span);
+    from = span.end;
+  }
+  return text + value.slice(from);
+}

@@ -1,0 +1,88 @@
+import type { JobName, WallMs } from '../../common/units.ts';
+import { amount, bytes, record, type Static, text } from '../../encoding/shapes.ts';
+import { findPlaceholderNames } from '../jobs/params.ts';
+import type { JobRecord, StringMap } from '../jobs/records.ts';
+import { JobReferenceIndex, type Overlay, type OverlayTable } from '../machine/overlay.ts';
+import { findVariables, variableKey } from '../variables/variables.ts';
+
+/**
+ * A secret that jobs can use. The state only contains the encrypted value. The servers store the key separately
+ * (docs/guide/secrets.md).
+ */
+export const secretRecord = record({
+  name: text(),
+  /** The encrypted value, created by `SecretKeys`. */
+  sealed: bytes,
+  /** When the value was last set. */
+  changedAtMs: amount<WallMs>(),
+});
+export type SecretRecord = Static<typeof secretRecord>;
+
+/** The node tag in which servers announce the ids of the secret keys that they have. */
+export const secretKeysTag = 'secrets_keys';
+
+export const hasSecretKey = (tags: StringMap, id: string): boolean =>
+  (tags[secretKeysTag] ?? '').split(',').includes(id);
+
+/** The fields of a job that can refer to secrets. */
+export type SecretUser = Pick<JobRecord, 'executor' | 'executorConfig'> & { readonly envSecrets?: StringMap | null };
+
+/**
+ * Returns the names of all secrets that a job uses: in `env_secrets`, and as `${secret.NAME}` in the settings of its
+ * executor. For `shell` jobs, `${…}` is shell syntax, so it isn't treated as a secret.
+ */
+export function findReferencedSecrets({ envSecrets, executor, executorConfig }: SecretUser): readonly string[] {
+  const inSettings = executor === 'shell' ? [] : findPlaceholderNames(executorConfig ?? {}, 'secret');
+  return [...new Set([...Object.values(envSecrets ?? {}), ...inSettings])];
+}
+
+const findReferences = (job: JobRecord): readonly string[] => [
+  ...findReferencedSecrets(job),
+  ...findVariables(job).map(variableKey),
+];
+
+/** Stores the secrets, and an index of the jobs that use each secret and each variable. */
+export class SecretLedger {
+  readonly #secrets: OverlayTable<SecretRecord>;
+  readonly #users: JobReferenceIndex;
+
+  constructor(overlay: Overlay) {
+    this.#secrets = overlay.table('secrets');
+    this.#users = new JobReferenceIndex(overlay, 'secretUsers');
+  }
+
+  get(name: string): SecretRecord | undefined {
+    return this.#secrets.get(name);
+  }
+
+  put(secret: SecretRecord): void {
+    this.#secrets.put(secret.name, secret);
+  }
+
+  delete(name: string): void {
+    this.#secrets.delete(name);
+  }
+
+  usersOf(secret: string): readonly JobName[] {
+    return this.#users.of(secret);
+  }
+
+  /**
+   * Updates the index after a job was created, changed or deleted. `before` is undefined for a new job, `after` for a
+   * deleted one.
+   */
+  jobChanged(before: JobRecord | undefined, after: JobRecord | undefined): void {
+    const job = after ?? before;
+    // Most changes only affect the job's counters, so this returns early.
+    if (
+      job === undefined ||
+      (before?.executorConfig === after?.executorConfig &&
+        before?.envSecrets === after?.envSecrets &&
+        before?.params === after?.params &&
+        before?.executor === after?.executor)
+    )
+      return;
+    const [named, names] = [before, after].map((user) => (user === undefined ? [] : findReferences(user)));
+    this.#users.changed(job.name, named ?? [], names ?? []);
+  }
+}

@@ -1,0 +1,53 @@
+import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
+import { putAndNotify } from '../jobs/apply-job.ts';
+import type { UntaggedRule } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import type { CorrectNextRuns } from '../machine/command-fields.ts';
+import { type CommandResult, DONE } from '../machine/command-results.ts';
+import type { Ledger } from '../machine/ledger.ts';
+
+export function setUntagged(ledger: Ledger, untagged: UntaggedRule, out: Change[]): void {
+  ledger.untagged = untagged;
+  out.push({ type: 'untaggedSet', untagged });
+}
+
+/**
+ * Changes the default time zone. As when a job's own time zone changes, only due times after `sinceMs` are launched.
+ */
+export function changeTimezone(ledger: Ledger, index: LogIndex, name: string, sinceMs: WallMs, out: Change[]): void {
+  const stored = ledger.timezone;
+  if (stored?.name === name) {
+    ledger.timezone = { ...stored, isChosen: true };
+    return;
+  }
+  ledger.timezone = { name, isChosen: true, sinceMs, index };
+  out.push({ type: 'timezoneSet', timezone: name });
+}
+
+/**
+ * Stores the leader's time zone as the default if there is none yet. The leader's schedules already used this time
+ * zone, so no due times have to be skipped.
+ */
+export function adoptTimezone(ledger: Ledger, index: LogIndex, name: string, out: Change[]): void {
+  if (ledger.timezone !== null) return;
+  ledger.timezone = { name, isChosen: false, sinceMs: wallMs(0), index };
+  out.push({ type: 'timezoneSet', timezone: name });
+}
+
+/**
+ * Corrects `next` after the default time zone has changed. Launches that were planned for the previous time zone are
+ * ignored, because applying them would overwrite the corrected `next`.
+ */
+export function applyCorrectNextRuns(
+  ledger: Ledger,
+  { items }: CorrectNextRuns,
+  out: Change[],
+  index: LogIndex,
+): CommandResult {
+  for (const { job: name, next } of items) {
+    const job = ledger.job(name);
+    if (job !== undefined)
+      putAndNotify(ledger, { ...job, scheduleRevision: index, next: next ?? ZERO_INSTANT }, 'updated', out);
+  }
+  return DONE;
+}

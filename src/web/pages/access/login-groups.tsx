@@ -1,0 +1,92 @@
+import { useState } from 'react';
+import type { Operations } from '../../../../dist/api-types.d.ts';
+import { request } from '../../api/client.ts';
+import { useLiveQuery } from '../../api/live.ts';
+import type { Role } from '../../api/session.ts';
+import { FormDialog, type Values } from '../settings/form-dialog.tsx';
+import { Remove, RowButton, Section } from '../settings/section.tsx';
+import { roles } from './tokens.tsx';
+
+type LoginGroup = Operations['GET /v1/login/groups']['answer'][number];
+
+const EVERYONE = '*';
+
+const isSame = (a: LoginGroup, b: LoginGroup): boolean => a.group === b.group && a.role === b.role && a.jobs === b.jobs;
+
+/** Manages the permissions of people who log in with single sign-on. They depend on their groups. */
+export function LoginGroups() {
+  const { answer, error, renew } = useLiveQuery('GET /v1/login/groups', {}, { concerns: () => false });
+  const groups: readonly LoginGroup[] = answer?.body ?? [];
+  /** The row that is edited in the dialog. */
+  const [chosen, setChosen] = useState<LoginGroup | 'new' | null>(null);
+  const row = chosen === 'new' ? null : chosen;
+  /** Replaces, adds or removes a row. First loads the current table, because another admin may have changed it. */
+  const change = async (before: LoginGroup | null, after: LoginGroup | null): Promise<null> => {
+    const { body: current } = await request('GET /v1/login/groups');
+    const at = before === null ? -1 : current.findIndex((each) => isSame(each, before));
+    if (before !== null && at < 0) throw new Error('This row was changed in the meantime. Reload the page.');
+    const added = after === null ? [] : [after];
+    await request('PUT /v1/login/groups', {
+      body: at < 0 ? [...current, ...added] : current.toSpliced(at, 1, ...added),
+    });
+    renew();
+    return null;
+  };
+  const rows = groups.map((each, at) => {
+    const { group, role, jobs = '' } = each;
+    const name = group === EVERYONE ? 'Everyone' : group;
+    return {
+      key: String(at),
+      name,
+      cells: [roles[role], jobs === '' ? 'All' : `Names that begin with ${jobs}`],
+      actions: (
+        <>
+          <RowButton verb="Edit" name={name} run={() => setChosen(each)} />
+          <Remove verb="Remove" name={name} act={() => change(each, null)} onDone={renew}>
+            People in this group immediately lose these permissions.
+          </Remove>
+        </>
+      ),
+    };
+  });
+  const submit = ({ group = '', role, jobs = '' }: Values): Promise<null> =>
+    change(row, { group, role: (role ?? 'viewer') as Role, jobs });
+  return (
+    <>
+      <Section
+        id="login-groups"
+        title="Login groups"
+        about="Permissions of people who log in with single sign-on"
+        columns={['Permissions', 'Jobs']}
+        rows={rows}
+        error={error?.message ?? null}
+        none="No groups. Until you add one, people can only log in with a token."
+        add={{ label: 'New login group', run: () => setChosen('new') }}
+      />
+      {chosen !== null && (
+        <FormDialog
+          title={row === null ? 'New login group' : `Login group ${row.group}`}
+          label="Save"
+          fields={[
+            {
+              name: 'group',
+              label: 'Group',
+              value: row?.group ?? '',
+              hint: 'Name of the group at your identity provider. * for everyone',
+            },
+            { name: 'role', label: 'Permissions', options: roles, value: row?.role ?? 'viewer' },
+            {
+              name: 'jobs',
+              label: 'Limit to jobs whose names begin with',
+              isOptional: true,
+              value: row?.jobs ?? '',
+              hint: 'Leave empty for all jobs',
+            },
+          ]}
+          submit={submit}
+          onClose={() => setChosen(null)}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,211 @@
+import type { SubmittedJob } from '../../../../../dist/api-types.d.ts';
+import { readInterval } from '../../../format/schedule-text.ts';
+
+/** A job in the form. It only contains settings that differ from their defaults. */
+export type Draft = Readonly<Record<string, unknown>>;
+
+/** Fields that the server computes. The form doesn't contain them. */
+const computed = [
+  'id',
+  'success_count',
+  'error_count',
+  'last_success',
+  'last_error',
+  'status',
+  'next',
+  'dependent_jobs',
+  'runs',
+  'usual_ms',
+  'waits_for',
+  'paused_after_failures',
+];
+const defaults: Draft = { concurrency: 'allow', retries: 0, disabled: false, ephemeral: false };
+
+export const isMap = (value: unknown): value is Draft =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+const isNothing = (value: unknown): boolean =>
+  value === null ||
+  value === undefined ||
+  value === '' ||
+  (Array.isArray(value) && value.length === 0) ||
+  (isMap(value) && Object.keys(value).length === 0);
+
+export function draftOf(job: Readonly<Record<string, unknown>>): Draft {
+  const kept = Object.entries(job).filter(
+    ([key, value]) =>
+      !computed.includes(key) &&
+      !isNothing(value) &&
+      value !== defaults[key] &&
+      // If the job has `after`, `parent_job` is left out, because it only repeats the first parent.
+      !(key === 'parent_job' && isMap(job.after)),
+  );
+  return Object.fromEntries(kept);
+}
+
+export function valueAt(draft: Draft, path: string): unknown {
+  return path.split('.').reduce<unknown>((value, key) => (isMap(value) ? value[key] : undefined), draft);
+}
+
+export const textAt = (draft: Draft, path: string): string => {
+  const value = valueAt(draft, path);
+  return value === undefined || value === null || isMap(value) ? '' : String(value);
+};
+
+/**
+ * Returns the draft with a changed setting. Empty values and empty maps are removed. Only a processor may be an empty
+ * map, which means that it has no settings.
+ */
+export function withValue(draft: Draft, path: string, value: unknown, keepsEmptyMaps = false): Draft {
+  const [key = '', ...rest] = path.split('.');
+  const inner = draft[key];
+  const next =
+    rest.length === 0 ? value : withValue(isMap(inner) ? inner : {}, rest.join('.'), value, key === 'processors');
+  if (isNothing(next) && !(keepsEmptyMaps && isMap(next))) {
+    return Object.fromEntries(Object.entries(draft).filter(([name]) => name !== key));
+  }
+  return { ...draft, [key]: next };
+}
+
+/** Metadata that identifies the crontab line, or the job of another scheduler, from which a job was imported. */
+const importKeys = [
+  ...['crontab', 'crontab_line', 'crontab_hash', 'crontab_disabled'],
+  ...['imported_from', 'imported_id', 'imported_hash', 'imported_disabled'],
+];
+
+/**
+ * Returns a copy of a job, without the metadata that identifies its origin. `carillon jobs import` would
+ * otherwise confuse the copy with the original.
+ */
+export const copyOf = (draft: Draft): Draft =>
+  importKeys.reduce<Draft>(
+    (copy, key) => withValue(copy, `metadata.${key}`, undefined),
+    withValue(draft, 'name', `${textAt(draft, 'name')}-copy`),
+  );
+
+const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
+
+/**
+ * Groups of settings that depend on each other. When two versions of a job are merged, all settings of a group are
+ * taken from the same version.
+ */
+const groups = [
+  ['schedule', 'parent_job', 'after'],
+  ['executor', 'executor_config'],
+] as const;
+
+/** Merges the user's changes (`mine`) with the version that someone else has saved since `base` (`theirs`). */
+export function merged(base: Draft, mine: Draft, theirs: Draft): Draft {
+  const result: Record<string, unknown> = { ...mergedMaps(base, mine, theirs) };
+  for (const group of groups) {
+    const isMine = group.some((key) => !isSame(mine[key], base[key]));
+    // If both versions use the same executor, changes to different keys of its config can be merged.
+    const isShared = group[0] === 'executor' && mine.executor === theirs.executor;
+    if (isMine && !isShared) for (const key of group) result[key] = mine[key];
+  }
+  return draftOf(result);
+}
+
+function mergedMaps(base: Draft, mine: Draft, theirs: Draft): Draft {
+  const keys = [...new Set([...Object.keys(theirs), ...Object.keys(mine)])];
+  const entries = keys.map((key): readonly [string, unknown] => {
+    const [before, own, other] = [base[key], mine[key], theirs[key]];
+    if (isMap(own) && isMap(other)) return [key, mergedMaps(isMap(before) ? before : {}, own, other)];
+    return [key, isSame(own, before) ? other : own];
+  });
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+}
+
+export interface Change {
+  readonly path: string;
+  /** The previous value. Undefined if the setting didn't exist. */
+  readonly before: string | undefined;
+  readonly after: string | undefined;
+}
+
+/** Returns the settings that differ between two versions of a job. */
+export function changes(before: Draft, after: Draft): readonly Change[] {
+  const old = new Map(settings(before));
+  const fresh = new Map(settings(after));
+  return [...new Set([...fresh.keys(), ...old.keys()])]
+    .map((path) => ({ path, before: old.get(path), after: fresh.get(path) }))
+    .filter((change) => change.before !== change.after);
+}
+
+/** Returns all settings with their paths. An empty map counts as one setting. */
+export function settings(draft: Draft, prefix = ''): readonly (readonly [path: string, value: string])[] {
+  return Object.entries(draft).flatMap(([key, value]) => {
+    const path = prefix + key;
+    if (isMap(value) && Object.keys(value).length > 0) return settings(value, `${path}.`);
+    return [[path, typeof value === 'string' ? value : JSON.stringify(value)] as const];
+  });
+}
+
+/** The events that are selected automatically when the user adds the first recipient of notifications. */
+const usualEvents = ['failure', 'not_run'];
+
+/**
+ * Without `notify`, the address in `owner_email` is notified of each run, as in Dkron. For a new job, that is rarely
+ * wanted.
+ */
+export function withEvents(draft: Draft, before: Draft, isNew: boolean): Draft {
+  const isFirst = (path: string): boolean => valueAt(before, path) === undefined && valueAt(draft, path) !== undefined;
+  const isAdded = isFirst('notify.to') || (isNew && isFirst('owner_email'));
+  return isAdded && valueAt(draft, 'notify.on') === undefined ? withValue(draft, 'notify.on', usualEvents) : draft;
+}
+
+/** Returns the draft as a request body. Its values may have wrong types, because the server checks them. */
+export const bodyOf = (draft: Draft): SubmittedJob => ({ name: '', ...draft });
+
+const quoted = String.raw`"(?:[^"\\]|\\.)*"`;
+const onePair = new RegExp(
+  String.raw`\s*(${quoted}(?=\s*=)|[^=,\n]*)(?:=[^\S\n]*(${quoted}(?=\s*(?:[,\n]|$))|[^,\n]*))?(?:[,\n]|$)`,
+  'g',
+);
+
+/** Parses `a=1, b="2, 3"` to a map. A word without `=` gets an empty value. */
+export function readPairs(text: string): Readonly<Record<string, string>> {
+  const pairs = [...text.matchAll(onePair)].map(
+    ([, key = '', value = '']) => [unquoted(key), unquoted(value)] as const,
+  );
+  return Object.fromEntries(pairs.filter(([key]) => key !== ''));
+}
+
+export const writePairs = (value: unknown): string =>
+  isMap(value)
+    ? Object.entries(value)
+        .map(([key, one]) => `${quotedIf(/[=,\n"]|^\s|\s$/, key)}=${quotedIf(/[,\n]|^["\s]|\s$/, String(one))}`)
+        .join(', ')
+    : '';
+
+/** Adds quotes and escapes as in JSON, if the text contains special characters. */
+const quotedIf = (special: RegExp, text: string): string => (special.test(text) ? JSON.stringify(text) : text);
+
+function unquoted(text: string): string {
+  const trimmed = text.trim();
+  if (!/^".*"$/s.test(trimmed)) return trimmed;
+  try {
+    return String(JSON.parse(trimmed));
+  } catch {
+    return trimmed;
+  }
+}
+
+export const readLines = (text: string): readonly string[] =>
+  text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '');
+
+export const writeLines = (value: unknown): string => (Array.isArray(value) ? value.join('\n') : '');
+
+export type Kind = 'cron' | 'every' | 'once' | 'parent' | 'manual';
+
+/** Returns the type of schedule that a job has. Schedules for which the form has no fields are edited as text. */
+export function kindOf(draft: Draft): Kind {
+  if (textAt(draft, 'parent_job') !== '' || isMap(draft.after)) return 'parent';
+  const schedule = textAt(draft, 'schedule').trim();
+  if (readInterval(schedule) !== null) return 'every';
+  if (/^@at(?: [^;]*)?$/.test(schedule)) return 'once';
+  return schedule === '@manually' ? 'manual' : 'cron';
+}

@@ -1,0 +1,244 @@
+import { type ReactNode, useId, useState } from 'react';
+import { useLocation } from 'wouter';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { Icon } from '../../../components/icon.tsx';
+import { useTitle } from '../../../components/use-title.ts';
+import { countText } from '../../../format/formats.ts';
+import { jobPath } from '../../../format/job-state.ts';
+import { LeaveGuard } from '../../../layout/leave-guard.tsx';
+import { Conflict } from './conflict.tsx';
+import { type Change, changes, type Draft, merged, textAt, valueAt } from './draft.ts';
+import { ExecutorFields } from './executor-fields.tsx';
+import { FieldView, type FormState } from './field.tsx';
+import { type Field, ownerField, poolField, recipientsField, sectionsFor, valuesIn } from './fields.ts';
+import { Folded } from './folded.tsx';
+import type { Mistake } from './gaps.ts';
+import { OwnerName, PoolName } from './job-names.tsx';
+import { JsonView } from './json-view.tsx';
+import { OfferedDraft, useStoredDraft } from './offered-drafts.tsx';
+import { Line, Segments } from './parts.tsx';
+import { Changes, NextLine, NextRuns, Warnings } from './preview.tsx';
+import { ProcessorFields } from './processor-fields.tsx';
+import { Recipients } from './recipients.tsx';
+import { ConfirmMoreRuns, Effects } from './rehearsal.tsx';
+import { RunOnFields } from './run-on-fields.tsx';
+import { ScheduleFields } from './schedule-fields.tsx';
+import { restored } from './stored-drafts.ts';
+import { type JobForm, useForm } from './use-form.ts';
+import { useSave } from './use-save.ts';
+import { useSubmit } from './use-submit.ts';
+
+interface Props {
+  /** The stored job, or null if it is new. */
+  readonly before: Draft | null;
+  readonly start: Draft;
+}
+
+/** The form to edit a job. Next to it, the user can see what will happen after saving. */
+export function Editor({ before, start }: Props) {
+  const isNew = before === null;
+  const name = textAt(start, 'name');
+  useTitle(isNew ? 'New job' : `Edit ${name}`);
+  const [, navigate] = useLocation();
+  const { draft, replace, aside, restore, form, mistakes, warnings, check, showAll } = useForm(start, isNew);
+  const [view, setView] = useState<'form' | 'json'>('form');
+  /** The text that the user has typed into the JSON view, if it is invalid. Otherwise null. */
+  const [json, setJson] = useState<string | null>(null);
+  const isBroken = json !== null;
+  const [base, setBase] = useState(before);
+  const list = changes(base ?? {}, draft);
+  const typed = changes(base ?? start, draft).length + (isBroken ? 1 : 0);
+  const stored = useStoredDraft({ base, draft, aside, json, isChanged: typed > 0 });
+  const { save, isSaving, problem, theirs, forget } = useSave(base, stored.remove);
+  const back = isNew ? '/jobs' : jobPath(name);
+
+  const { submit, questioned, close } = useSubmit({ draft, isNew, isBroken, check, showAll, save });
+
+  return (
+    <form
+      className="editor"
+      noValidate
+      onSubmit={(event) => {
+        event.preventDefault();
+        submit();
+      }}
+      onKeyDown={(event) => {
+        if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) submit();
+      }}
+    >
+      <div className="head">
+        <h1 className="one-line">
+          {isNew ? (
+            'New job'
+          ) : (
+            <>
+              <span className="only-wide">Edit </span>
+              {name}
+            </>
+          )}
+        </h1>
+        <span className="push" />
+        <Segments label="View" options={views} value={view} onSelect={setView} disabled={isBroken} />
+      </div>
+      <OfferedDraft
+        from={stored}
+        restore={(one) => {
+          restore(restored(one, base), new Map(one.aside));
+          setJson(one.json);
+          if (one.json !== null) setView('json');
+        }}
+      />
+      {typed > 0 && (
+        <LeaveGuard onDiscard={stored.remove}>
+          {typed === 1 ? '1 unsaved change will be lost.' : `${typed} unsaved changes will be lost.`}
+        </LeaveGuard>
+      )}
+      {base !== null && theirs !== null && (
+        <Conflict
+          base={base}
+          mine={draft}
+          theirs={theirs}
+          onSave={() => save(merged(base, draft, theirs))}
+          onClose={() => {
+            replace(merged(base, draft, theirs));
+            setBase(theirs);
+            forget();
+          }}
+        />
+      )}
+      <div className="columns">
+        {view === 'json' ? (
+          <JsonView base={base} draft={draft} replace={replace} broken={json} setBroken={setJson} />
+        ) : (
+          <FormView form={form} isNew={isNew} changed={list} />
+        )}
+        <div className="stack">
+          {warnings.length > 0 && <Warnings list={warnings} />}
+          <NextRuns draft={draft} />
+          {!isNew && list.length > 0 && <Effects draft={draft} />}
+          {!isNew && <Changes list={list} />}
+        </div>
+      </div>
+      {questioned !== null && <ConfirmMoreRuns rehearsal={questioned} onConfirm={() => save(draft)} onClose={close} />}
+      <NextLine draft={draft} />
+      <div className="save-bar">
+        <Verdict form={form} mistakes={mistakes} isBroken={isBroken} problem={problem} />
+        <span className="push" />
+        <button className="button" type="button" onClick={() => navigate(back)}>
+          Cancel
+        </button>
+        <ActionButton
+          job={textAt(draft, 'name')}
+          className="button main"
+          type="submit"
+          title="Save (Ctrl Enter)"
+          disabled={isSaving || (!isNew && list.length === 0)}
+        >
+          {isNew ? 'Create job' : 'Save changes'}
+        </ActionButton>
+      </div>
+    </form>
+  );
+}
+
+const views = [
+  ['form', 'Form'],
+  ['json', 'JSON'],
+] as const;
+
+interface FormProps {
+  readonly form: JobForm;
+  readonly isNew: boolean;
+  readonly changed: readonly Change[];
+}
+
+/** Shows the name, the schedule and what to run. All other settings are collapsed. */
+function FormView({ form, isNew, changed }: FormProps) {
+  const nameId = useId();
+  const executor = textAt(form.draft, 'executor');
+  const isIn = (paths: readonly string[], path: string): boolean =>
+    paths.some((one) => path === one || path.startsWith(`${one}.`));
+  const foldOf = (title: string, paths: readonly string[], words: string, children: ReactNode) => (
+    <Folded
+      key={title}
+      title={title}
+      words={words}
+      isChanged={!isNew && changed.some(({ path }) => isIn(paths, path))}
+      mistakes={paths.filter((path) => form.errorAt(path) !== null).length}
+    >
+      {children}
+    </Folded>
+  );
+  return (
+    <div className="form">
+      {isNew && (
+        <Line label="Name" field={nameId}>
+          <FieldView
+            id={nameId}
+            field={{
+              path: 'name',
+              label: 'Name',
+              width: 'full',
+              hint: 'Lower-case letters, digits, - and _',
+            }}
+            form={form}
+            isFirst
+          />
+        </Line>
+      )}
+      <ScheduleFields form={form} />
+      <ExecutorFields form={form} />
+      <RunOnFields form={form} />
+      <div className="folds">
+        {sectionsFor(executor).map((section) =>
+          foldOf(
+            section.title,
+            section.fields.map(({ path }) => path),
+            valuesIn(section, form.draft) ||
+              (typeof section.none === 'string' ? section.none : section.none(form.draft)),
+            section.fields.map((field) => <PickedField key={field.path} field={field} form={form} />),
+          ),
+        )}
+        {foldOf(
+          'Output',
+          ['processors'],
+          Object.keys(valueAt(form.draft, 'processors') ?? {}).join(', ') || 'Stored with the run',
+          <ProcessorFields form={form} />,
+        )}
+      </div>
+    </div>
+  );
+}
+
+/** Shows a field. Some fields have a list of suggestions. */
+function PickedField({ field, form }: { readonly field: Field; readonly form: FormState }) {
+  if (field === poolField) return <PoolName form={form} />;
+  if (field === ownerField) return <OwnerName form={form} />;
+  if (field === recipientsField) return <Recipients form={form} />;
+  return <FieldView field={field} form={form} />;
+}
+
+interface VerdictProps {
+  readonly form: FormState;
+  readonly mistakes: readonly Mistake[];
+  readonly isBroken: boolean;
+  /** The reason why saving has failed, or null. */
+  readonly problem: string | null;
+}
+
+/** Shows errors that don't belong to a single field or, if there are none, the number of errors in fields. */
+function Verdict({ form, mistakes, isBroken, problem }: VerdictProps) {
+  const general = problem === null ? form.errorAt('') : `Not saved: ${problem}`;
+  const shown = mistakes.map(({ path }) => form.errorAt(path ?? '')).filter((message) => message !== null);
+  const count = shown.length + (isBroken ? 1 : 0);
+  if (count === 0 && general === null)
+    return <span className="quiet">{mistakes.length === 0 ? 'Valid' : 'Incomplete'}</span>;
+  // If there is a single error, its message is repeated here, because it may be truncated next to a narrow field.
+  const detail = count === 1 && shown[0] !== undefined ? `: ${shown[0]}` : '';
+  return (
+    <span className="state failed one-line" role={problem === null ? undefined : 'alert'} title={general ?? undefined}>
+      <Icon name="failed" />
+      <span className="one-line">{general ?? `${countText(count, 'error')}${detail}`}</span>
+    </span>
+  );
+}

@@ -1,0 +1,251 @@
+import { type ReactNode, type RefCallback, useId, useState } from 'react';
+import { Icon } from '../../../components/icon.tsx';
+import { fieldTime } from '../../../format/time-of-day.ts';
+import { type Draft, readLines, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
+import type { Field } from './fields.ts';
+import { ParamFields } from './param-fields.tsx';
+import { focusNow } from './parts.tsx';
+import { Rows } from './rows.tsx';
+
+export interface FormState {
+  readonly draft: Draft;
+  readonly set: (path: string, value: unknown) => void;
+  /** Called when a field loses the focus. After that, errors in this field are displayed. */
+  readonly leave: (path: string) => void;
+  readonly errorAt: (path: string) => string | null;
+}
+
+interface Props {
+  readonly field: Field;
+  readonly form: FormState;
+  /** ID of the field, if its label is displayed elsewhere. */
+  readonly id?: string;
+  /** Whether the field has the focus when the form is opened. */
+  readonly isFirst?: boolean;
+  /** Suggestions for completion. Other values are allowed, too. */
+  readonly suggestions?: readonly string[];
+  /**
+   * Shown below the field instead of its hint. If there is an error, it is displayed in the same place, so that the
+   * layout doesn't change.
+   */
+  readonly children?: ReactNode;
+}
+
+/** A form field with its label and error message. */
+export function FieldView({ field, form, id: labelledId, suggestions, isFirst = false, children }: Props) {
+  const ownId = useId();
+  const id = labelledId ?? ownId;
+  const { path, label, hint, width, kind = 'text' } = field;
+  const error = form.errorAt(path);
+  const className = ['field', width === 'full' ? 'whole' : width].filter(Boolean).join(' ');
+  if (kind === 'flag') return <Flag {...{ field, form, className }} />;
+  if (kind === 'choices') return <Choices {...{ field, form, className }} />;
+  const isRows = kind === 'environment' || kind === 'headers' || kind === 'params';
+  return (
+    <div className={className}>
+      {isRows && <span className="label">{label}</span>}
+      {!isRows && labelledId === undefined && <label htmlFor={id}>{label}</label>}
+      <Control
+        field={field}
+        form={form}
+        attributes={{
+          id,
+          'aria-invalid': error !== null || undefined,
+          'aria-describedby': error === null ? undefined : `${id}-error`,
+          'data-path': path,
+          onBlur: () => form.leave(path),
+          ...(isFirst ? { ref: focusNow } : {}),
+          ...(suggestions === undefined ? {} : { list: `${id}-list` }),
+        }}
+      />
+      {suggestions !== undefined && (
+        <datalist id={`${id}-list`}>
+          {suggestions.map((text) => (
+            <option key={text} value={text} />
+          ))}
+        </datalist>
+      )}
+      {error === null ? (
+        <div className="note quiet">{children ?? hint}</div>
+      ) : (
+        <p className="note error" id={`${id}-error`} title={error}>
+          <Icon name="failed" />
+          <span className="one-line">{error}</span>
+        </p>
+      )}
+    </div>
+  );
+}
+
+interface ControlProps {
+  readonly field: Field;
+  readonly form: FormState;
+  readonly attributes: {
+    readonly id: string;
+    readonly 'aria-invalid': true | undefined;
+    readonly 'aria-describedby': string | undefined;
+    readonly 'data-path': string;
+    readonly onBlur: () => void;
+    readonly list?: string;
+    readonly ref?: RefCallback<HTMLElement>;
+  };
+}
+
+function Control({ field, form, attributes }: ControlProps) {
+  const { path, kind = 'text', empty, options = [] } = field;
+  const value = textAt(form.draft, path);
+  const set = (text: string): void => form.set(path, text);
+  switch (kind) {
+    case 'choice':
+      return (
+        <div className="select-box">
+          <select className="select" value={value} onChange={({ target }) => set(target.value)} {...attributes}>
+            {options.map(([option, words]) => (
+              <option key={option} value={option}>
+                {words}
+              </option>
+            ))}
+            {options.every(([option]) => option !== value) && <option value={value}>{value}</option>}
+          </select>
+          <Icon name="down" />
+        </div>
+      );
+    case 'area':
+      return (
+        <textarea
+          className="input code"
+          rows={Math.min(12, Math.max(2, value.split('\n').length))}
+          spellCheck={false}
+          value={value}
+          onChange={({ target }) => set(target.value)}
+          {...attributes}
+        />
+      );
+    case 'pairs':
+      return <Written {...{ field, form, attributes }} read={readPairs} write={writePairs} />;
+    case 'environment':
+    case 'headers':
+      return (
+        <Rows {...{ field, kind, form }}>
+          <input
+            className="input code"
+            aria-label={field.label}
+            value={value}
+            onChange={({ target }) => set(target.value)}
+            {...attributes}
+          />
+        </Rows>
+      );
+    case 'params':
+      return <ParamFields path={path} form={form} />;
+    case 'lines':
+      return <Written {...{ field, form, attributes }} read={readLines} write={writeLines} rows={4} />;
+    case 'time':
+      return (
+        <input
+          className="input"
+          type="datetime-local"
+          value={localTime(value)}
+          onChange={({ target }) => set(target.value === '' ? '' : new Date(target.value).toISOString())}
+          {...attributes}
+        />
+      );
+    default:
+      return (
+        <input
+          className={kind === 'code' ? 'input code' : 'input'}
+          inputMode={kind === 'number' ? 'numeric' : undefined}
+          placeholder={empty}
+          spellCheck={false}
+          autoComplete="off"
+          value={value}
+          onChange={({ target }) => form.set(path, kind === 'number' ? numberIn(target.value) : target.value)}
+          {...attributes}
+        />
+      );
+  }
+}
+
+/**
+ * Converts text to a whole number. Other text is returned unchanged, so that the server responds with a suitable error
+ * message.
+ */
+const numberIn = (text: string): number | string => (/^\d{1,15}$/.test(text.trim()) ? Number(text) : text);
+
+/** Converts a time to the browser's time zone, in the format of `datetime-local`. */
+function localTime(text: string): string {
+  const atMs = Date.parse(text);
+  return Number.isNaN(atMs) ? '' : fieldTime(atMs);
+}
+
+interface WrittenProps extends Pick<ControlProps, 'field' | 'form'> {
+  readonly attributes: Partial<ControlProps['attributes']> & { readonly 'aria-label'?: string };
+  readonly read: (text: string) => unknown;
+  readonly write: (value: unknown) => string;
+  /** Number of lines of a text area. Undefined for a field with a single line. */
+  readonly rows?: number;
+}
+
+/** A text field for a map or list. The typed text is only replaced if the job's value was changed elsewhere. */
+export function Written({ field: { path, empty }, form, attributes, read, write, rows }: WrittenProps) {
+  const written = write(valueAt(form.draft, path) ?? '');
+  const [text, setText] = useState(written);
+  const common = {
+    className: 'input code',
+    placeholder: empty,
+    spellCheck: false,
+    value: write(read(text)) === written ? text : written,
+    onChange: ({ target }: { readonly target: { readonly value: string } }) => {
+      setText(target.value);
+      form.set(path, read(target.value));
+    },
+    ...attributes,
+  };
+  return rows === undefined ? <input autoComplete="off" {...common} /> : <textarea rows={rows} {...common} />;
+}
+
+/** A checkbox for each option. */
+function Choices({ field, form, className }: Omit<Props, 'children'> & { readonly className: string }) {
+  const { path, label, hint, options = [] } = field;
+  const value = valueAt(form.draft, path);
+  const selected: readonly unknown[] = Array.isArray(value) ? value : [];
+  return (
+    <fieldset className={className}>
+      <legend>{label}</legend>
+      {options.map(([option, words]) => {
+        const isOn = selected.includes(option);
+        return (
+          <label key={option} className="flag">
+            <input
+              className="pick"
+              type="checkbox"
+              checked={isOn}
+              onChange={() => form.set(path, isOn ? selected.filter((one) => one !== option) : [...selected, option])}
+            />
+            <span>{words}</span>
+          </label>
+        );
+      })}
+      {hint !== undefined && <p className="quiet">{hint}</p>}
+    </fieldset>
+  );
+}
+
+function Flag({ field, form, className }: Omit<Props, 'children'> & { readonly className: string }) {
+  const { path, label, hint } = field;
+  const isText = path.startsWith('executor_config.');
+  const value = valueAt(form.draft, path);
+  return (
+    <label className={`${className} flag`}>
+      <input
+        className="pick"
+        type="checkbox"
+        checked={value === true || value === 'true'}
+        onChange={({ target }) => form.set(path, target.checked ? (isText ? 'true' : true) : undefined)}
+      />
+      <span>
+        {label} {hint !== undefined && <span className="quiet">{hint}</span>}
+      </span>
+    </label>
+  );
+}

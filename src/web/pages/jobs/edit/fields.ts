@@ -1,0 +1,588 @@
+import type { Job } from '../../../../../dist/api-types.d.ts';
+import { catchupCap, executionsPerJob } from '../../../api/server-limits.ts';
+import { locale } from '../../../format/formats.ts';
+import { type Draft, isMap, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
+
+/** Executors for which the form has fields. */
+type KnownExecutor = 'shell' | 'http' | 'container' | 'kubernetes';
+
+/** A setting of a job in the form. */
+export interface Field {
+  /** Path of the setting in the job's JSON. */
+  readonly path: string;
+  readonly label: string;
+  readonly kind?:
+    | 'text'
+    | 'code'
+    | 'area'
+    | 'number'
+    | 'choice'
+    | 'choices'
+    | 'lines'
+    | 'flag'
+    | 'pairs'
+    | 'environment'
+    | 'headers'
+    | 'params'
+    | 'time';
+  readonly hint?: string;
+  /** Text that an empty field displays. It describes what happens without a value. */
+  readonly empty?: string;
+  readonly options?: readonly (readonly [value: string, label: string])[];
+  readonly width?: 'half' | 'wide' | 'full';
+  /** The executors for which this field is shown. If undefined, the field is shown for all jobs. */
+  readonly executor?: KnownExecutor | readonly KnownExecutor[];
+  /** Returns the text that represents a value in the summary of the section. Default: the label and the value. */
+  readonly words?: (value: string) => string;
+}
+
+export interface Section {
+  readonly title: string;
+  readonly fields: readonly Field[];
+  /** Text that is displayed if none of the fields has a value. */
+  readonly none: string | ((draft: Draft) => string);
+  /** The executors for which this section is shown. If undefined, the section is shown for all jobs. */
+  readonly executor?: KnownExecutor | readonly KnownExecutor[];
+}
+
+export const poolField: Field = { path: 'pool', label: 'Pool', empty: 'none' };
+export const priorityField: Field = {
+  path: 'priority',
+  label: 'Priority',
+  kind: 'choice',
+  options: [
+    ['', 'Normal'],
+    ['high', 'High: starts first if nodes or pools are full'],
+    ['low', 'Low: starts last if nodes or pools are full'],
+  ],
+  words: (priority) => `${priority} priority`,
+};
+export const recipientsField: Field = {
+  path: 'notify.to',
+  label: 'Recipients, one per line',
+  kind: 'lines',
+  width: 'half',
+  empty: "the team's email, or\nmail:ops@example.com\nwebhook:https://…\nslack:TEAM#CHANNEL",
+};
+export const ownerField: Field = { path: 'owner', label: 'Team', empty: 'or person', words: (name) => name };
+
+const urlFields: readonly Field[] = [
+  {
+    path: 'executor_config.method',
+    label: 'Method',
+    kind: 'choice',
+    options: ['', 'GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD'].map(
+      (method) => [method, method || 'Select'] as const,
+    ),
+  },
+  { path: 'executor_config.url', label: 'URL', kind: 'code', width: 'wide', empty: 'https://' },
+];
+
+const commandField: Field = { path: 'executor_config.command', label: 'Command', kind: 'area', width: 'full' };
+
+const shellField: Field = {
+  path: 'executor_config.shell',
+  label: 'Shell',
+  kind: 'choice',
+  width: 'half',
+  options: [
+    ['', 'Only if the command needs one'],
+    ['true', 'sh'],
+    ['bash', 'bash'],
+    ['bash -eo pipefail', 'bash, stops at the first failing command'],
+    ['false', 'None: run the program directly'],
+  ],
+  words: (shell) => ({ true: 'with sh', false: 'no shell' })[shell] ?? `with ${shell}`,
+};
+
+const successCodes: Field = {
+  path: 'executor_config.success_codes',
+  label: 'Successful exit codes',
+  width: 'half',
+  empty: '0',
+};
+
+const userWords = (name: string): string => `as ${name}`;
+const folderWords = (folder: string): string => `in ${folder}`;
+const countWords = (count: string, one: string): string => `${count} ${one}${count === '1' ? '' : 's'}`;
+
+const imageFields: readonly Field[] = [
+  { path: 'executor_config.image', label: 'Image', kind: 'code', width: 'full', empty: 'alpine:3' },
+  commandField,
+];
+
+/** The most important fields of each executor. */
+const executorFields: ReadonlyMap<string, readonly Field[]> = new Map<KnownExecutor, readonly Field[]>([
+  ['shell', [commandField]],
+  ['http', urlFields],
+  ['container', imageFields],
+  ['kubernetes', imageFields],
+]);
+
+/** Imported CronJobs have a pod template, which contains the image and the command. */
+const templateField: Field = {
+  path: 'executor_config.template',
+  label: 'Pod template',
+  kind: 'area',
+  width: 'full',
+  hint: 'To set only an image and a command, delete the template',
+};
+
+/** Returns the most important fields of a job. Undefined if the form has no fields for its executor. */
+export const mainFieldsOf = (draft: Draft): readonly Field[] | undefined =>
+  textAt(draft, 'executor') === 'kubernetes' && textAt(draft, templateField.path) !== ''
+    ? [templateField]
+    : executorFields.get(textAt(draft, 'executor'));
+
+/** Executors that run programs. */
+const programs = ['shell', 'container', 'kubernetes'] as const;
+
+/** Collapsed sections of the form. Each displays a summary of its values. */
+const sections: readonly Section[] = [
+  {
+    title: 'Shell',
+    none: 'Only if the command needs one',
+    executor: 'shell',
+    fields: [
+      shellField,
+      {
+        path: 'executor_config.cwd',
+        label: 'Working directory',
+        kind: 'code',
+        width: 'half',
+        empty: "the node's directory",
+        words: folderWords,
+      },
+      {
+        path: 'executor_config.su',
+        label: 'Run as',
+        kind: 'code',
+        width: 'half',
+        empty: "the node's user",
+        words: userWords,
+      },
+      successCodes,
+    ],
+  },
+  {
+    title: 'Shell',
+    none: 'Defined by the image',
+    executor: 'container',
+    fields: [
+      shellField,
+      {
+        path: 'executor_config.cwd',
+        label: 'Working directory',
+        kind: 'code',
+        width: 'half',
+        empty: "the image's default",
+        words: folderWords,
+      },
+      {
+        path: 'executor_config.user',
+        label: 'Run as',
+        kind: 'code',
+        width: 'half',
+        empty: "the image's default",
+        words: userWords,
+      },
+      {
+        path: 'executor_config.entrypoint',
+        label: 'Entrypoint',
+        kind: 'code',
+        width: 'half',
+        empty: "the image's default",
+      },
+      successCodes,
+    ],
+  },
+  {
+    title: 'Cluster',
+    none: 'Default cluster and namespace',
+    executor: 'kubernetes',
+    fields: [
+      { path: 'executor_config.namespace', label: 'Namespace', kind: 'code', empty: "the agent's default" },
+      { path: 'executor_config.cluster', label: 'Cluster', kind: 'code', empty: "the agent's default" },
+      successCodes,
+    ],
+  },
+  {
+    title: 'Request',
+    none: 'No headers, no body',
+    executor: 'http',
+    fields: [
+      { path: 'executor_config.headers', label: 'Headers', kind: 'headers', width: 'full' },
+      { path: 'executor_config.body', label: 'Body', kind: 'area', width: 'full', words: () => 'with a body' },
+      { path: 'executor_config.tlsRootCAsFile', label: 'CA certificates', kind: 'code', empty: 'path to a file' },
+      {
+        path: 'executor_config.tlsCertificateFile',
+        label: 'Client certificate',
+        kind: 'code',
+        empty: 'path to a file',
+      },
+      { path: 'executor_config.tlsCertificateKeyFile', label: 'Client key', kind: 'code', empty: 'path to a file' },
+      { path: 'executor_config.tlsNoVerifyPeer', label: 'Accept any certificate', kind: 'flag', width: 'full' },
+    ],
+  },
+  {
+    title: 'Response',
+    none: 'Any status is a success',
+    executor: 'http',
+    fields: [
+      { path: 'executor_config.expectCode', label: 'Expected status codes', width: 'half', empty: 'any, or 200,201' },
+      {
+        path: 'executor_config.expectBody',
+        label: 'Expected body',
+        kind: 'code',
+        width: 'half',
+        empty: 'regular expression',
+      },
+    ],
+  },
+  {
+    title: 'Retries',
+    none: 'No retries',
+    fields: [
+      {
+        path: 'retries',
+        label: 'Retries',
+        kind: 'number',
+        empty: '0',
+        words: (count) => (count === '1' ? '1 retry' : `${count} retries`),
+      },
+      { path: 'retry.interval', label: 'Retry interval', empty: '10s', words: (interval) => `${interval} apart` },
+      { path: 'retry.backoff', label: 'Backoff factor', kind: 'number', empty: '1' },
+      { path: 'retry.max_interval', label: 'Maximum interval', empty: '1h' },
+      {
+        path: 'on_lost',
+        label: 'If the node fails',
+        kind: 'choice',
+        options: [
+          ['', 'Record the run as lost'],
+          ['rerun', 'Rerun the job'],
+        ],
+        words: () => 'rerun if the node fails',
+      },
+      { path: 'retry.elsewhere', label: 'Retry on another node', kind: 'flag', width: 'full' },
+      {
+        path: 'pause_after_failures',
+        label: 'Pause after failures in a row',
+        kind: 'number',
+        empty: 'never',
+        words: (count) => `pause after ${count} failures`,
+      },
+    ],
+  },
+  {
+    title: 'Limits',
+    none: 'Runs may overlap',
+    fields: [
+      { path: 'executor_config.timeout', label: 'Timeout', empty: 'none, or 1h30m', executor: programs },
+      { path: 'executor_config.timeout', label: 'Timeout in seconds', empty: '30', executor: 'http' },
+      {
+        path: 'concurrency',
+        label: 'If the previous run is active',
+        kind: 'choice',
+        options: [
+          ['', 'Run in parallel'],
+          ['forbid', 'Skip the new run'],
+          ['replace', 'Stop the previous run'],
+          ['queue', 'Queue the new run'],
+        ],
+        words: (rule) =>
+          ({ forbid: 'no overlapping runs', replace: 'new runs stop the previous one', queue: 'new runs wait' })[
+            rule
+          ] ?? rule,
+      },
+      { path: 'queue_limit', label: 'Queue limit', kind: 'number', empty: '1' },
+      { path: 'max_executions', label: 'Concurrency limit', kind: 'number', empty: 'no limit' },
+      poolField,
+      priorityField,
+      { path: 'executor_config.mem_limit', label: 'Memory limit', empty: 'none, or 512mb', executor: programs },
+      {
+        path: 'executor_config.cpus',
+        label: 'CPU limit',
+        empty: 'none, or 0.5',
+        executor: ['container', 'kubernetes'],
+      },
+    ],
+  },
+  {
+    title: 'Parameters',
+    none: 'No parameters',
+    fields: [{ path: 'params', label: 'Parameters that can be set for each run', kind: 'params', width: 'full' }],
+  },
+  {
+    title: 'Environment',
+    none: 'No variables',
+    executor: ['shell', 'kubernetes'],
+    fields: [
+      { path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' },
+      {
+        path: 'env_secrets',
+        label: 'Variables from secrets',
+        kind: 'pairs',
+        width: 'full',
+        empty: 'none, or PGPASSWORD=prod-db',
+        words: (names) => countWords(String(Object.keys(readPairs(names)).length), 'secret'),
+      },
+    ],
+  },
+  {
+    title: 'Environment',
+    none: 'Defined by the image',
+    executor: 'container',
+    fields: [{ path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' }],
+  },
+  {
+    title: 'Mounts, network',
+    none: 'No mounts, default network',
+    executor: 'container',
+    fields: [
+      { path: 'executor_config.mounts', label: 'Mounts', kind: 'code', width: 'wide', empty: '/srv/data:/data:ro' },
+      { path: 'executor_config.network', label: 'Network', kind: 'code', empty: "the engine's default" },
+    ],
+  },
+  {
+    title: 'Registry',
+    none: 'Pull the image if it is missing',
+    executor: 'container',
+    fields: [
+      {
+        path: 'executor_config.pull',
+        label: 'Pull',
+        kind: 'choice',
+        options: [
+          ['', 'If it is missing'],
+          ['always', 'Before each run'],
+          ['never', 'Never'],
+        ],
+      },
+      { path: 'executor_config.registry_user', label: 'Registry user', empty: 'none' },
+      {
+        path: 'executor_config.registry_password',
+        label: 'Registry password',
+        empty: `\${secret.NAME}`,
+        words: () => 'with a password',
+      },
+    ],
+  },
+  {
+    title: 'Notifications',
+    none: (draft) => {
+      const owner = textAt(draft, 'owner_email');
+      return owner === '' ? 'Nobody' : `${owner}, about every run`;
+    },
+    fields: [
+      {
+        path: 'notify.on',
+        label: 'Notify when',
+        kind: 'choices',
+        width: 'half',
+        options: [
+          ['failure', 'a run fails after all retries'],
+          ['recovery', 'the job succeeds again'],
+          ['not_run', 'a run is missed, or no node is available'],
+          ['missed', 'a run is missed or skipped for any reason'],
+          ['late', 'a run starts more than 10 s late'],
+          ['stopped', 'a run is stopped or replaced'],
+        ],
+      },
+      recipientsField,
+      { path: 'notify.done_by', label: 'Must be done by', kind: 'text', empty: '07:00' },
+      { path: 'notify.memory_over', label: 'Memory usage over', kind: 'text', empty: '2GB', executor: 'shell' },
+    ],
+  },
+  {
+    title: 'Missed runs',
+    none: 'Start runs missed in the last 60 s',
+    fields: [
+      {
+        path: 'catchup.policy',
+        label: 'Runs missed during an outage',
+        kind: 'choice',
+        options: [
+          ['', 'Run all'],
+          ['once', 'Run the latest'],
+          ['skip', 'Skip'],
+        ],
+      },
+      { path: 'catchup.window', label: 'Catch-up window', empty: '60s' },
+      { path: 'catchup.cap', label: 'Catch-up limit', kind: 'number', empty: `${catchupCap}` },
+    ],
+  },
+  {
+    title: 'Calendars',
+    none: 'Every day',
+    fields: [
+      { path: 'calendars.only', label: 'Run only on days in', kind: 'lines', width: 'half', empty: 'any day' },
+      {
+        path: 'clock_change',
+        label: 'If daylight saving time skips or repeats the time',
+        kind: 'choice',
+        width: 'half',
+        options: [
+          ['', 'Skip the run, or run twice'],
+          ['once', 'Run once, as cron does'],
+        ],
+      },
+    ],
+  },
+  {
+    title: 'Lifetime',
+    none: 'No end date, last 100 runs stored',
+    fields: [
+      { path: 'starts_at', label: 'First run after', kind: 'time', width: 'half' },
+      { path: 'expires_at', label: 'Last run before', kind: 'time', width: 'half' },
+      { path: 'retention.count', label: 'Stored runs', kind: 'number', width: 'half', empty: `${executionsPerJob}` },
+      { path: 'retention.age', label: 'Stored for', width: 'half', empty: 'no limit, or 720h' },
+      { path: 'ephemeral', label: 'Delete the job after its first success', kind: 'flag', width: 'full' },
+    ],
+  },
+  {
+    title: 'Placement',
+    none: 'Random nodes',
+    fields: [
+      {
+        path: 'placement',
+        label: 'Node selection',
+        kind: 'choice',
+        options: [
+          ['', 'Random'],
+          ['least_loaded', 'Least loaded'],
+          ['round_robin', 'Round robin'],
+          ['sticky', 'Same node while it is up'],
+        ],
+      },
+      {
+        path: 'rollout.at_once',
+        label: 'Maximum concurrent nodes',
+        kind: 'number',
+        empty: 'all',
+        words: (count) => `${countWords(count, 'node')} at a time`,
+      },
+      {
+        path: 'rollout.stop_after',
+        label: 'Stop after this many failed nodes',
+        kind: 'number',
+        empty: 'never',
+        words: (count) => `stop after ${countWords(count, 'failed node')}`,
+      },
+    ],
+  },
+  {
+    title: 'Team',
+    none: 'No team',
+    fields: [
+      ownerField,
+      { path: 'owner_email', label: 'Email', words: (address) => address },
+      { path: 'displayname', label: 'Display name', empty: "the job's name" },
+      { path: 'metadata', label: 'Metadata', kind: 'pairs', width: 'full', empty: 'team=web, ticket=42' },
+      { path: 'disabled', label: 'Disabled', kind: 'flag', width: 'full' },
+    ],
+  },
+];
+
+/** Returns the sections for jobs with this executor. */
+export function sectionsFor(executor: string): readonly Section[] {
+  const isFor = (one: Section | Field): boolean =>
+    one.executor === undefined || [one.executor].flat().some((name) => name === executor);
+  return sections.filter(isFor).map((section) => ({ ...section, fields: section.fields.filter(isFor) }));
+}
+
+/**
+ * Replaces JSON keys in an error message from the server with the labels of the form, as in `"Retry interval" must be a
+ * duration`.
+ */
+export function inWordsOfForm(sentence: string): string {
+  const labels = sections.flatMap(({ fields }) => fields.map(({ path, label }) => [path, label] as const));
+  return sentence.replace(/\b[a-z]+(?:[._][a-z]+)+\b/gi, (key) => {
+    const label = labels.find(([path]) => path === key.charAt(0).toLowerCase() + key.slice(1))?.[1];
+    return label === undefined ? key : `"${label.replace(/,.*/, '')}"`;
+  });
+}
+
+/** Summarises the values in a section, for example "3 retries, 10m apart". Empty if no field has a value. */
+export function valuesIn({ fields }: Section, draft: Draft): string {
+  const parts = fields.map((field) => ({ field, text: valueWords(field, draft) })).filter(({ text }) => text !== '');
+  const text = parts.map((part) => part.text).join(', ');
+  const [first] = parts;
+  // The summary begins with a capital letter, unless it begins with a text that the user has typed, such as a
+  // parameter's name.
+  const isTyped =
+    first === undefined || typedKinds.has(first.field.kind) || first.text === textAt(draft, first.field.path);
+  return isTyped ? text : text.slice(0, 1).toUpperCase() + text.slice(1);
+}
+
+const typedKinds: ReadonlySet<Field['kind']> = new Set(['params', 'pairs', 'lines']);
+
+function valueWords({ path, label, kind = 'text', options = [], words }: Field, draft: Draft): string {
+  const value = valueAt(draft, path);
+  if (value === undefined) return '';
+  const text = isMap(value) ? writePairs(value) : textAt(draft, path);
+  if (words !== undefined) return words(text);
+  const optionOf = (name: string): string => options.find(([option]) => option === name)?.[1] ?? name;
+  switch (kind) {
+    case 'flag':
+      return label.toLowerCase();
+    case 'pairs':
+      return text;
+    case 'params':
+      return paramsIn(value)
+        .map(({ name }) => name)
+        .join(', ');
+    case 'lines':
+      return writeLines(value).replaceAll('\n', ', ');
+    case 'choices':
+      return Array.isArray(value) ? value.map((one) => optionOf(String(one))).join(', ') : '';
+    case 'choice':
+      return optionOf(text).toLowerCase();
+    case 'environment':
+    case 'headers':
+      return countWords(String(readRows(kind, text)?.length ?? 1), kind === 'headers' ? 'header' : 'variable');
+    case 'time':
+      return `${label.toLowerCase()} ${new Date(text).toLocaleDateString(locale)}`;
+    default:
+      return `${label.toLowerCase()} ${text}`;
+  }
+}
+
+export type Param = Partial<NonNullable<Job['params']>[number]>;
+
+/** Returns the parameters of a job. Values of the wrong type, which JSON may contain, are left out. */
+export const paramsIn = (value: unknown): readonly Param[] =>
+  Array.isArray(value) ? (value.filter(isMap) as readonly Param[]) : [];
+
+export type Row = readonly [name: string, value: string];
+
+/** Converts `A=1,B=2` or `["Accept: text/plain"]` to rows. Null if the text has a different format. */
+export function readRows(kind: 'environment' | 'headers', text: string): readonly Row[] | null {
+  if (text === '') return [];
+  const lines = kind === 'environment' ? text.split(',') : listIn(text);
+  const separator = kind === 'environment' ? '=' : ':';
+  if (lines === null || lines.some((line) => !line.includes(separator))) return null;
+  return lines.map((line) => {
+    const at = line.indexOf(separator);
+    return [line.slice(0, at), kind === 'headers' ? line.slice(at + 1).trim() : line.slice(at + 1)];
+  });
+}
+
+function listIn(text: string): readonly string[] | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    return Array.isArray(value) && value.every((line) => typeof line === 'string') ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+export function writeRows(kind: 'environment' | 'headers', rows: readonly Row[]): string {
+  const filled = rows.filter(([name, value]) => name !== '' || value !== '');
+  if (filled.length === 0) return '';
+  if (kind === 'environment') return filled.map((row) => row.join('=')).join(',');
+  return JSON.stringify(filled.map((row) => row.join(': ')));
+}
+
+/** If a schedule has only five fields, adds a 0 for the seconds. */
+export const completeCron = (text: string): string =>
+  /^[^@\s]\S*(?:\s+\S+){4}$/.test(text.trim()) ? `0 ${text.trim()}` : text;

@@ -1,0 +1,86 @@
+import { useId, useState } from 'react';
+import { Icon } from '../../../components/icon.tsx';
+import {
+  type Interval,
+  type IntervalUnit,
+  intervalUnits,
+  readInterval,
+  writeInterval,
+} from '../../../format/schedule-text.ts';
+import { textAt } from './draft.ts';
+import type { FormState } from './field.tsx';
+import { FieldError, Row } from './parts.tsx';
+import { Except, Zone } from './repeat-fields.tsx';
+
+const units = Object.keys(intervalUnits) as readonly IntervalUnit[];
+const usual: Interval = { amount: '30', unit: 'minutes', from: '', to: '' };
+
+/** Fields for a schedule such as `@every 30m`. */
+export function IntervalFields({ form }: { readonly form: FormState }) {
+  const id = useId();
+  const schedule = textAt(form.draft, 'schedule');
+  const [typed, setTyped] = useState<Interval | null>(null);
+  const interval = (typed !== null && writeInterval(typed) === schedule ? typed : readInterval(schedule)) ?? usual;
+  const set = (part: Partial<Interval>): void => {
+    const next = { ...interval, ...part };
+    setTyped(next);
+    form.set('schedule', writeInterval(next));
+  };
+  const error = form.errorAt('schedule');
+  const common = { autoComplete: 'off', onBlur: () => form.leave('schedule') };
+  return (
+    <>
+      <Row label="Every" field={`${id}-every`}>
+        <input
+          {...common}
+          id={`${id}-every`}
+          className="input short-input"
+          inputMode="numeric"
+          data-path="schedule"
+          aria-invalid={error !== null || undefined}
+          value={interval.amount}
+          onChange={({ target }) => set({ amount: target.value })}
+        />
+        <div className="select-box">
+          <select
+            className="select"
+            aria-label="Unit"
+            value={interval.unit}
+            onChange={({ target }) => set({ unit: target.value as IntervalUnit })}
+          >
+            {units.map((unit) => (
+              <option key={unit}>{unit}</option>
+            ))}
+          </select>
+          <Icon name="down" />
+        </div>
+      </Row>
+      <Row label="First run" field={`${id}-first`}>
+        <input
+          {...common}
+          id={`${id}-first`}
+          className="input time-input"
+          placeholder="When saved"
+          value={interval.from}
+          onChange={({ target }) => set({ from: target.value })}
+        />
+        <span className="quiet">
+          {interval.from === '' ? 'or a time of day, such as 06:00' : 'each day, last run until'}
+        </span>
+        {interval.from !== '' && (
+          <input
+            {...common}
+            className="input time-input"
+            aria-label="Last run"
+            placeholder="No limit"
+            value={interval.to}
+            onChange={({ target }) => set({ to: target.value })}
+          />
+        )}
+      </Row>
+      <FieldError>{error}</FieldError>
+      {interval.from !== '' && <Zone form={form} repeat={null} />}
+      <Except form={form} />
+    </>
+  );
+}

@@ -1,0 +1,117 @@
+import { useId, useState } from 'react';
+import { Icon } from '../../../components/icon.tsx';
+import { type Draft, textAt, valueAt } from './draft.ts';
+import type { FormState } from './field.tsx';
+import { useJobNames } from './job-names.tsx';
+import { parentsIn } from './parents.ts';
+import { Chips, FieldError, Row } from './parts.tsx';
+
+const results = [
+  ['success', 'succeeded'],
+  ['failure', 'failed'],
+  ['end', 'finished'],
+] as const;
+
+/**
+ * Fields that define which other jobs trigger this one, and whether they do so after a success, a failure, or both. If
+ * a single job triggers this one when it succeeds, its name is stored in `parent_job`, as in Dkron.
+ */
+export function ParentFields({ form }: { readonly form: FormState }) {
+  const { draft } = form;
+  const id = useId();
+  const [search, setSearch] = useState('');
+  const names = parentsIn(draft);
+  const set = (jobs: readonly string[], rule: Draft): void => {
+    const after = { ...(valueAt(draft, 'after') as Draft | undefined), ...rule, jobs };
+    const isPlain = jobs.length < 2 && (textAt({ after }, 'after.on') || 'success') === 'success';
+    form.set('after', isPlain ? undefined : after);
+    form.set('parent_job', isPlain ? jobs[0] : undefined);
+    form.leave('parent_job');
+  };
+  const when = textAt(draft, 'after.when') || 'all';
+  const error = form.errorAt('parent_job');
+  const withinError = form.errorAt('after.within');
+  return (
+    <>
+      <Row label="Jobs">
+        <Chips
+          path="parent_job"
+          items={names}
+          onRemove={(name) =>
+            set(
+              names.filter((one) => one !== name),
+              {},
+            )
+          }
+          label="Add job"
+          placeholder="Name of a job"
+          suggestions={useJobNames(search)}
+          onType={setSearch}
+          onAdd={(name) => set([...new Set([...names, name])], {})}
+          error={error}
+        />
+      </Row>
+      <FieldError>{error}</FieldError>
+      {names.length > 0 && (
+        <Row label="Start when">
+          {names.length > 1 && (
+            <Select
+              label="How many"
+              value={when}
+              options={[
+                ['all', 'all'],
+                ['any', 'any'],
+              ]}
+              onSelect={(value) => set(names, { when: value })}
+            />
+          )}
+          <Select
+            label="Result"
+            value={textAt(draft, 'after.on') || 'success'}
+            options={results}
+            onSelect={(on) => set(names, { on })}
+          />
+          {names.length > 1 && when === 'all' && (
+            <>
+              <label htmlFor={id}>within</label>
+              <input
+                id={id}
+                className="input short-input"
+                autoComplete="off"
+                placeholder="12h"
+                data-path="after.within"
+                aria-invalid={withinError !== null || undefined}
+                value={textAt(draft, 'after.within')}
+                onChange={({ target }) =>
+                  set(names, { within: target.value.trim() === '' ? undefined : target.value.trim() })
+                }
+                onBlur={() => form.leave('after.within')}
+              />
+            </>
+          )}
+        </Row>
+      )}
+      <FieldError>{withinError}</FieldError>
+    </>
+  );
+}
+
+interface SelectProps {
+  readonly label: string;
+  readonly value: string;
+  readonly options: readonly (readonly [value: string, words: string])[];
+  readonly onSelect: (value: string) => void;
+}
+
+const Select = ({ label, value, options, onSelect }: SelectProps) => (
+  <div className="select-box short">
+    <select className="select" aria-label={label} value={value} onChange={({ target }) => onSelect(target.value)}>
+      {options.map(([option, words]) => (
+        <option key={option} value={option}>
+          {words}
+        </option>
+      ))}
+    </select>
+    <Icon name="down" />
+  </div>
+);

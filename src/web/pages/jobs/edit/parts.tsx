@@ -1,0 +1,205 @@
+import { type ReactNode, type RefCallback, useId, useRef, useState } from 'react';
+import { flushSync } from 'react-dom';
+import { Icon } from '../../../components/icon.tsx';
+
+interface LineProps {
+  readonly label: string;
+  /** ID of the field. Undefined if the line contains several fields. */
+  readonly field?: string;
+  readonly children: ReactNode;
+}
+
+/** A part of the form that is always visible, with its title on the left. */
+export function Line({ label, field, children }: LineProps) {
+  const id = useId();
+  if (field !== undefined) {
+    return (
+      <div className="line">
+        <label className="label" htmlFor={field}>
+          {label}
+        </label>
+        <div>{children}</div>
+      </div>
+    );
+  }
+  return (
+    <fieldset className="line" aria-labelledby={id}>
+      <span className="label" id={id}>
+        {label}
+      </span>
+      <div>{children}</div>
+    </fieldset>
+  );
+}
+
+interface RowProps {
+  readonly label: string;
+  /** ID of the field. Undefined if the row contains several fields. */
+  readonly field?: string;
+  readonly children: ReactNode;
+}
+
+/** A row within a `Line`, with its own label. */
+export const Row = ({ label, field, children }: RowProps) => (
+  <div className="row">
+    {field === undefined ? <span>{label}</span> : <label htmlFor={field}>{label}</label>}
+    <div className="inline">{children}</div>
+  </div>
+);
+
+interface SegmentsProps<Value> {
+  readonly label: string;
+  readonly options: readonly (readonly [value: Value, label: string])[];
+  /** The selected value. Null if none is selected. */
+  readonly value: Value | null;
+  readonly onSelect: (value: Value) => void;
+  /** Whether to use two columns on phones, because there are too many options for one line. */
+  readonly isGrid?: boolean;
+  readonly disabled?: boolean;
+}
+
+/** Radio buttons next to each other. */
+export function Segments<Value extends string | number>(props: SegmentsProps<Value>) {
+  const { label, options, value, onSelect, isGrid = false, disabled = false } = props;
+  const name = useId();
+  return (
+    <fieldset className={isGrid ? 'segments grid' : 'segments'} aria-label={label}>
+      {options.map(([option, words]) => (
+        <label key={option}>
+          <input
+            type="radio"
+            name={name}
+            checked={option === value}
+            disabled={disabled && option !== value}
+            onChange={() => onSelect(option)}
+          />
+          {words}
+        </label>
+      ))}
+    </fieldset>
+  );
+}
+
+interface ChipsProps {
+  readonly items: readonly string[];
+  readonly onRemove: (item: string) => void;
+  /** Label of the button that adds a value, for example "Add tag". */
+  readonly label: string;
+  /** Called with the text that the user has entered. It is never empty. */
+  readonly onAdd: (text: string) => void;
+  readonly placeholder?: string;
+  readonly suggestions: readonly string[];
+  readonly onType?: (text: string) => void;
+  /**
+   * Path of the setting in the job's JSON. It is used to find the field and move the focus to it if the setting has an
+   * error.
+   */
+  readonly path: string;
+  readonly error?: string | null;
+}
+
+/** A list of values that can be removed, and a button to add another one. */
+export function Chips(props: ChipsProps) {
+  const { items, onRemove, label, path, error = null } = props;
+  const [isAdding, setAdding] = useState(false);
+  const button = useRef<HTMLButtonElement>(null);
+  const close = (hasFocus: boolean): void => {
+    flushSync(() => setAdding(false));
+    if (hasFocus) button.current?.focus();
+  };
+  return (
+    <>
+      {items.map((item) => (
+        <button
+          key={item}
+          className="chip set"
+          type="button"
+          title="Remove"
+          onClick={() => {
+            onRemove(item);
+            button.current?.focus();
+          }}
+        >
+          <span className="only-reader">Remove </span>
+          <span className="one-line">{item}</span>
+          <Icon name="close" />
+        </button>
+      ))}
+      {isAdding ? (
+        <NewChip {...props} close={close} />
+      ) : (
+        <button
+          ref={button}
+          className="chip"
+          type="button"
+          data-path={path}
+          aria-invalid={error !== null || undefined}
+          onClick={() => setAdding(true)}
+        >
+          <Icon name="plus" />
+          {label}
+        </button>
+      )}
+    </>
+  );
+}
+
+/** A `ref` for a field that gets the focus when it is added to the page. */
+export const focusNow: RefCallback<HTMLElement> = (field) => field?.focus();
+
+function NewChip(props: ChipsProps & { readonly close: (hasFocus: boolean) => void }) {
+  const { items, label, onAdd, placeholder, suggestions, onType, path, close } = props;
+  const id = useId();
+  const [text, setText] = useState('');
+  const isDone = useRef(false);
+  const finish = (hasFocus: boolean, isWanted = true): void => {
+    // When the field is removed from the page, it loses the focus, which calls this function a second time.
+    if (isDone.current) return;
+    isDone.current = true;
+    if (isWanted && text.trim() !== '') onAdd(text.trim());
+    onType?.('');
+    close(hasFocus);
+  };
+  return (
+    <>
+      <input
+        ref={focusNow}
+        className="input new-chip"
+        aria-label={label}
+        placeholder={placeholder}
+        autoComplete="off"
+        spellCheck={false}
+        data-path={path}
+        list={id}
+        value={text}
+        onChange={({ target }) => {
+          setText(target.value);
+          onType?.(target.value);
+        }}
+        onBlur={() => finish(false)}
+        onKeyDown={(event) => {
+          if (event.key !== 'Enter' && event.key !== 'Escape') return;
+          // Without this, Enter would also submit the form.
+          event.preventDefault();
+          event.stopPropagation();
+          finish(true, event.key === 'Enter');
+        }}
+      />
+      <datalist id={id}>
+        {suggestions
+          .filter((one) => !items.includes(one))
+          .map((one) => (
+            <option key={one} value={one} />
+          ))}
+      </datalist>
+    </>
+  );
+}
+
+/** An error below the fields that it is about. */
+export const FieldError = ({ children, id }: { readonly children: string | null; readonly id?: string }) =>
+  children === null ? null : (
+    <p className="error" id={id}>
+      {children}
+    </p>
+  );

@@ -1,0 +1,28 @@
+import { useQuery } from '@tanstack/react-query';
+import { request } from '../../../api/client.ts';
+import { DocLink } from '../../../components/doc-link.tsx';
+import { valueAt } from './draft.ts';
+import { FieldView, type FormState } from './field.tsx';
+import { recipientsField } from './fields.ts';
+
+/** The recipients of notifications. Existing webhooks can be added with a click. */
+export function Recipients({ form }: { readonly form: FormState }) {
+  const { data } = useQuery({
+    queryKey: ['recipients'],
+    queryFn: async ({ signal }) => (await request('GET /v1/recipients', { signal })).body,
+  });
+  const { path } = recipientsField;
+  const value = valueAt(form.draft, path);
+  const chosen: readonly unknown[] = Array.isArray(value) ? value : [];
+  const others = (data ?? []).filter((name) => !chosen.includes(name));
+  return (
+    <FieldView field={recipientsField} form={form}>
+      {others.map((name) => (
+        <button key={name} className="chip" type="button" onClick={() => form.set(path, [...chosen, name])}>
+          Add {name}
+        </button>
+      ))}{' '}
+      <DocLink page="notifications">Set up email and chats</DocLink>
+    </FieldView>
+  );
+}

@@ -1,0 +1,246 @@
+import { queryOptions, useQuery, useQueryClient } from '@tanstack/react-query';
+import { type RefObject, useEffect, useRef, useState } from 'react';
+import { ApiError, request } from '../../../api/client.ts';
+import type { LeftOutTime } from '../../../components/due-times.tsx';
+import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withValue } from './draft.ts';
+import type { FormState } from './field.tsx';
+import { inWordsOfForm } from './fields.ts';
+import { gapsIn, type Mistake } from './gaps.ts';
+import { parentsIn } from './parents.ts';
+import { fieldOf, isErrorOf, plainSentence } from './server-errors.ts';
+import type { Aside } from './stored-drafts.ts';
+import { forgottenIn } from './typed-secrets.ts';
+
+/** Functions that all parts of the form use. */
+export interface JobForm extends FormState {
+  /**
+   * Stores the current values of some settings under the key `from`. Then replaces these values with those that were
+   * stored under the key `to` or, if there are none, with `initial`.
+   */
+  readonly swap: (paths: readonly string[], from: string, to: string, initial: Draft) => void;
+  readonly kind: Kind;
+  readonly setKind: (kind: Kind) => void;
+}
+
+interface Form {
+  readonly draft: Draft;
+  readonly replace: (draft: Draft) => void;
+  /** The values that `swap` has stored. */
+  readonly aside: RefObject<Aside>;
+  /** Replaces the whole content of the form with unsaved input from an earlier visit. */
+  readonly restore: (draft: Draft, aside: Aside) => void;
+  readonly form: JobForm;
+  readonly mistakes: readonly Mistake[];
+  /** The server's warnings about settings that are valid but may not do what was intended. */
+  readonly warnings: readonly string[];
+  /** Validates the current input immediately. `mistakes` is only updated after a short delay. */
+  readonly check: () => Promise<readonly Mistake[]>;
+  /** Displays the errors of all fields, including those that the user hasn't visited. */
+  readonly showAll: () => void;
+}
+
+/** Manages the state of the form. The server validates it while the user is typing. */
+export function useForm(start: Draft, isNew: boolean): Form {
+  const [draft, setDraft] = useState(start);
+  const [kind, setKind] = useState(() => kindOf(start));
+  const [left, setLeft] = useState<ReadonlySet<string>>(new Set());
+  const [isAllShown, setAllShown] = useState(false);
+  const [isRestored, setRestored] = useState(false);
+  const aside = useRef<Aside>(new Map());
+  const client = useQueryClient();
+  const answer = useCheck(draft, isNew);
+  const gaps = [...gapsIn(draft, kind), ...(isRestored ? forgottenIn(draft) : [])];
+  const mistakes = withGaps(answer.mistakes, gaps, kind);
+  const form: JobForm = {
+    draft,
+    kind,
+    setKind,
+    set: (path, value) => setDraft((before) => withEvents(withValue(before, path, value), before, isNew)),
+    swap: (paths, from, to, initial) => {
+      aside.current = new Map([...aside.current, [from, Object.fromEntries(paths.map((path) => [path, draft[path]]))]]);
+      const values = aside.current.get(to) ?? initial;
+      setDraft(paths.reduce((next, path) => withValue(next, path, values[path]), draft));
+    },
+    leave: (path) => setLeft((before) => new Set([...before, path])),
+    errorAt: (path) => {
+      const mistake = mistakes.find((one) => isErrorOf(path, one.path));
+      return mistake !== undefined && (isAllShown || left.has(path) || path === '') ? mistake.message : null;
+    },
+  };
+  const check = async (): Promise<readonly Mistake[]> =>
+    withGaps((await client.fetchQuery({ ...checkOf(draft, isNew), staleTime: 0 })).mistakes, gaps, kind);
+  const replace = (next: Draft): void => {
+    setDraft(next);
+    setKind(kindOf(next));
+  };
+  const restore = (next: Draft, values: Aside): void => {
+    aside.current = values;
+    setRestored(true);
+    replace(next);
+  };
+  // Omits warnings that the form doesn't need: those about a setting that has an error, and the one about missing tags,
+  // because the form always shows where the job runs.
+  const warnings = answer.warnings.filter(
+    (text) => mistakes.every(({ path }) => path === null || !text.startsWith(path)) && !text.startsWith(noTags),
+  );
+  return { draft, replace, aside, restore, form, mistakes, warnings, check, showAll: () => setAllShown(true) };
+}
+
+/** The server's warning about missing tags begins with this text. */
+const noTags = 'the job has no tags';
+
+/** Adds errors about missing settings to those from the server. Each field has at most one error. */
+function withGaps(mistakes: readonly Mistake[], gaps: readonly Mistake[], kind: Kind): readonly Mistake[] {
+  const known = new Set([...gaps.map(({ path }) => path), ...(kind === 'parent' ? ['schedule'] : [])]);
+  return [...gaps, ...mistakes.filter(({ path }) => !known.has(path))];
+}
+
+/** Delay after the last key press before the server is contacted, in ms. */
+const debounceMs = 150;
+
+/** Returns the value as soon as it hasn't changed for a moment. Until then, returns the previous value. */
+export function useDebounced<Value>(value: Value): Value {
+  const [debounced, setDebounced] = useState(value);
+  useEffect(() => {
+    const timer = setTimeout(() => setDebounced(value), debounceMs);
+    return () => clearTimeout(timer);
+  }, [value]);
+  return debounced;
+}
+
+interface Check {
+  readonly mistakes: readonly Mistake[];
+  readonly warnings: readonly string[];
+}
+
+const nothingFound: Check = { mistakes: [], warnings: [] };
+
+/** Checks whether the server would accept the job. */
+function useCheck(draft: Draft, isNew: boolean): Check {
+  const { data } = useQuery({
+    ...checkOf(useDebounced(draft), isNew),
+    gcTime: 0,
+    placeholderData: (before: Check | undefined) => before,
+  });
+  return data ?? nothingFound;
+}
+
+const checkOf = (draft: Draft, isNew: boolean) =>
+  queryOptions({
+    queryKey: ['check', isNew, draft],
+    queryFn: async ({ signal }): Promise<Check> => {
+      const [{ mistakes, warnings }, taken] = await Promise.all([
+        checked(draft, signal),
+        isNew ? takenName(draft, signal) : null,
+      ]);
+      return { mistakes: taken === null ? mistakes : [taken, ...mistakes], warnings };
+    },
+    retry: false,
+  });
+
+/** Maximum number of errors to search for. */
+const mostMistakes = 12;
+
+/**
+ * Finds all errors of a job. The server only reports the first one, so the affected setting is removed from a copy,
+ * which is then checked again.
+ */
+async function checked(draft: Draft, signal: AbortSignal): Promise<Check> {
+  const mistakes: Mistake[] = [];
+  let copy = draft;
+  for (let checks = 0; checks < mostMistakes; checks += 1) {
+    const { mistake, warnings } = await checkedOnce(copy, signal);
+    if (mistake === null) return { mistakes, warnings: mistakes.length === 0 ? warnings : [] };
+    const isKnown = mistakes.some(({ path }) => path === mistake.path);
+    if (!isKnown) mistakes.push(mistake);
+    if (mistake.path === null) break;
+    copy = without(copy, isKnown ? mistake.path.replace(/\..*/, '') : mistake.path);
+  }
+  return { mistakes, warnings: [] };
+}
+
+const needed: Draft = { name: 'x', schedule: '@manually' };
+
+const without = (draft: Draft, path: string): Draft => withValue(draft, path, needed[path]);
+
+interface CheckedOnce {
+  /** The first error, or null if the server would accept the job. */
+  readonly mistake: Mistake | null;
+  readonly warnings: readonly string[];
+}
+
+async function checkedOnce(draft: Draft, signal: AbortSignal): Promise<CheckedOnce> {
+  try {
+    const { headers } = await request('POST /v1/jobs', { query: { check: true }, body: bodyOf(draft), signal });
+    return { mistake: null, warnings: JSON.parse(headers.get('Carillon-Warnings') ?? '[]') };
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return { mistake: mistakeOf(error), warnings: [] };
+  }
+}
+
+const mistakeOf = (error: ApiError): Mistake => ({
+  path: fieldOf(error),
+  message: inWordsOfForm(plainSentence(error.message)),
+});
+
+/** Returns an error if the name of a new job is already in use. Saving would overwrite the existing job. */
+async function takenName(draft: Draft, signal: AbortSignal): Promise<Mistake | null> {
+  const job = textAt(draft, 'name');
+  if (job === '') return null;
+  try {
+    await request('GET /v1/jobs/{job}', { path: { job }, signal });
+    return { path: 'name', message: 'A job with this name already exists' };
+  } catch (error) {
+    // Usually, the error means that no job has this name yet. Other errors are also reported when the job itself is
+    // checked.
+    if (error instanceof ApiError) return null;
+    throw error;
+  }
+}
+
+interface Preview {
+  readonly times: readonly string[];
+  readonly leftOut: readonly LeftOutTime[];
+  readonly error: string | null;
+}
+
+/** The settings that determine a job's due times, with the names of the corresponding query parameters. */
+const timedBy = [
+  ['schedule', 'spec'],
+  ['timezone', 'tz'],
+  ['starts_at', 'starts_at'],
+  ['expires_at', 'expires_at'],
+  ['clock_change', 'clock_change'],
+  ['calendars.except', 'except'],
+  ['calendars.only', 'only'],
+] as const;
+
+/** Returns the next due times as computed by the server. */
+export function usePreview(draft: Draft, count: number): Preview | null {
+  const spec = textAt(draft, 'schedule');
+  const given = timedBy.map(([path, parameter]) => [parameter, textAt(draft, path)] as const);
+  const name = textAt(draft, 'name');
+  const named = /^[\p{Ll}0-9_-]+$/u.test(name) ? [['name', name] as const] : [];
+  const asked = useDebounced(JSON.stringify([...given, ...named].filter(([, value]) => value !== '')));
+  const isScheduled = spec !== '' && parentsIn(draft).length === 0;
+  const { data } = useQuery({
+    queryKey: ['preview', asked, count],
+    enabled: isScheduled,
+    queryFn: async ({ signal }): Promise<Preview> => {
+      const query = { ...Object.fromEntries(JSON.parse(asked) as [string, string][]), n: count };
+      try {
+        const { body } = await request('GET /v1/schedule/preview', { query, signal });
+        return { times: body.next, leftOut: body.left_out ?? [], error: null };
+      } catch (error) {
+        if (error instanceof ApiError && error.status === 400)
+          return { times: [], leftOut: [], error: plainSentence(error.message) };
+        throw error;
+      }
+    },
+    gcTime: 10_000,
+    staleTime: 10_000,
+    placeholderData: (before) => before,
+  });
+  return isScheduled ? (data ?? null) : null;
+}

@@ -1,0 +1,93 @@
+import { Link } from 'wouter';
+import type { Job, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { pauseOf, usePauses } from '../../../api/pauses.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { FormLink } from '../../../components/form-link.tsx';
+import { Icon } from '../../../components/icon.tsx';
+import { hasDueTimes } from '../../../components/past-times.tsx';
+import { State } from '../../../components/state.tsx';
+import { nextAttemptWords } from '../../../format/follow-up.ts';
+import { jobPath } from '../../../format/job-state.ts';
+import { scheduleWords } from '../../../format/schedule.ts';
+import type { StateName } from '../../../format/states.ts';
+import { timeOfDay } from '../../../format/time-of-day.ts';
+import { zoneLabel } from '../../../format/zone.ts';
+import { JobMenu } from '../list/job-menu.tsx';
+import type { ActionKind } from '../list/use-job-actions.ts';
+
+interface Props {
+  readonly job: Job;
+  readonly state: StateName;
+  /** The retry of the latest run, if one is planned. */
+  readonly next: RecentExecution['next_attempt'];
+  readonly start: (kind: ActionKind) => void;
+  readonly runWith: () => void;
+  readonly backfill: () => void;
+  readonly rename: () => void;
+}
+
+export function JobHead({ job, state, next, start, runWith, backfill, rename }: Props) {
+  const { name, displayname, owner, owner_email: email, disabled } = job;
+  const zone = zoneLabel(job);
+  const pause = pauseOf(usePauses(), job);
+  return (
+    <div className="job-head">
+      <div>
+        <h1>
+          <span className="one-line">{name}</span>
+          <State state={state} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />
+          {job.paused_after_failures !== undefined && !disabled && <State state="paused" label="Paused" />}
+          {pause !== undefined && !disabled && (
+            <State state="paused" label={`Paused until ${timeOfDay(pause.until)}`} />
+          )}
+        </h1>
+        <p className="quiet">
+          {displayname !== '' && (
+            <>
+              <span className="short" title={displayname}>
+                {displayname}
+              </span>
+              {' · '}
+            </>
+          )}
+          <span title={job.schedule}>{scheduleWords(job)}</span>
+          {zone !== '' && <>, {zone}</>}
+          {owner !== '' && (
+            <>
+              {' · '}
+              <Link
+                className="link short"
+                href={`/jobs?owner=${encodeURIComponent(owner)}`}
+                title={`${owner} ${email}`}
+              >
+                {owner}
+              </Link>
+            </>
+          )}
+        </p>
+      </div>
+      <span className="push only-wide" />
+      <ActionButton needs="runner" job={name} className="button main" onClick={() => start('run')}>
+        <Icon name="run" />
+        Run now
+      </ActionButton>
+      <ActionButton needs="runner" job={name} className="button only-wide" onClick={runWith}>
+        Run with options…
+      </ActionButton>
+      <ActionButton job={name} className="button" onClick={() => start(disabled ? 'enable' : 'disable')}>
+        {disabled ? 'Enable' : 'Disable'}
+      </ActionButton>
+      <FormLink job={name} className="button" href={`${jobPath(name)}/edit`}>
+        Edit
+      </FormLink>
+      <JobMenu
+        name={name}
+        onRunWith={runWith}
+        onBackfill={hasDueTimes(job) ? backfill : undefined}
+        onRename={rename}
+        onDelete={() => start('delete')}
+        isLarge
+      />
+    </div>
+  );
+}

@@ -1,0 +1,76 @@
+import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { roughly } from '../../../format/duration.ts';
+import { runState } from '../../../format/job-state.ts';
+import { type StateName, stateWords } from '../../../format/states.ts';
+import { whenWords } from '../../../format/time-of-day.ts';
+
+interface Props {
+  /** The runs to show, latest first. */
+  readonly runs: readonly RecentExecution[];
+  readonly selected: string | undefined;
+  readonly select: (id: string) => void;
+}
+
+const step = 13;
+const barWidth = 10;
+const ground = 52;
+
+const tookMs = ({ state, started_at, finished_at }: RecentExecution): number =>
+  Math.max(0, (state === 'running' ? Date.now() : Date.parse(finished_at)) - Date.parse(started_at));
+
+/**
+ * A bar chart with the durations of the latest runs, in which failures are highlighted. Clicking on a bar selects the
+ * run.
+ */
+export function History({ runs, selected, select }: Props) {
+  const places = Math.max(30, runs.length);
+  const longestMs = Math.max(1, ...runs.map(tookMs));
+  const width = places * step - (step - barWidth);
+  const counts = new Map<StateName, number>();
+  for (const run of runs) counts.set(runState(run), (counts.get(runState(run)) ?? 0) + 1);
+  const summary = [...counts].map(([state, count]) => `${count} ${stateWords[state].toLowerCase()}`).join(', ');
+  return (
+    <section>
+      <div className="section-head">
+        <h2>{runs.length === 1 ? 'Last run' : `Last ${runs.length} runs`}</h2>
+        <span className="push" />
+        <span className="quiet one-line">{summary}</span>
+      </div>
+      <div className="history">
+        <span className="history-top">{roughly(longestMs)}</span>
+        <span className="history-ground">0</span>
+        <svg preserveAspectRatio="none" viewBox={`0 0 ${width} 56`} role="img" aria-label={`Last runs: ${summary}`}>
+          {runs.map((run, index) => {
+            const x = (places - 1 - index) * step;
+            const height = Math.max(3, Math.round((tookMs(run) / longestMs) * (ground - 3)));
+            const state = runState(run);
+            return (
+              // There is no keyboard support here, because the same runs can be selected in the table below.
+              <g key={run.id} className={`history-run bar-${state}`} onPointerDown={() => select(run.id)}>
+                <title>{`${stateWords[state]}, ${whenWords(Date.parse(run.scheduled_at))}, ${roughly(tookMs(run))}`}</title>
+                <rect
+                  className={run.id === selected ? 'history-hit here' : 'history-hit'}
+                  x={x - 1.5}
+                  y={0}
+                  width={step}
+                  height={56}
+                />
+                <path d={barOf(state, x, height)} />
+              </g>
+            );
+          })}
+        </svg>
+      </div>
+    </section>
+  );
+}
+
+function barOf(state: StateName, x: number, height: number): string {
+  const bar = (top: number, size: number): string => `M${x} ${top}h${barWidth}v${size}h-${barWidth}z`;
+  const top = ground - height;
+  if (state === 'succeeded' || state === 'running') return bar(top, height);
+  const foot = bar(ground + 1, 3);
+  if (state !== 'lost' || height < 8) return bar(top, height) + foot;
+  const half = Math.floor((height - 2) / 2);
+  return bar(top, half) + bar(ground - half, half) + foot;
+}

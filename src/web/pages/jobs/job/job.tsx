@@ -1,0 +1,269 @@
+import { useQuery } from '@tanstack/react-query';
+import { type ComponentProps, useDeferredValue, useState } from 'react';
+import { Link, useLocation, useParams, useSearchParams } from 'wouter';
+import type { Execution, Job } from '../../../../../dist/api-types.d.ts';
+import { type ApiError, request } from '../../../api/client.ts';
+import { useLiveQuery } from '../../../api/live.ts';
+import { executionsPerJob } from '../../../api/server-limits.ts';
+import { useRefusal } from '../../../api/session.ts';
+import { useTargets } from '../../../api/targets.ts';
+import { Confirm } from '../../../components/confirm.tsx';
+import { Notice } from '../../../components/notice.tsx';
+import { Backfill } from '../../../components/past-times.tsx';
+import { needsValues, RunWith } from '../../../components/run-with.tsx';
+import { askToStop } from '../../../components/stop-run.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
+import { useTitle } from '../../../components/use-title.ts';
+import { countText } from '../../../format/formats.ts';
+import { jobPath, jobState } from '../../../format/job-state.ts';
+import { useKeys } from '../../../layout/keys.ts';
+import { Refusal } from '../list/refusal.tsx';
+import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
+import { Chain } from './chain.tsx';
+import { Definition } from './facts.tsx';
+import { JobHead } from './head.tsx';
+import { History } from './history.tsx';
+import { Incident } from './incident.tsx';
+import { NextRuns } from './next-runs.tsx';
+import { OutputPane } from './output.tsx';
+import { PastRuns } from './past-runs.tsx';
+import { PlannedRuns } from './planned-runs.tsx';
+import { Rename } from './rename.tsx';
+import { isExecution, isUnrun, isWaiting, Runs } from './runs.tsx';
+
+const drawnRuns = 60;
+const fewRuns = 15;
+const unrunLaunches = 20;
+
+/** The page of a job. It shows whether the job works, what it is doing now, and when it will run next. */
+export default function JobPage() {
+  const { name = '' } = useParams();
+  useTitle(name);
+  const { job, error, renew } = useJob(name);
+  if (error !== null && (job === undefined || error.status === 404)) {
+    return (
+      <Notice isBad isPage title={error.status === 404 ? `Job ${name} not found.` : "Couldn't load the job."}>
+        {error.status === 404 ? <Link href="/jobs">Show all jobs</Link> : error.message}
+      </Notice>
+    );
+  }
+  return job === undefined ? null : <Shown key={name} job={job} renew={renew} />;
+}
+
+function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }) {
+  const { name } = job;
+  const [, navigate] = useLocation();
+  const [isDeleting, setDeleting] = useState(false);
+  const [isRenaming, setRenaming] = useState(false);
+  const { act, repeat, refused, forget } = useJobActions();
+  const [parameters, setParameters] = useSearchParams();
+  const { runs, unrun, waiting, all, setAll } = useRuns(job, parameters.has('run'));
+  // During the first rendering, this is false, so that the heading and the output appear before the rest of the page.
+  const isWhole = useDeferredValue(true, false);
+  const run = runs.find(({ id }) => id === parameters.get('run')) ?? runs[0];
+  const select = (id: string): void => setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
+  const runWith = (): void => setParameters({ with: '' }, { replace: true });
+  const backfill = (): void => setParameters({ backfill: '' }, { replace: true });
+  const mayRun = useRefusal('runner', name) === null;
+  const mayChange = useRefusal('operator', name) === null;
+  const start = (kind: ActionKind): void => {
+    if (kind === 'delete') setDeleting(true);
+    else if (kind === 'run' && needsValues(job)) runWith();
+    else act(kind, [name]).then(renew, () => undefined);
+  };
+  useKeys({
+    r: () => mayRun && start('run'),
+    e: () => mayChange && navigate(`${jobPath(name)}/edit`),
+  });
+  const state = jobState({ ...job, runs: runs.slice(0, 1) });
+  const shown = all ? runs : runs.slice(0, fewRuns);
+  return (
+    <>
+      <JobHead
+        job={job}
+        state={state}
+        next={runs[0]?.next_attempt}
+        start={start}
+        runWith={runWith}
+        backfill={backfill}
+        rename={() => setRenaming(true)}
+      />
+      <Refusal refused={refused} start={start} forget={forget} />
+      {mayRun && <WithValues job={job} renew={renew} />}
+      <NoNode job={job} />
+      <Paused job={job} renew={renew} />
+      <Incident job={job} />
+      <PastRuns name={name} />
+      <div className="columns">
+        <div className="stack">
+          {run === undefined ? (
+            <p className="quiet">No runs yet. The output of a run appears here while it is active.</p>
+          ) : (
+            <OutputPane key={run.id} execution={run} usualMs={run.usual_ms ?? null} stop={() => askToStop(run)} />
+          )}
+          {isWhole && runs.length > 0 && <History runs={runs.slice(0, drawnRuns)} selected={run?.id} select={select} />}
+          {isWhole && runs.length + unrun.length + waiting.length > 0 && (
+            <section>
+              <div className="section-head">
+                <h2>Runs</h2>
+                <span className="push" />
+                {runs.length > fewRuns && !all && (
+                  <button className="row-button link" type="button" onClick={() => setAll(true)}>
+                    Show all
+                  </button>
+                )}
+              </div>
+              <Runs
+                runs={shown}
+                unrun={unrun}
+                waiting={waiting}
+                selected={run?.id}
+                select={select}
+                stop={askToStop}
+                runAgain={({ scheduled_at }) => void repeat({ job: name, scheduled_at }).then(renew)}
+              />
+            </section>
+          )}
+        </div>
+        {isWhole && (
+          <div className="stack">
+            <NextRuns job={job} />
+            <PlannedRuns name={name} />
+            <Chain name={name} state={state} latest={runs[0]?.run} />
+            <Definition job={job} />
+          </div>
+        )}
+      </div>
+      {isRenaming && <Rename name={name} onClose={() => setRenaming(false)} />}
+      {isDeleting && (
+        <Confirm
+          title={`Delete ${name}?`}
+          label="Delete job"
+          onClose={() => setDeleting(false)}
+          onConfirm={() =>
+            act('delete', [name]).then(
+              (isDone) => isDone && navigate('/jobs'),
+              () => undefined,
+            )
+          }
+        >
+          <p>
+            You can restore the job under Recent changes on the Jobs page, but not its stored runs and their output.
+            Active runs continue.
+          </p>
+        </Confirm>
+      )}
+    </>
+  );
+}
+
+interface WithValuesProps {
+  readonly job: Job;
+  readonly renew: () => void;
+}
+
+/**
+ * The dialogs to run the job with options and to backfill it. The query parameters of the URL determine which one is
+ * open: `backfill`, or `with`, which may contain the ID of a run to repeat.
+ */
+function WithValues({ job, renew }: WithValuesProps) {
+  const [parameters, setParameters] = useSearchParams();
+  const close = (): void => setParameters({}, { replace: true });
+  if (parameters.has('backfill')) return <Backfill job={job} onClose={close} onStarted={renew} />;
+  const withRun = parameters.get('with');
+  if (withRun === null) return null;
+  if (withRun === '') return <RunWith job={job} onClose={close} onStarted={renew} />;
+  return <RunAgain key={withRun} execution={withRun} job={job} onClose={close} onStarted={renew} />;
+}
+
+interface AgainProps extends Omit<ComponentProps<typeof RunWith>, 'input'> {
+  readonly execution: string;
+}
+
+/** The dialog to run the job with options, which contains the input of an earlier run. */
+function RunAgain({ execution, ...others }: AgainProps) {
+  const job = others.job.name;
+  const { data: run, error } = useQuery<Execution, ApiError>({
+    queryKey: ['execution', job, execution],
+    queryFn: async ({ signal }) =>
+      (await request('GET /v1/jobs/{job}/executions/{execution}', { path: { job, execution }, signal })).body,
+  });
+  if (run !== undefined) return <RunWith input={run.input} {...others} />;
+  if (error === null) return null;
+  const title = error.status === 404 ? 'This run is no longer stored.' : "Couldn't load the run.";
+  return (
+    <Notice isBad title={title} action={{ label: 'Close', run: others.onClose }}>
+      {error.status === 404 ? null : error.message}
+    </Notice>
+  );
+}
+
+/**
+ * Loads the stored executions, the runs that wait, and the due times that were missed or skipped. `isLinked`: whether the address contains
+ * a run, which may be an older one.
+ */
+function useRuns({ name, retention }: Job, isLinked: boolean) {
+  const [all, setAll] = useState(false);
+  const [needsAll] = useState(isLinked);
+  const kept = retention?.count ?? executionsPerJob;
+  const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
+  const query = { job: name, _end: all || needsAll ? kept : drawnRuns };
+  const executions = useLiveQuery('GET /v1/executions', query, { concerns, restMs: 500 });
+  const unrunQuery = { job: name, _end: unrunLaunches } as const;
+  const missed = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'missed' }, { concerns });
+  const skipped = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'skipped' }, { concerns });
+  const queued = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'waiting' }, { concerns });
+  const waiting = (queued.answer?.body ?? []).filter(isWaiting);
+  const unrun = [...(missed.answer?.body ?? []), ...(skipped.answer?.body ?? [])].filter(isUnrun);
+  return { runs: (executions.answer?.body ?? []).filter(isExecution), unrun, waiting, all, setAll };
+}
+
+/** Says that the schedule is paused because the job has failed too often, and offers to resume it. */
+function Paused({ job, renew }: { readonly job: Job; readonly renew: () => void }) {
+  const { name, paused_after_failures: failures } = job;
+  const mayResume = useRefusal('operator', name) === null;
+  const { attempt, error } = useAttempt();
+  if (failures === undefined || job.disabled) return null;
+  const resume = (): void =>
+    attempt(async () => {
+      await request('POST /v1/jobs/{job}/resume', { path: { job: name } });
+      renew();
+    });
+  return (
+    <Notice
+      title={`The schedule is paused after ${countText(failures, 'failure')} in a row.`}
+      {...(mayResume ? { action: { label: 'Resume', run: resume } } : {})}
+    >
+      {error ?? 'It also resumes when a manual run succeeds.'}
+    </Notice>
+  );
+}
+
+/** Warns if no node can run the job. */
+function NoNode({ job: { tags, disabled } }: { readonly job: Job }) {
+  const [, navigate] = useLocation();
+  const nodes = useTargets(tags ?? {});
+  if (nodes === null || nodes.length > 0 || disabled || tags === null) return null;
+  const words = Object.entries(tags).map(([key, value]) => `${key}=${value}`);
+  return (
+    <Notice title="No node for the next run." action={{ label: 'Show nodes', run: () => navigate('/nodes') }}>
+      No running node has the tags <span className="code">{words.join(', ')}</span>.
+    </Notice>
+  );
+}
+
+interface Followed {
+  readonly job: Job | undefined;
+  readonly error: ApiError | null;
+  readonly renew: () => void;
+}
+
+/** Loads the job and keeps it up to date. */
+function useJob(name: string): Followed {
+  const { answer, isPrevious, error, renew } = useLiveQuery(
+    'GET /v1/jobs/{job}',
+    {},
+    { path: { job: name }, concerns: ({ job, topic }) => job === name && topic !== 'execution', restMs: 500 },
+  );
+  return { job: isPrevious ? undefined : answer?.body, error, renew };
+}

@@ -1,0 +1,104 @@
+import { useQuery, useQueryClient } from '@tanstack/react-query';
+import { useState } from 'react';
+import type { Job } from '../../../../../dist/api-types.d.ts';
+import { request } from '../../../api/client.ts';
+import { pauseOf, usePauses } from '../../../api/pauses.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { Problem } from '../../../components/dialog-parts.tsx';
+import { DueTimes, zoneWords } from '../../../components/due-times.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
+import { afterWords, awaitedBy } from '../../../format/after.ts';
+import { nextRun } from '../../../format/job-state.ts';
+import { whenWords } from '../../../format/time-of-day.ts';
+
+const few = 6;
+const many = 20;
+
+/** Shows the next due times as computed by the server. */
+export function NextRuns({ job }: { readonly job: Job }) {
+  const [count, setCount] = useState(few);
+  const { name, schedule, timezone, parent_job: parent, disabled, next } = job;
+  const isScheduled = !disabled && parent === '' && schedule !== '' && nextRun(job).type !== 'paused';
+  const { data: loaded } = useQuery({
+    // The query key contains `next`, so that the due times are loaded again after each run.
+    queryKey: ['next runs', job.name, schedule, timezone, next, job.starts_at, job.expires_at, job.calendars],
+    enabled: isScheduled,
+    queryFn: async ({ signal }) => {
+      // Because the request contains the job's name, the server takes all settings into account that affect the
+      // schedule.
+      const query = { n: many, name };
+      return (await request('GET /v1/schedule/preview', { query, signal })).body;
+    },
+    gcTime: 0,
+    placeholderData: (before) => before,
+  });
+  // After the job was disabled or paused, `loaded` still contains the times from before.
+  const data = isScheduled ? loaded : undefined;
+  const times = (data?.next ?? []).slice(0, count);
+  const last = times.at(-1) ?? '';
+  const leftOut = (data?.left_out ?? []).filter(({ time }) => Date.parse(time) < Date.parse(last));
+  return (
+    <section>
+      <div className="section-head">
+        <h2>Next runs</h2>
+        <span className="push" />
+        <span className="quiet">{times.length > 0 && zoneWords(times, timezone)}</span>
+        {times.length > 0 && next !== null && <SkipNext job={job} next={next} />}
+      </div>
+      {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} />}
+      {times.length === 0 && <p className="quiet">{whyNone(job, data !== undefined)}</p>}
+      {count === few && (data?.next.length ?? 0) > few && (
+        <button className="row-button link" type="button" onClick={() => setCount(many)}>
+          Show next {many}
+        </button>
+      )}
+    </section>
+  );
+}
+
+interface SkipProps {
+  readonly job: Job;
+  readonly next: string;
+}
+
+/** Pauses the schedule until just after the next due time. While it is paused, the page offers to resume it. */
+function SkipNext({ job, next }: SkipProps) {
+  const { name } = job;
+  const { attempt, error, isBusy } = useAttempt();
+  const client = useQueryClient();
+  const pause = pauseOf(usePauses(), job);
+  const isPaused = pause !== undefined && Date.parse(pause.until) > Date.parse(next);
+  const skip = async (): Promise<void> => {
+    const until = new Date(Date.parse(next) + 1).toISOString();
+    const body = { selector: { names: [name] }, until, reason: 'One run is skipped', on_resume: 'skip' as const };
+    await request('POST /v1/schedule-pauses', { body });
+    await client.invalidateQueries({ queryKey: ['GET /v1/schedule-pauses'] });
+  };
+  return (
+    <>
+      <ActionButton
+        job={name}
+        className="button low plain"
+        disabled={isBusy || isPaused}
+        onClick={() => void attempt(skip)}
+      >
+        {isPaused ? `Next run is ${pause.on_resume === 'skip' ? 'skipped' : 'paused'}` : 'Skip next run'}
+      </ActionButton>
+      <Problem error={error} />
+    </>
+  );
+}
+
+function whyNone(job: Job, isAnswered: boolean): string {
+  const { disabled, parent_job: parent, schedule } = job;
+  if (disabled) return 'The job is disabled. Enable it to schedule runs.';
+  if (nextRun(job).type === 'paused') return 'The schedule is paused because the last runs have failed.';
+  const awaited = awaitedBy(job);
+  if (awaited.length > 0) return `Waiting for ${awaited.join(' and ')}. The other parent jobs have finished.`;
+  if (job.after !== undefined) return `Triggered by other jobs. ${afterWords(job)}.`;
+  if (parent !== '') return `Runs each time ${parent} succeeds.`;
+  if (schedule === '@manually') return 'Runs only when started in the UI, by the CLI or by the API.';
+  if (job.expires_at !== null && Date.parse(job.expires_at) < Date.now())
+    return `Expired: ${whenWords(Date.parse(job.expires_at))}. To run the job again, change its end date.`;
+  return isAnswered ? 'No future runs' : '';
+}

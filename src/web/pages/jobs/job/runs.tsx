@@ -1,0 +1,223 @@
+import { Link } from 'wouter';
+import type { Operations, RecentExecution, UnrunLaunch, WaitingExecution } from '../../../../../dist/api-types.d.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { State } from '../../../components/state.tsx';
+import { StopWaiting } from '../../../components/stop-run.tsx';
+import { useNow } from '../../../components/use-now.ts';
+import { memory } from '../../../format/bytes.ts';
+import { duration } from '../../../format/duration.ts';
+import { nextAttemptWords, repetitionWords } from '../../../format/follow-up.ts';
+import { locale } from '../../../format/formats.ts';
+import { runState, whyPath } from '../../../format/job-state.ts';
+import { exitText } from '../../../format/problem.ts';
+import { whenWords } from '../../../format/time-of-day.ts';
+import { reasonWords, triggerWords } from '../../../format/trigger.ts';
+import { waitingSentence } from '../../../format/waiting.ts';
+
+type Entry = Operations['GET /v1/executions']['answer'][number];
+
+export const isExecution = (entry: Entry): entry is RecentExecution => 'id' in entry;
+export const isUnrun = (entry: Entry): entry is UnrunLaunch => 'count' in entry;
+/** Whether a run waits for its first attempt. Failed runs with a pending retry are listed with their last execution. */
+export const isWaiting = (entry: Entry): entry is WaitingExecution =>
+  entry.state === 'waiting' && !('id' in entry) && 'due_at' in entry && entry.attempts === undefined;
+
+interface Props {
+  readonly runs: readonly RecentExecution[];
+  /** Due times that were missed or skipped. */
+  readonly unrun: readonly UnrunLaunch[];
+  /** Runs that wait, for example for a pool. */
+  readonly waiting: readonly WaitingExecution[];
+  readonly selected: string | undefined;
+  readonly select: (id: string) => void;
+  readonly stop: (run: RecentExecution) => void;
+  readonly runAgain: (run: RecentExecution) => void;
+}
+
+/** Lists runs that wait, followed by all others, and due times that were missed or skipped, latest first. */
+export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }: Props) {
+  const rows = [
+    ...runs.map((run) => ({ atMs: Date.parse(run.scheduled_at), run, launch: null })),
+    ...unrun.map((launch) => ({ atMs: Date.parse(launch.to), run: null, launch })),
+  ].sort((a, b) => b.atMs - a.atMs);
+  const [latest] = runs;
+  // Short runs have no measured memory.
+  const hasMemory = runs.some((run) => run.memory_bytes !== undefined);
+  return (
+    <table className="runs">
+      <colgroup>
+        <col className="runs-result" />
+        <col className="runs-due" />
+        <col className="runs-took" />
+        <col className="only-wide runs-node" />
+        {hasMemory && <col className="only-broad runs-memory" />}
+        <col className="only-wide" />
+        <col className="only-wide runs-actions" />
+      </colgroup>
+      <thead>
+        <tr>
+          <th>Result</th>
+          <th>Scheduled</th>
+          <th>Duration</th>
+          <th className="only-wide">Node</th>
+          {hasMemory && <th className="only-broad">Memory</th>}
+          <th className="only-wide">Trigger</th>
+          <th className="only-wide">
+            <span className="only-reader">Actions</span>
+          </th>
+        </tr>
+      </thead>
+      <tbody>
+        {waiting.map((run) => (
+          <WaitingRow
+            key={`${run.scheduled_at} ${run.run} ${run.attempt} ${run.node_name}`}
+            run={run}
+            hasMemory={hasMemory}
+          />
+        ))}
+        {rows.map(({ run, launch }) =>
+          run === null ? (
+            <UnrunRow key={`${launch.state} ${launch.from}`} launch={launch} hasMemory={hasMemory} />
+          ) : (
+            <tr key={run.id} className={run.id === selected ? 'selected' : undefined}>
+              <td>
+                <button className="row-button" type="button" onClick={() => select(run.id)} title="Show output">
+                  <State state={runState(run)} />
+                </button>
+              </td>
+              <td>{whenWords(Date.parse(run.scheduled_at))}</td>
+              <td className="quiet">
+                <Took run={run} />
+              </td>
+              <td className="only-wide">{run.node_name}</td>
+              {hasMemory && (
+                <td
+                  className="only-broad quiet"
+                  title={run.cpu_ms === undefined ? undefined : `Processor time: ${duration(run.cpu_ms)}`}
+                >
+                  {run.memory_bytes !== undefined && memory(run.memory_bytes)}
+                </td>
+              )}
+              <td className="only-wide quiet" title={run.last_line ?? startedBy(run)}>
+                {startedBy(run)}
+              </td>
+              <td className="only-wide number">
+                {(run.state === 'running' || run.next_attempt !== undefined) && (
+                  <ActionButton needs="runner" job={run.job_name} className="row-button link" onClick={() => stop(run)}>
+                    Stop…
+                  </ActionButton>
+                )}
+                {run === latest &&
+                  (run.state === 'failed' || run.state === 'lost') &&
+                  run.next_attempt === undefined && (
+                    <ActionButton
+                      needs="runner"
+                      job={run.job_name}
+                      className="row-button link"
+                      onClick={() => runAgain(run)}
+                    >
+                      Rerun
+                    </ActionButton>
+                  )}
+              </td>
+            </tr>
+          ),
+        )}
+      </tbody>
+    </table>
+  );
+}
+
+interface WaitingRowProps {
+  readonly run: WaitingExecution;
+  readonly hasMemory: boolean;
+}
+
+function WaitingRow({ run, hasMemory }: WaitingRowProps) {
+  const { job_name: job, scheduled_at: at, node_name: node } = run;
+  const reason = waitingSentence(run);
+  return (
+    <tr>
+      <td>
+        <Link className="row-button" href={whyPath(job, at)} title="Show why">
+          <State state="waiting" />
+        </Link>
+      </td>
+      <td>{whenWords(Date.parse(at))}</td>
+      <td />
+      <td className="only-wide">{node}</td>
+      {hasMemory && <td className="only-broad" />}
+      <td className="only-wide quiet" title={reason}>
+        {reason}
+      </td>
+      <td className="only-wide number">
+        <StopWaiting run={run} className="row-button link" />
+      </td>
+    </tr>
+  );
+}
+
+interface UnrunRowProps {
+  readonly launch: UnrunLaunch;
+  readonly hasMemory: boolean;
+}
+
+function UnrunRow({ launch, hasMemory }: UnrunRowProps) {
+  const { job_name: job, state, from, count } = launch;
+  const reason = reasonWords(launch.reason);
+  const why = whyPath(job, from);
+  return (
+    <tr>
+      <td>
+        <Link className="row-button" href={why} title="Show why">
+          <State state={state} />
+        </Link>
+      </td>
+      <td>{whenWords(Date.parse(from))}</td>
+      <td className="quiet">{count === 1 ? '' : `${count.toLocaleString(locale)} runs`}</td>
+      <td className="only-wide" />
+      {hasMemory && <td className="only-broad" />}
+      <td className="only-wide quiet" title={reason}>
+        {reason}
+      </td>
+      <td className="only-wide number">
+        <Link className="link" href={why}>
+          Why?
+        </Link>
+      </td>
+    </tr>
+  );
+}
+
+function Took({ run }: { readonly run: RecentExecution }) {
+  const nowMs = useNow(1_000);
+  const startedMs = Date.parse(run.started_at);
+  if (run.state === 'running') {
+    return (
+      <>
+        {duration(Math.floor(Math.max(0, nowMs - startedMs) / 1_000) * 1_000)}
+        <span className="only-wide"> so far</span>
+      </>
+    );
+  }
+  return run.state === 'lost' ? 'unknown' : duration(Date.parse(run.finished_at) - startedMs);
+}
+
+/**
+ * Describes how a run was started and why it failed, for example "Schedule, attempt 2, 12 s late: exit code 3". If it is
+ * retried or was repeated, the text begins with that.
+ */
+function startedBy(run: RecentExecution): string {
+  const { attempt, late_ms: lateMs, error, values, next_attempt: next } = run;
+  const status = values?.http_status;
+  const parts = [
+    next === undefined ? '' : nextAttemptWords(next),
+    repetitionWords(run),
+    triggerWords(run),
+    attempt > 1 ? `attempt ${attempt}` : '',
+    lateMs === undefined ? '' : `${duration(lateMs)} late`,
+    status === undefined ? '' : `response status ${status}`,
+    run.stopped_by === undefined ? '' : `stopped by ${run.stopped_by}`,
+  ];
+  return parts.filter((part) => part !== '').join(', ') + (error === undefined ? '' : `: ${exitText(error)}`);
+}

@@ -1,0 +1,114 @@
+import { useQueryClient } from '@tanstack/react-query';
+import { useState } from 'react';
+import { addressOf, request } from '../../../api/client.ts';
+import { useRefusal } from '../../../api/session.ts';
+import { FormLink } from '../../../components/form-link.tsx';
+import { Icon } from '../../../components/icon.tsx';
+import { Notice } from '../../../components/notice.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
+import { importJobs } from './import-jobs.ts';
+
+const hello = {
+  name: 'hello',
+  schedule: '@every 10s',
+  executor: 'shell',
+  executor_config: { command: 'date' },
+};
+
+const command = `curl ${addressOf('POST /v1/jobs').replace(/^http:\/\//, '')} -d '${JSON.stringify(hello, null, 2)}'`;
+
+/** Shown if there are no jobs yet. Explains how to start. */
+export function Empty() {
+  const client = useQueryClient();
+  const mayCreate = useRefusal('operator') === null;
+  const mayImport = useRefusal('admin') === null;
+  const { attempt, error } = useAttempt();
+  const create = (work: () => Promise<unknown>): void => attempt(() => work().then(() => client.invalidateQueries()));
+  if (!mayCreate) {
+    return (
+      <div className="welcome">
+        <h1>No jobs yet</h1>
+        <p className="lead">Jobs appear here when someone has created them.</p>
+      </div>
+    );
+  }
+  return (
+    <div className="welcome">
+      <h1>No jobs yet</h1>
+      <p className="lead">A job runs a command on a schedule. Create one and watch it run within seconds.</p>
+      {error !== null && (
+        <Notice isBad title="Couldn't create the jobs.">
+          {error}
+        </Notice>
+      )}
+      <div className="ways">
+        <section>
+          <h2>Start with an example</h2>
+          <p className="quiet">
+            Creates <b>hello</b>, which prints the date every 10 seconds. You can change or delete it at any time.
+          </p>
+          <button
+            className="button main"
+            type="button"
+            onClick={() => create(() => request('POST /v1/jobs', { body: hello }))}
+          >
+            <Icon name="plus" />
+            Create hello
+          </button>
+          <p>
+            <FormLink className="link" href="/new">
+              Create a job from scratch
+            </FormLink>
+          </p>
+        </section>
+        <section>
+          <h2>Use the API</h2>
+          <pre>{command}</pre>
+          <CopyButton text={command} />
+        </section>
+      </div>
+      {mayImport && <ImportLink create={create} />}
+    </div>
+  );
+}
+
+/** Lets the user import a file. `create` runs the import, and displays the error if it fails. */
+const ImportLink = ({ create }: { readonly create: (work: () => Promise<unknown>) => void }) => (
+  <p className="quiet after-ways">
+    Already have jobs?{' '}
+    <label className="link file-link">
+      Import a file
+      <input
+        className="only-reader"
+        type="file"
+        accept=".json,application/json"
+        onChange={({ target }) => {
+          const [file] = target.files ?? [];
+          target.value = '';
+          if (file !== undefined) create(() => importJobs(file));
+        }}
+      />
+    </label>{' '}
+    from a backup of Dkron or Carillon.
+  </p>
+);
+
+/** The button is hidden if the browser doesn't allow access to the clipboard, which requires https or localhost. */
+function CopyButton({ text }: { readonly text: string }) {
+  const [isCopied, setCopied] = useState(false);
+  if (navigator.clipboard === undefined) return null;
+  return (
+    <button
+      className="button"
+      type="button"
+      onClick={() =>
+        navigator.clipboard.writeText(text).then(
+          () => setCopied(true),
+          () => setCopied(false),
+        )
+      }
+    >
+      {isCopied ? 'Copied' : 'Copy'}
+    </button>
+  );
+}

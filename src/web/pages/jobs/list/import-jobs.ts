@@ -1,0 +1,23 @@
+import { request } from '../../../api/client.ts';
+
+/**
+ * Imports jobs from a file that was created by `GET /v1/jobs` or as a backup. Throws an error that lists the rejected
+ * jobs.
+ */
+export async function importJobs(file: File): Promise<void> {
+  const form = new FormData();
+  form.set('file', file);
+  const { body } = await request('POST /v1/restore', { form });
+  const failed = failures(body);
+  if (failed.length > 0) throw new Error(`Not imported: ${failed.join(', ')}`);
+}
+
+/**
+ * Returns the jobs that were rejected by an import. If the file was a list of jobs, the response is a text that
+ * contains JSON; if it was a backup, the response is an object.
+ */
+function failures(body: Awaited<ReturnType<typeof request<'POST /v1/restore'>>>['body']): readonly string[] {
+  if (typeof body !== 'string') return body.failed.map(({ job, message }) => `${job} (${message})`);
+  const results: readonly string[] = JSON.parse(body);
+  return results.flatMap((result) => /^fail \w+ (.*)$/.exec(result)?.[1] ?? []);
+}

@@ -1,0 +1,106 @@
+import type { Operations } from '../../../../../dist/api-types.d.ts';
+import type { ServerEvent } from '../../../api/event-stream.ts';
+import { everyJob, type JobSelection, pairOf } from '../../../api/job-selection.ts';
+
+type Query = Operations['GET /v1/jobs']['query'];
+
+export type SortField = NonNullable<Query['_sort']>;
+
+/** Filters and sort order of the list. They are all stored in the address. `owner` is the selected team. */
+export interface JobFilter {
+  readonly search: string;
+  readonly status: NonNullable<Query['status']> | null;
+  readonly disabled: boolean | null;
+  readonly owner: string;
+  /** `key=value`, or empty for no filter. */
+  readonly tag: string;
+  readonly metadata: string;
+  readonly sort: SortField;
+  readonly descending: boolean;
+}
+
+const statuses = ['success', 'failed', 'partially_failed', 'untriggered'] as const;
+const sorts = [
+  'id',
+  'schedule',
+  'last_run',
+  'last_success',
+  'last_error',
+  'next',
+] as const satisfies readonly SortField[];
+
+const oneOf = <Value extends string>(values: readonly Value[], text: string | null): Value | null =>
+  values.find((value) => value === text) ?? null;
+
+export function readFilter(parameters: URLSearchParams): JobFilter {
+  const disabled = parameters.get('disabled');
+  return {
+    search: parameters.get('q') ?? '',
+    status: oneOf(statuses, parameters.get('status')),
+    disabled: disabled === null ? null : disabled === 'true',
+    owner: parameters.get('owner') ?? '',
+    tag: parameters.get('tag') ?? '',
+    metadata: parameters.get('metadata') ?? '',
+    sort: oneOf(sorts, parameters.get('sort')) ?? 'id',
+    descending: parameters.get('order') === 'desc',
+  };
+}
+
+/**
+ * Writes the filter to the query parameters of the URL. Parameters that don't belong to the filter remain unchanged.
+ */
+export function writeFilter(filter: JobFilter, before: URLSearchParams): URLSearchParams {
+  const parameters = new URLSearchParams(before);
+  const write = (name: string, value: string): void => {
+    if (value === '') parameters.delete(name);
+    else parameters.set(name, value);
+  };
+  write('q', filter.search);
+  write('status', filter.status ?? '');
+  write('disabled', filter.disabled === null ? '' : String(filter.disabled));
+  write('owner', filter.owner);
+  write('tag', filter.tag);
+  write('metadata', filter.metadata);
+  write('sort', filter.sort === 'id' ? '' : filter.sort);
+  write('order', filter.descending ? 'desc' : '');
+  return parameters;
+}
+
+export const isFiltered = ({ search, status, disabled, owner, tag, metadata }: JobFilter): boolean =>
+  [search, owner, tag, metadata].some((text) => text !== '') || status !== null || disabled !== null;
+
+/** Whether an event may change which jobs the list contains, or their order, even if it is about a job that isn't listed. */
+export function mayChangeList(filter: JobFilter, { topic, type }: Pick<ServerEvent, 'topic' | 'type'>): boolean {
+  if (topic === 'job') return type === 'created' || type === 'deleted' || isFiltered(filter) || filter.sort !== 'id';
+  const dependsOnRuns = filter.status !== null || !['id', 'schedule'].includes(filter.sort);
+  return dependsOnRuns && topic === 'launch' && (type === 'ended' || type === 'corrected');
+}
+
+export const noFilter: Partial<JobFilter> = {
+  search: '',
+  status: null,
+  disabled: null,
+  owner: '',
+  tag: '',
+  metadata: '',
+};
+
+/**
+ * Converts the filter to a selection of jobs, for pauses and bulk changes. Null if it has conditions that a selection
+ * doesn't support.
+ */
+export const selectionOf = ({ search, status, disabled, owner, tag, metadata }: JobFilter): JobSelection | null =>
+  search === '' && status === null && disabled === null ? { ...everyJob, owner, tag, metadata } : null;
+
+export function queryOf(filter: JobFilter): Query {
+  return {
+    _sort: filter.sort,
+    _order: filter.descending ? 'DESC' : 'ASC',
+    ...(filter.search === '' ? {} : { search: filter.search }),
+    ...(filter.status === null ? {} : { status: filter.status }),
+    ...(filter.disabled === null ? {} : { disabled: filter.disabled }),
+    ...(filter.owner === '' ? {} : { owner: filter.owner }),
+    ...(filter.tag === '' ? {} : { tags: pairOf(filter.tag) }),
+    ...(filter.metadata === '' ? {} : { metadata: pairOf(filter.metadata) }),
+  };
+}

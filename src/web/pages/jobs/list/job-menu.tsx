@@ -1,0 +1,118 @@
+import { Menu, MenuButton, MenuItem, MenuProvider, MenuSeparator } from '@ariakit/react';
+import { useLayoutEffect, useRef, useState } from 'react';
+import { useLocation } from 'wouter';
+import { useRefusal } from '../../../api/session.ts';
+import { Icon } from '../../../components/icon.tsx';
+import { jobPath, whyPath } from '../../../format/job-state.ts';
+
+interface Props {
+  readonly name: string;
+  readonly onDelete: () => void;
+  /**
+   * Opens the dialog to run the job with options. The menu only contains this action on narrow screens, because wide
+   * ones have a separate button for it.
+   */
+  readonly onRunWith?: () => void;
+  /** Opens the dialog for a backfill. Undefined if the job has no schedule. */
+  readonly onBackfill?: (() => void) | undefined;
+  /** Opens the dialog to rename the job. Undefined in lists. */
+  readonly onRename?: () => void;
+  /** Whether the menu is next to other buttons on a page, and not in a table row. */
+  readonly isLarge?: boolean;
+}
+
+/**
+ * A menu with less common actions on a job. There is one in each row, so its contents are only rendered when it is
+ * opened.
+ */
+export function JobMenu(props: Props) {
+  const [isWanted, setIsWanted] = useState(false);
+  if (isWanted) return <OpenedMenu {...props} />;
+  const want = (): void => setIsWanted(true);
+  return (
+    <button
+      type="button"
+      className={buttonClass(props)}
+      aria-label={`More for ${props.name}`}
+      aria-haspopup="menu"
+      aria-expanded={false}
+      title="More"
+      onClick={want}
+      onKeyDown={(event) => event.key === 'ArrowDown' && want()}
+    >
+      <Icon name="more" />
+    </button>
+  );
+}
+
+const buttonClass = ({ isLarge = false }: Props): string => (isLarge ? 'button square' : 'button square plain low');
+
+function OpenedMenu(props: Props) {
+  const { name, onDelete, onRunWith, onBackfill, onRename, isLarge = false } = props;
+  const [, navigate] = useLocation();
+  const mayChange = useRefusal('operator', name) === null;
+  const mayRun = useRefusal('runner', name) === null;
+  const path = jobPath(name);
+  const button = useRef<HTMLButtonElement>(null);
+  /**
+   * Opens a dialog from a menu item. When the dialog is closed, the focus returns to the element that had it before.
+   * The menu item no longer exists then, so the focus is first moved to the menu's button.
+   */
+  const fromButton = (open: () => void): void => {
+    button.current?.focus();
+    open();
+  };
+  useLayoutEffect(() => {
+    // The user has clicked a simple button, which this one has replaced. So this button gets the focus, and is clicked
+    // again to open the menu.
+    button.current?.focus();
+    button.current?.click();
+  }, []);
+  return (
+    <MenuProvider placement="bottom-end">
+      <MenuButton ref={button} className={buttonClass(props)} aria-label={`More for ${name}`} title="More">
+        <Icon name="more" />
+      </MenuButton>
+      {/* In a list, the menu has to be rendered outside of its row, where it would be cut off. */}
+      <Menu className="menu" gutter={4} portal={!isLarge} unmountOnHide>
+        {mayChange && !isLarge && (
+          <MenuItem className="menu-item" onClick={() => navigate(`${path}/edit`)}>
+            Edit
+          </MenuItem>
+        )}
+        {mayRun && onRunWith !== undefined && (
+          <MenuItem className="menu-item only-narrow" onClick={() => fromButton(onRunWith)}>
+            Run with options…
+          </MenuItem>
+        )}
+        {mayRun && onBackfill !== undefined && (
+          <MenuItem className="menu-item" onClick={() => fromButton(onBackfill)}>
+            Backfill…
+          </MenuItem>
+        )}
+        <MenuItem className="menu-item" onClick={() => navigate(whyPath(name))}>
+          Why didn't it run?
+        </MenuItem>
+        <MenuItem className="menu-item" onClick={() => navigate(`${path}/history`)}>
+          Change history
+        </MenuItem>
+        {mayChange && (
+          <>
+            <MenuItem className="menu-item" onClick={() => navigate(`/new?from=${encodeURIComponent(name)}`)}>
+              Duplicate
+            </MenuItem>
+            {onRename !== undefined && (
+              <MenuItem className="menu-item" onClick={() => fromButton(onRename)}>
+                Rename…
+              </MenuItem>
+            )}
+            <MenuSeparator className="menu-line" />
+            <MenuItem className="menu-item failed" onClick={() => fromButton(onDelete)}>
+              Delete…
+            </MenuItem>
+          </>
+        )}
+      </Menu>
+    </MenuProvider>
+  );
+}

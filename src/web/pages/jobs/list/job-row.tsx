@@ -1,0 +1,208 @@
+import { memo, type ReactNode, useDeferredValue } from 'react';
+import { navigate } from 'wouter/use-browser-location';
+import type { ListedJob } from '../../../../../dist/api-types.d.ts';
+import { uiBase } from '../../../api/client.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { Icon } from '../../../components/icon.tsx';
+import { RunStrip } from '../../../components/run-strip.tsx';
+import { State } from '../../../components/state.tsx';
+import { FromNow } from '../../../components/times.tsx';
+import { useNow } from '../../../components/use-now.ts';
+import { awaitedBy } from '../../../format/after.ts';
+import { roughly } from '../../../format/duration.ts';
+import { countText } from '../../../format/formats.ts';
+import { isUnwell, jobState, nextRun } from '../../../format/job-state.ts';
+import { scheduleWords } from '../../../format/schedule.ts';
+import { timeOfDay } from '../../../format/time-of-day.ts';
+import { zoneLabel } from '../../../format/zone.ts';
+import { JobMenu } from './job-menu.tsx';
+import type { ShownJob } from './steady-order.ts';
+import { shownRuns } from './use-listed-jobs.ts';
+
+export interface RowActions {
+  readonly run: (job: ListedJob) => void;
+  readonly toggle: (job: ListedJob) => void;
+  readonly remove: (job: ListedJob) => void;
+  readonly select: (job: ListedJob, isRange: boolean) => void;
+}
+
+interface Props {
+  readonly job: ShownJob;
+  readonly index: number;
+  readonly isSelected: boolean;
+  readonly isSelectable: boolean;
+  /** Whether no online node has the tags that the job requires. */
+  readonly hasNoNode: boolean;
+  /** End of the pause that applies to the job's schedule. Null if it isn't paused. */
+  readonly pausedUntil: string | null;
+  readonly actions: RowActions;
+}
+
+export const JobRow = memo(function JobRow(props: Props) {
+  const { job, index, isSelected, isSelectable, actions } = props;
+  const { name } = job;
+  // Details are rendered later, because only the names are needed while scrolling.
+  const isWhole = useDeferredValue(true, false);
+  return (
+    <tr className={isSelected ? 'selected' : undefined} aria-rowindex={index + 2} data-job={name}>
+      <td className="only-wide">
+        {isWhole && isSelectable && (
+          <input
+            className="pick"
+            type="checkbox"
+            aria-label={`Select ${name}`}
+            checked={isSelected}
+            onChange={() => undefined}
+            onClick={(event) => actions.select(job, event.shiftKey)}
+          />
+        )}
+      </td>
+      <td className="cell-name">
+        <State state={jobState(job)} iconOnly />
+        <NameLink name={name}>{job.displayname || name}</NameLink>
+      </td>
+      <td className="cell-words" title={job.schedule}>
+        <span className="spec code">{job.parent_job === '' ? job.schedule : ''}</span>
+        <span className="words">
+          {scheduleWords(job)}
+          {isWhole && <ZoneLabel job={job} />}
+        </span>
+      </td>
+      {isWhole ? (
+        <Details {...props} />
+      ) : (
+        <>
+          <td className="only-wide" colSpan={3} />
+          <td className="only-wide only-broad" colSpan={3} />
+        </>
+      )}
+    </tr>
+  );
+});
+
+/** Shows the time zone of the job's schedule, if its local time differs from that of the browser. */
+function ZoneLabel({ job }: { readonly job: ListedJob }) {
+  const label = zoneLabel(job);
+  return label === '' ? null : <span className="quiet"> {label}</span>;
+}
+
+/** A link to the job's page. It is faster than wouter's `Link`, which would subscribe to the address in each row. */
+function NameLink({ name, children }: { readonly name: string; readonly children: ReactNode }) {
+  const address = `${uiBase.pathname}jobs/${encodeURIComponent(name)}`;
+  return (
+    <a
+      className="name one-line"
+      href={address}
+      title={name}
+      onClick={(event) => {
+        if (event.ctrlKey || event.metaKey || event.altKey || event.shiftKey) return;
+        event.preventDefault();
+        navigate(address);
+      }}
+    >
+      {children}
+    </a>
+  );
+}
+
+function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
+  const { name, runs = [] } = job;
+  return (
+    <>
+      <td className="cell-strip">
+        {runs.length > 0 && <RunStrip runs={runs} places={shownRuns} nowMs={Date.now()} />}
+      </td>
+      <td className="only-wide">
+        <LastRun job={job} isBad={isUnwell(jobState(job))} />
+      </td>
+      <td className="only-wide only-broad number quiet">
+        {runs[0]?.duration_ms === undefined ? '' : roughly(runs[0].duration_ms)}
+      </td>
+      <td className="cell-next">
+        <NextRun job={job} hasNoNode={hasNoNode} pausedUntil={pausedUntil} />
+      </td>
+      <td className="only-wide only-broad quiet" title={job.owner}>
+        {job.owner}
+      </td>
+      <td className="only-wide only-broad cell-actions">
+        <span className="actions">
+          <ActionButton
+            needs="runner"
+            job={name}
+            className="button square plain low"
+            aria-label={`Run ${name} now`}
+            title="Run now"
+            onClick={() => actions.run(job)}
+          >
+            <Icon name="run" />
+          </ActionButton>
+          <ActionButton
+            job={name}
+            className="button square plain low"
+            aria-label={`${job.disabled ? 'Enable' : 'Disable'} ${name}`}
+            title={job.disabled ? 'Enable' : 'Disable'}
+            onClick={() => actions.toggle(job)}
+          >
+            <Icon name={job.disabled ? 'enable' : 'disabled'} />
+          </ActionButton>
+          <JobMenu name={name} onDelete={() => actions.remove(job)} />
+        </span>
+      </td>
+    </>
+  );
+}
+
+function LastRun({ job, isBad }: { readonly job: ListedJob; readonly isBad: boolean }) {
+  const [last] = job.runs ?? [];
+  if (last === undefined) return <span className="quiet">not yet</span>;
+  const startedMs = Date.parse(last.started_at);
+  if (last.duration_ms === undefined) return <SoFar sinceMs={startedMs} />;
+  return (
+    <span className={isBad ? 'failed' : undefined}>
+      <FromNow at={new Date(startedMs + last.duration_ms).toISOString()} zone={job.timezone} />
+    </span>
+  );
+}
+
+function SoFar({ sinceMs }: { readonly sinceMs: number }) {
+  const ranMs = Math.max(1_000, useNow(1_000) - sinceMs);
+  return <span className="running">{roughly(Math.floor(ranMs / 1_000) * 1_000)} so far</span>;
+}
+
+function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode' | 'pausedUntil'>) {
+  if (job.isGone) return <span className="quiet">no longer listed</span>;
+  if (job.disabled) return <span className="quiet">disabled</span>;
+  const next = nextRun(job);
+  if (pausedUntil !== null || next.type === 'paused') {
+    const failures = `after ${countText(job.paused_after_failures ?? 0, 'failure')} in a row`;
+    return (
+      <span title={`Paused ${pausedUntil === null ? failures : `until ${timeOfDay(pausedUntil)}`}`}>
+        <State state="paused" label="paused" />
+      </span>
+    );
+  }
+  if (hasNoNode) {
+    return (
+      <span className="state never" title="No node can start this job at the moment">
+        <Icon name="warning" />
+        no node
+      </span>
+    );
+  }
+  const awaited = awaitedBy(job);
+  if (awaited.length > 0) return <span className="quiet">waits for {awaited.join(', ')}</span>;
+  if (job.parent_job !== '')
+    return <span className="quiet">after {job.after === undefined ? 'parent' : 'other jobs'}</span>;
+  if (next.type === 'never') return <span className="quiet">{whyNever(job)}</span>;
+  return (
+    <>
+      {next.type === 'starts' && 'starts '}
+      <FromNow at={next.at} zone={job.timezone} isDue />
+    </>
+  );
+}
+
+function whyNever({ schedule, expires_at: end }: ListedJob): string {
+  if (schedule === '@manually') return 'manual';
+  return end !== null && Date.parse(end) < Date.now() ? 'expired' : 'no next run';
+}

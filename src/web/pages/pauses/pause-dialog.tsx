@@ -1,0 +1,260 @@
+import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { useQuery, useQueryClient } from '@tanstack/react-query';
+import { type FormEvent, useId, useState } from 'react';
+import type { Operations } from '../../../../dist/api-types.d.ts';
+import { request } from '../../api/client.ts';
+import { everyJob, type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../api/job-selection.ts';
+import { pauseReasonCharacters } from '../../api/server-limits.ts';
+import { useWho } from '../../api/session.ts';
+import { useTeamNames } from '../../api/team-names.ts';
+import { Problem, Select } from '../../components/dialog-parts.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { useAttempt } from '../../components/use-attempt.ts';
+import { locale } from '../../format/formats.ts';
+import { fieldTime, whenWords } from '../../format/time-of-day.ts';
+
+type Scope = 'all' | 'team' | 'some';
+
+function scopeOf({ jobs, owner, tag, metadata, names }: JobSelection): Scope {
+  if (jobs + tag + metadata !== '' || names.length > 0) return 'some';
+  return owner === '' ? 'all' : 'team';
+}
+
+interface Props {
+  readonly selection: JobSelection;
+  readonly onClose: () => void;
+}
+
+/** A dialog to pause the schedules of all jobs, of a team, or of jobs with a common property. */
+export default function PauseDialog({ selection: initial, onClose }: Props) {
+  const id = useId();
+  const client = useQueryClient();
+  const prefix = listedPrefix(useWho());
+  const [scope, setScope] = useState(scopeOf(initial));
+  const [selection, setSelection] = useState(initial);
+  const [until, setUntil] = useState(() => fieldTime(Date.now() + hourMs));
+  const [reason, setReason] = useState('');
+  const [rule, setRule] = useState<Rule>('run-once');
+  const { attempt, error, isBusy } = useAttempt();
+  const chosen = { all: everyJob, team: { ...everyJob, owner: selection.owner }, some: selection }[scope];
+  const submit = (event: FormEvent): void => {
+    event.preventDefault();
+    attempt(async () => {
+      const selector = selectorOf(listedOnly(chosen, prefix));
+      const body = { selector, until: new Date(until).toISOString(), reason, on_resume: rule };
+      await request('POST /v1/schedule-pauses', { body });
+      client.invalidateQueries({ queryKey: ['GET /v1/schedule-pauses'] }).catch(() => undefined);
+      onClose();
+    });
+  };
+  return (
+    <Dialog className="dialog wide pause-dialog" open onClose={onClose} backdrop={<div className="backdrop" />}>
+      <DialogHeading>Pause schedules</DialogHeading>
+      <form onSubmit={submit}>
+        <JobFields scope={scope} setScope={setScope} selection={selection} setSelection={setSelection} />
+        <UntilField value={until} set={setUntil} />
+        <div className="field">
+          <label htmlFor={id}>Reason</label>
+          <input
+            className="input"
+            id={id}
+            maxLength={pauseReasonCharacters}
+            placeholder="Shown on every page"
+            value={reason}
+            onChange={({ target }) => setReason(target.value)}
+          />
+        </div>
+        <RuleField value={rule} set={setRule} />
+        <div className="sunken">
+          <p>
+            <Matching selection={chosen} /> Active runs continue, and you can still run jobs manually.
+          </p>
+        </div>
+        <Problem error={error} />
+        <div className="dialog-buttons">
+          <DialogDismiss className="button">Cancel</DialogDismiss>
+          <button className="button main" type="submit" disabled={isBusy}>
+            <Icon name="paused" />
+            Pause schedules
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+const hourMs = 3_600_000;
+
+interface JobFieldsProps {
+  readonly scope: Scope;
+  readonly setScope: (scope: Scope) => void;
+  readonly selection: JobSelection;
+  readonly setSelection: (selection: JobSelection) => void;
+}
+
+const scopes = [
+  ['all', 'All'],
+  ['team', 'One team'],
+  ['some', 'Selection'],
+] as const;
+
+const properties = [
+  ['jobs', 'Names that begin with', 'backup-'],
+  ['owner', 'Team', 'billing'],
+  ['tag', 'Tag', 'role=db'],
+  ['metadata', 'Metadata', 'tier=gold'],
+] as const;
+
+/** Maximum number of selected jobs whose names are shown. The others are only counted. */
+const fewNames = 5;
+
+function namesIn({ names }: JobSelection): string {
+  const hidden = names.length - fewNames;
+  return hidden > 0
+    ? `${names.slice(0, fewNames).join(', ')} and ${hidden.toLocaleString(locale)} more`
+    : names.join(', ');
+}
+
+function JobFields({ scope, setScope, selection, setSelection }: JobFieldsProps) {
+  const id = useId();
+  const isEmpty = properties.every(([key]) => selection[key].trim() === '');
+  const teams = useTeamNames();
+  return (
+    <div className="field">
+      <span className="label">Jobs</span>
+      <fieldset className="segments" aria-label="Jobs to pause">
+        {scopes.map(([value, words]) => (
+          <label key={value}>
+            <input type="radio" name={id} checked={scope === value} onChange={() => setScope(value)} />
+            {words}
+          </label>
+        ))}
+      </fieldset>
+      {scope === 'team' && (
+        <Select
+          aria-label="Team"
+          required
+          value={selection.owner}
+          onChange={(owner) => setSelection({ ...everyJob, owner })}
+        >
+          <option value="">Select a team</option>
+          {[...new Set([...teams, selection.owner])]
+            .filter((owner) => owner !== '')
+            .map((owner) => (
+              <option key={owner}>{owner}</option>
+            ))}
+        </Select>
+      )}
+      {scope === 'some' && selection.names.length > 0 && <p className="quiet">{namesIn(selection)}</p>}
+      {scope === 'some' && selection.names.length === 0 && (
+        <div className="pause-jobs">
+          {properties.map(([key, words, example]) => (
+            <label key={key}>
+              {words}
+              <input
+                className="input"
+                autoComplete="off"
+                spellCheck={false}
+                required={isEmpty && key === 'jobs'}
+                placeholder={example}
+                value={selection[key]}
+                onChange={({ target }) => setSelection({ ...selection, [key]: target.value })}
+              />
+            </label>
+          ))}
+        </div>
+      )}
+    </div>
+  );
+}
+
+function UntilField({ value, set }: { readonly value: string; readonly set: (value: string) => void }) {
+  const id = useId();
+  const [now] = useState(() => new Date());
+  const tomorrow = new Date(now);
+  tomorrow.setDate(now.getDate() + 1);
+  tomorrow.setHours(8, 0, 0, 0);
+  const presets = [
+    ['1 hour', now.getTime() + hourMs],
+    ['4 hours', now.getTime() + 4 * hourMs],
+    ['Tomorrow 08:00', tomorrow.getTime()],
+  ] as const;
+  return (
+    <div className="field">
+      <label htmlFor={id}>Until</label>
+      <div className="pause-until">
+        <input
+          className="input"
+          id={id}
+          type="datetime-local"
+          required
+          min={fieldTime(now.getTime())}
+          value={value}
+          onChange={({ target }) => set(target.value)}
+        />
+        {presets.map(([words, atMs]) => (
+          <button
+            key={words}
+            className="chip"
+            type="button"
+            aria-pressed={value === fieldTime(atMs)}
+            title={whenWords(Date.parse(fieldTime(atMs)))}
+            onClick={() => set(fieldTime(atMs))}
+          >
+            {words}
+          </button>
+        ))}
+      </div>
+    </div>
+  );
+}
+
+type PauseBody = NonNullable<Operations['POST /v1/schedule-pauses']['body']>;
+type Rule = NonNullable<PauseBody['on_resume']>;
+
+const rules = [
+  ['run-once', 'Run once when resumed', 'One run per job, however many were due'],
+  ['skip', 'Skip', 'Marked as skipped'],
+] as const;
+
+function RuleField({ value, set }: { readonly value: Rule; readonly set: (rule: Rule) => void }) {
+  const id = useId();
+  return (
+    <div className="field" role="radiogroup" aria-labelledby={id}>
+      <span className="label" id={id}>
+        Runs due during the pause
+      </span>
+      {rules.map(([rule, words, help]) => (
+        <label key={rule} className="choice">
+          <input type="radio" name={id} checked={value === rule} onChange={() => set(rule)} />
+          <span>
+            {words}
+            <span className="quiet small">{help}</span>
+          </span>
+        </label>
+      ))}
+    </div>
+  );
+}
+
+/** Maximum number of jobs to load in order to count those whose names begin with the typed text. */
+const comparedJobs = 500;
+
+/** Shows how many jobs are selected. Empty if there are too many to count. */
+function Matching({ selection }: { readonly selection: JobSelection }) {
+  const { data: count } = useQuery({
+    queryKey: ['jobs to pause', selection],
+    queryFn: async ({ signal }) => {
+      const { jobs, names, ...others } = selectorOf(selection);
+      if (names !== undefined) return names.length;
+      const query = { ...others, ...(jobs === undefined ? { _end: 0 } : { q: jobs, _end: comparedJobs }), _start: 0 };
+      const { body, total } = await request('GET /v1/jobs', { query, signal });
+      if (jobs === undefined) return total;
+      return total > comparedJobs ? null : body.filter(({ name }) => name.startsWith(jobs)).length;
+    },
+    gcTime: 0,
+    placeholderData: (before) => before,
+  });
+  if (count === undefined || count === null) return null;
+  return <b>{count === 1 ? '1 job is selected.' : `${count.toLocaleString(locale)} jobs are selected.`}</b>;
+}

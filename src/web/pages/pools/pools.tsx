@@ -1,0 +1,86 @@
+import { useState } from 'react';
+import { request } from '../../api/client.ts';
+import { useLiveQuery } from '../../api/live.ts';
+import { Progress } from '../../components/progress.tsx';
+import { refuseExisting } from '../settings/existing-names.ts';
+import { FormDialog } from '../settings/form-dialog.tsx';
+import { Remove, RowButton, Section } from '../settings/section.tsx';
+
+/** Manages pools, which limit the number of concurrent runs of several jobs. */
+export function Pools() {
+  const { answer, error, renew } = useLiveQuery(
+    'GET /v1/pools',
+    {},
+    { concerns: ({ topic }) => topic === 'execution' || topic === 'job', restMs: 2_000 },
+  );
+  const [chosen, setChosen] = useState<{ readonly name: string; readonly size: number | null } | null>(null);
+  const rows = (answer?.body ?? []).map(({ name, size, jobs, running, waiting }) => ({
+    name,
+    cells: [
+      size === null ? (
+        `${running}, no limit`
+      ) : (
+        <span className="load" key="load">
+          <Progress share={running / size} label={`${running} of ${size}`} isFull={running >= size} />
+          <span>
+            {running} <span className="quiet">of {size}</span>
+          </span>
+        </span>
+      ),
+      waiting === 0 ? 'None' : waiting,
+      jobs,
+    ],
+    actions: (
+      <>
+        <RowButton verb="Edit" name={name} run={() => setChosen({ name, size })} />
+        {size !== null && (
+          <Remove
+            verb="Remove"
+            name={name}
+            act={() => request('DELETE /v1/pools/{pool}', { path: { pool: name } })}
+            onDone={renew}
+          >
+            Its jobs then run without this limit.
+          </Remove>
+        )}
+      </>
+    ),
+  }));
+  return (
+    <>
+      <Section
+        id="pools"
+        title="Pools"
+        about="Limit how many runs use a resource at once"
+        columns={['Running', 'Waiting', 'Jobs']}
+        rows={rows}
+        error={error?.message ?? null}
+        none="No pools"
+        add={{ label: 'New pool', run: () => setChosen({ name: '', size: null }) }}
+      />
+      {chosen !== null && (
+        <FormDialog
+          title={chosen.name === '' ? 'New pool' : `Pool ${chosen.name}`}
+          label="Save"
+          fields={[
+            {
+              name: 'pool',
+              label: 'Name',
+              value: chosen.name,
+              isFixed: chosen.name !== '',
+              hint: 'Jobs refer to the pool by this name',
+            },
+            { name: 'size', label: 'Concurrency limit', type: 'number', value: String(chosen.size ?? '') },
+          ]}
+          submit={async ({ pool = '', size }) => {
+            if (chosen.name === '') await refuseExisting('pool', pool);
+            await request('PUT /v1/pools/{pool}', { path: { pool }, body: { size: Number(size) } });
+            renew();
+            return null;
+          }}
+          onClose={() => setChosen(null)}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,35 @@
+import { useState } from 'react';
+import { Icon } from '../../../components/icon.tsx';
+import { sharedAddress, type View } from './view.ts';
+
+/**
+ * A button that copies a link to the current view. The link shows the same runs to other users, and at a later time.
+ */
+export function CopyLink({ view }: { readonly view: View }) {
+  const [isCopied, setCopied] = useState(false);
+  const copy = async (): Promise<void> => {
+    await copyText(sharedAddress(location.href, view));
+    setCopied(true);
+    setTimeout(() => setCopied(false), 2_000);
+  };
+  return (
+    <button className="button low plain" type="button" onClick={() => void copy()}>
+      <Icon name="link" />
+      {isCopied ? 'Copied' : 'Copy link'}
+    </button>
+  );
+}
+
+/**
+ * Browsers only allow access to the clipboard with https and on localhost. Elsewhere, the text is selected and then
+ * copied.
+ */
+async function copyText(text: string): Promise<void> {
+  if (navigator.clipboard !== undefined) return navigator.clipboard.writeText(text);
+  const field = document.createElement('textarea');
+  field.value = text;
+  document.body.append(field);
+  field.select();
+  document.execCommand('copy');
+  field.remove();
+}

@@ -1,0 +1,118 @@
+import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
+import { type FocusEvent, useState } from 'react';
+import { Icon } from '../../../components/icon.tsx';
+import { State } from '../../../components/state.tsx';
+import { TeamFilter } from '../../../components/team-filter.tsx';
+import type { Period } from '../../../components/time-axis.tsx';
+import type { StateName } from '../../../format/states.ts';
+import { fieldTime } from '../../../format/time-of-day.ts';
+import { SearchField } from './output-search.tsx';
+import { activeStateOf, type Result, rangeKinds, type View, type ViewChange } from './view.ts';
+
+interface Props {
+  readonly view: View;
+  readonly change: (change: ViewChange) => void;
+}
+
+const rangeNames = { night: 'Last night', day: 'Last 24 h', custom: 'Custom' } as const;
+
+const resultNames: readonly (readonly [result: Result, state: StateName, name: string])[] = [
+  ['failed', 'failed', 'Still failing'],
+  ['recovered', 'succeeded', 'Recovered'],
+  ['stopped', 'stopped', 'Stopped'],
+  ['missed', 'missed', 'Missed'],
+  ['skipped', 'skipped', 'Skipped'],
+  ['running', 'running', 'Running'],
+  ['waiting', 'waiting', 'Waiting'],
+];
+
+export function Filters({ view, change }: Props) {
+  const { kind, period, result, find } = view;
+  const shown = resultNames.find(([one]) => one === result);
+  const isActive = activeStateOf(view) !== null;
+  return (
+    <div className="filters wraps">
+      <fieldset className="segments" aria-label="Time range">
+        {rangeKinds.map((one) => (
+          <label key={one}>
+            <input
+              type="radio"
+              name="range"
+              checked={!isActive && kind === one}
+              onChange={() => change({ range: one === 'custom' ? period : one, ...(isActive ? { result: null } : {}) })}
+            />
+            {rangeNames[one]}
+          </label>
+        ))}
+      </fieldset>
+      {kind === 'custom' && !isActive && (
+        <CustomRange key={`${period.fromMs} ${period.toMs}`} period={period} onChange={(range) => change({ range })} />
+      )}
+      <TeamFilter />
+      <MenuProvider>
+        <MenuButton className={shown === undefined ? 'chip' : 'chip set'}>
+          {shown?.[2] ?? 'All results'} <Icon name="down" />
+        </MenuButton>
+        <Menu className="menu" gutter={4} portal unmountOnHide aria-label="Result">
+          <MenuItem className="menu-item" onClick={() => change({ result: null })}>
+            All results
+          </MenuItem>
+          {resultNames.map(([one, state, name]) => (
+            <MenuItem key={one} className="menu-item" onClick={() => change({ result: one })}>
+              <State state={state} label={name} />
+            </MenuItem>
+          ))}
+        </Menu>
+      </MenuProvider>
+      <span className="push" />
+      <SearchField key={find} text={find} find={(text) => change({ find: text })} />
+    </div>
+  );
+}
+
+const most = 31 * 24 * 3_600_000;
+
+function CustomRange({ period, onChange }: { readonly period: Period; readonly onChange: (period: Period) => void }) {
+  const [from, setFrom] = useState(fieldTime(period.fromMs));
+  const [to, setTo] = useState(fieldTime(period.toMs));
+  const given = { fromMs: Date.parse(from), toMs: Date.parse(to) };
+  const length = given.toMs - given.fromMs;
+  const error = length <= 0 ? 'From must be before To' : length > most ? 'At most 31 days' : '';
+  const apply = (): void => {
+    const isChanged = given.fromMs !== period.fromMs || given.toMs !== period.toMs;
+    if (length > 0 && length <= most && isChanged) onChange(given);
+  };
+  /** Applies the input when the focus leaves both fields, but not when it moves from one to the other. */
+  const leave = ({ currentTarget, relatedTarget }: FocusEvent): void => {
+    if (currentTarget.parentElement?.contains(relatedTarget as Node | null) !== true) apply();
+  };
+  return (
+    <span className="inline">
+      <input
+        className="input date"
+        type="datetime-local"
+        aria-label="From"
+        value={from}
+        onChange={({ target }) => setFrom(target.value)}
+        onBlur={leave}
+        onKeyDown={({ key }) => key === 'Enter' && apply()}
+      />
+      <span>to</span>
+      <input
+        className="input date"
+        type="datetime-local"
+        aria-label="To"
+        aria-invalid={error !== ''}
+        value={to}
+        onChange={({ target }) => setTo(target.value)}
+        onBlur={leave}
+        onKeyDown={({ key }) => key === 'Enter' && apply()}
+      />
+      {error !== '' && (
+        <span className="failed" role="alert">
+          {error}
+        </span>
+      )}
+    </span>
+  );
+}

@@ -1,0 +1,200 @@
+import { useEffect, useRef } from 'react';
+import { Link } from 'wouter';
+import type { Operations } from '../../../../../dist/api-types.d.ts';
+import { useLiveQuery } from '../../../api/live.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { State } from '../../../components/state.tsx';
+import type { Period } from '../../../components/time-axis.tsx';
+import { roughly } from '../../../format/duration.ts';
+import { repetitionWords } from '../../../format/follow-up.ts';
+import { locale } from '../../../format/formats.ts';
+import { runPath, whyPath } from '../../../format/job-state.ts';
+import { endWords } from '../../../format/problem.ts';
+import { reasonWords, triggerWords } from '../../../format/trigger.ts';
+import { Pages, pageLength } from './pages.tsx';
+import { RunTable } from './run-table.tsx';
+import { type JobToRun, jobsToRun, type RunSummary, stateOfResult, sumOf, timeFormatOf } from './summary.ts';
+import type { Sort, View, ViewChange } from './view.ts';
+
+type Run = Operations['GET /v1/runs']['answer'][number];
+type Status = Run['status'];
+
+interface Props {
+  readonly summary: RunSummary;
+  readonly view: View;
+  readonly change: (change: ViewChange) => void;
+  readonly team: string;
+  readonly rerun: (jobs: readonly JobToRun[]) => Promise<void>;
+}
+
+const unsuccessful = ['failed', 'recovered', 'stopped', 'missed'] as const satisfies readonly Status[];
+
+const statusesOf = (result: View['result']): readonly Status[] => {
+  if (result === 'all' || result === 'running' || result === 'waiting') return [];
+  return result === null ? unsuccessful : [result];
+};
+
+/** Words that follow the number of runs, as in "12 runs missed". */
+const shownWords = {
+  all: '',
+  failed: ' still failing',
+  recovered: ' that recovered',
+  stopped: ' stopped',
+  missed: ' missed',
+  skipped: ' skipped',
+  running: '',
+  waiting: '',
+} as const satisfies Record<NonNullable<View['result']>, string>;
+
+/**
+ * Lists the runs of the period. If a part of the period is selected on the chart, only the runs of that part are
+ * listed.
+ */
+export function RunList({ summary, view, change, team, rerun }: Props) {
+  const { period, selected, result, sort, isReversed, page } = view;
+  const { fromMs, toMs } = selected ?? period;
+  const statuses = statusesOf(result);
+  const isDescending = (sort === 'scheduled_at') !== isReversed;
+  const { answer, error, renew } = useLiveQuery(
+    'GET /v1/runs',
+    {
+      from: new Date(fromMs).toISOString(),
+      to: new Date(toMs).toISOString(),
+      _sort: sort,
+      _order: isDescending ? 'DESC' : 'ASC',
+      _start: page * pageLength,
+      _end: (page + 1) * pageLength,
+      ...(statuses.length === 0 ? {} : { status: statuses.join(',') }),
+      ...(team === '' ? {} : { owner: team }),
+    },
+    {
+      concerns: ({ topic, type }) => (topic === 'execution' || topic === 'launch') && type !== 'started',
+      restMs: 3_000,
+    },
+  );
+  // The server creates the summary and this list from the same report. So when a new summary has arrived, the list is
+  // loaded again.
+  const listed = useRef(summary);
+  useEffect(() => {
+    if (listed.current !== summary) renew();
+    listed.current = summary;
+  }, [summary, renew]);
+  const rows = answer?.body ?? [];
+  const time = timeFormatOf(summary);
+  const total = answer?.total ?? 0;
+  const all = countAll(summary, selected);
+  const toRun = new Set(jobsToRun([...summary.failing, ...summary.missed]).map(({ job }) => job));
+  return (
+    <section className="panel" id="runs" aria-labelledby="runs-title">
+      <div className="section-head">
+        <h2 id="runs-title">Runs</h2>
+        {answer !== undefined && (
+          <span className="quiet">
+            {total > rows.length && `${rows.length} of `}
+            {total.toLocaleString(locale)}
+            {result === 'all' && total < all && ' latest'}
+            {result === null ? ' that did not succeed' : shownWords[result]}
+          </span>
+        )}
+        <span className="push" />
+        {result !== 'all' && all > 0 && (
+          <button className="link" type="button" onClick={() => change({ result: 'all' })}>
+            Show all {all.toLocaleString(locale)}
+          </button>
+        )}
+        {result === 'all' && (
+          <button className="link" type="button" onClick={() => change({ result: null })}>
+            Hide successful runs
+          </button>
+        )}
+      </div>
+      {error !== null && (
+        <p className="failed" role="alert">
+          {error.message}
+        </p>
+      )}
+      {answer !== undefined && total === 0 && (
+        <p className="quiet nothing">{all === 0 ? 'No runs in this range' : 'No such runs'}</p>
+      )}
+      {rows.length > 0 && (
+        <RunTable sort={sort} isDescending={isDescending} sortBy={(one: Sort) => change({ sort: one })}>
+          {rows.map((run) => (
+            <Row
+              key={`${run.job} ${run.scheduled_at} ${run.execution ?? ''}`}
+              run={run}
+              time={time}
+              {...(toRun.has(run.job) && (run.status === 'failed' || run.status === 'missed') ? { rerun } : {})}
+            />
+          ))}
+        </RunTable>
+      )}
+      <Pages page={page} total={total} show={(one) => change({ page: one })} />
+    </section>
+  );
+}
+
+/** Returns the number of runs in the period or in the selected part of it, including missed and skipped ones. */
+function countAll({ steps, step_seconds: seconds, from }: RunSummary, selected: Period | null): number {
+  const startOf = (step: number): number => Date.parse(from) + step * seconds * 1_000;
+  const isShown = (step: number): boolean =>
+    selected === null || (startOf(step) >= selected.fromMs && startOf(step) < selected.toMs);
+  const { succeeded, failed, stopped, missed, skipped } = sumOf(steps.filter((_, step) => isShown(step)));
+  return succeeded + failed + stopped + missed + skipped;
+}
+
+interface RowProps {
+  readonly run: Run;
+  readonly time: ReturnType<typeof timeFormatOf>;
+  /** Repeats the run. Undefined if this isn't possible or necessary. */
+  readonly rerun?: Props['rerun'];
+}
+
+function Row({ run, time, rerun }: RowProps) {
+  const { job, owner, scheduled_at: at, execution, duration_ms: duration, result, status } = run;
+  const started = { trigger: run.trigger ?? '', scheduled_at: at };
+  const reason = [run.trigger ? triggerWords(started) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
+  const repetition = repetitionWords(run);
+  const why = [reason, repetition].filter((text) => text !== '').join('. ');
+  return (
+    <tr data-row>
+      <td>
+        {status === 'recovered' ? (
+          <State state="succeeded" label="Recovered" />
+        ) : (
+          <State state={stateOfResult(result)} />
+        )}
+      </td>
+      <td className="name one-line">
+        <Link href={execution === undefined ? whyPath(job, at) : runPath(job, execution)}>{job}</Link>
+      </td>
+      <td className="quiet only-desk one-line">{owner}</td>
+      <td>{time(at)}</td>
+      <td className="quiet only-desk">{duration === undefined ? '–' : roughly(duration)}</td>
+      <td className="one-line why" title={why}>
+        {why}
+      </td>
+      <td className="number only-wide">
+        {rerun !== undefined && (
+          <ActionButton
+            needs="runner"
+            job={job}
+            className="button low plain"
+            data-run
+            onClick={() => void rerun([{ job, scheduled_at: at }])}
+          >
+            {status === 'missed' ? 'Run now' : 'Rerun'}
+            <span className="only-reader">: {job}</span>
+          </ActionButton>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+function reasonOf({ result, error, last_line: lastLine, reason = '' }: Run): string {
+  if (result === 'succeeded') return '';
+  if (reason !== '') return reasonWords(reason);
+  if (lastLine !== undefined) return lastLine;
+  if (error !== undefined) return endWords({ error });
+  return result === 'lost' ? 'Outcome unknown' : '';
+}

@@ -1,0 +1,145 @@
+import { useCallback, useEffect, useState } from 'react';
+import { Link } from 'wouter';
+import { useLiveQuery } from '../../../api/live.ts';
+import { type NotStarted, startRerun } from '../../../api/reruns.ts';
+import { HeldContext } from '../../../components/action-button.tsx';
+import { Notice } from '../../../components/notice.tsx';
+import { useNow } from '../../../components/use-now.ts';
+import { useRowKeys } from '../../../components/use-row-keys.ts';
+import { useTeam } from '../../../components/use-team.ts';
+import { useTitle } from '../../../components/use-title.ts';
+import { countText } from '../../../format/formats.ts';
+import { whenWords } from '../../../format/time-of-day.ts';
+import { askToRerun } from '../../reruns/rerun-plan.tsx';
+import { ActiveReruns } from '../../reruns/reruns.tsx';
+import { ActiveRuns } from './active-runs.tsx';
+import { CopyLink } from './copy-link.tsx';
+import { Filters } from './filters.tsx';
+import { JobSections } from './job-sections.tsx';
+import { Loading } from './loading.tsx';
+import { FoundOutputs } from './output-search.tsx';
+import { RunChart } from './run-chart.tsx';
+import { RunList } from './run-list.tsx';
+import type { JobToRun, RunSummary } from './summary.ts';
+import { Teams } from './teams.tsx';
+import { Verdict } from './verdict.tsx';
+import { activeStateOf, useView } from './view.ts';
+
+/** Minimum time between a response and the next request for the summary, in ms. */
+const restMs = 3_000;
+
+const timeOf = (atMs: number): string => new Date(atMs).toISOString();
+
+/** Shows how the runs of a period ended, and what is left to do. */
+export default function RunsPage() {
+  useTitle('Runs');
+  useRowKeys();
+  const [view, change] = useView(useNow(15_000));
+  const [team] = useTeam();
+  const { period } = view;
+  const active = activeStateOf(view);
+  const isSearch = view.find !== '';
+  const query = { from: timeOf(period.fromMs), to: timeOf(period.toMs), ...(team === '' ? {} : { owner: team }) };
+  const summary = useLiveQuery('GET /v1/runs/summary', query, {
+    concerns: ({ topic, type }) => (topic === 'execution' || topic === 'launch') && type !== 'started',
+    restMs,
+    isOff: active !== null || isSearch,
+  });
+  const { answer, isPrevious, error, renew } = summary;
+  // If there are many jobs, the server caches the summary for some seconds. If the response was outdated, the summary
+  // is requested again.
+  useEffect(() => {
+    if (answer?.body.is_current !== false) return undefined;
+    const timer = setTimeout(renew, restMs);
+    return () => clearTimeout(timer);
+  }, [answer, renew]);
+  const [notStarted, setNotStarted] = useState<NotStarted | null>(null);
+  const start = useCallback(
+    async (jobs: readonly JobToRun[]): Promise<void> => {
+      setNotStarted(await startRerun(jobs));
+      renew();
+    },
+    [renew],
+  );
+  const rerun = useCallback(
+    async (jobs: readonly JobToRun[]): Promise<void> => {
+      if (jobs.length === 1) await start(jobs);
+      else askToRerun(jobs, () => void start(jobs));
+    },
+    [start],
+  );
+  return (
+    <>
+      <div className="head">
+        <h1>Runs</h1>
+        <span className="push" />
+        <Link className="button low plain" href="/runs/reruns">
+          Reruns
+        </Link>
+        <CopyLink view={view} />
+      </div>
+      <Filters view={view} change={change} />
+      <ActiveReruns />
+      {notStarted !== null && (
+        <Notice isBad title={notStarted.title}>
+          {notStarted.reason}
+        </Notice>
+      )}
+      {isSearch ? (
+        <FoundOutputs
+          key={JSON.stringify([view.find, view.selected ?? period, team])}
+          text={view.find}
+          period={view.selected ?? period}
+          team={team}
+        />
+      ) : active !== null ? (
+        <ActiveRuns state={active} team={team} page={view.page} show={(page) => change({ page })} />
+      ) : (
+        <>
+          {error !== null && (
+            <Notice isBad title="Couldn't load the runs." action={{ label: 'Try again', run: renew }}>
+              {error.message}
+            </Notice>
+          )}
+          {answer === undefined && error === null && <Loading />}
+          {answer !== undefined && (
+            <HeldContext value={isPrevious ? 'Loading' : null}>
+              <Report summary={answer.body} view={view} change={change} team={team} rerun={rerun} />
+            </HeldContext>
+          )}
+        </>
+      )}
+    </>
+  );
+}
+
+interface ReportProps {
+  readonly summary: RunSummary;
+  readonly view: ReturnType<typeof useView>[0];
+  readonly change: ReturnType<typeof useView>[1];
+  readonly team: string;
+  readonly rerun: (jobs: readonly JobToRun[]) => Promise<void>;
+}
+
+function Report({ summary, view, change, team, rerun }: ReportProps) {
+  return (
+    <>
+      <Gaps summary={summary} />
+      <Verdict summary={summary} rerun={rerun} />
+      <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
+      <div className="columns">
+        <JobSections summary={summary} rerun={rerun} />
+        <Teams teams={summary.teams} />
+      </div>
+      <RunList summary={summary} view={view} change={change} team={team} rerun={rerun} />
+    </>
+  );
+}
+
+/** Says which runs are missing, because they are no longer stored. */
+function Gaps({ summary: { stored_since: since, incomplete_jobs: jobs } }: { readonly summary: RunSummary }) {
+  if (since === null && jobs === 0) return null;
+  const earlier = since === null ? '' : `Runs before ${whenWords(Date.parse(since))} are no longer stored.`;
+  const some = jobs === 0 ? '' : `Some runs of ${countText(jobs, 'job')} are no longer stored.`;
+  return <Notice title="Incomplete:">{[earlier, some].filter((text) => text !== '').join(' ')}</Notice>;
+}

@@ -1,0 +1,51 @@
+import type { Operations } from '../../../../../dist/api-types.d.ts';
+import { dateFormat } from '../../../format/formats.ts';
+import type { StateName } from '../../../format/states.ts';
+
+export type RunSummary = Operations['GET /v1/runs/summary']['answer'];
+export type JobGroup = RunSummary['failing'][number];
+export type GroupedJob = JobGroup['jobs'][number];
+
+/** A job to run again, with the due time of its latest run that didn't succeed. */
+export type JobToRun = Pick<GroupedJob, 'job' | 'scheduled_at'>;
+
+/** Returns the jobs in these groups that can be started: those that are neither running nor disabled. */
+export const jobsToRun = (groups: readonly JobGroup[]): readonly GroupedJob[] =>
+  groups.flatMap(({ jobs }) => jobs).filter(({ running, disabled }) => !running && !disabled);
+
+type Totals = RunSummary['runs'];
+
+const noRuns: Totals = { succeeded: 0, failed: 0, lost: 0, stopped: 0, missed: 0, skipped: 0 };
+
+/** Adds up the runs of several steps of the chart. */
+export const sumOf = (steps: readonly Totals[]): Totals =>
+  steps.reduce(
+    (sum, step) => ({
+      succeeded: sum.succeeded + step.succeeded,
+      failed: sum.failed + step.failed,
+      lost: sum.lost + step.lost,
+      stopped: sum.stopped + step.stopped,
+      missed: sum.missed + step.missed,
+      skipped: sum.skipped + step.skipped,
+    }),
+    noRuns,
+  );
+
+/** The state of a run that has ended, by its result. */
+export const stateOfResult = (result: GroupedJob['result']): StateName =>
+  result === 'partially_failed' ? 'partly' : result;
+
+const dayMs = 24 * 3_600_000;
+
+/**
+ * Returns a function that formats times in the period. They only include the day if the period is longer than 24 hours.
+ */
+export function timeFormatOf({ from, to }: Pick<RunSummary, 'from' | 'to'>): (at: string | number) => string {
+  const length = Date.parse(to) - Date.parse(from);
+  const day = length <= dayMs ? {} : length <= 7 * dayMs ? weekday : date;
+  const format = dateFormat({ ...day, hour: '2-digit', minute: '2-digit' });
+  return (at) => format.format(typeof at === 'number' ? at : Date.parse(at)).replace(',', '');
+}
+
+const weekday = { weekday: 'short' } as const;
+const date = { day: 'numeric', month: 'short' } as const;

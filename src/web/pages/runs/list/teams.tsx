@@ -1,0 +1,63 @@
+import { locale } from '../../../format/formats.ts';
+import { ViewLink } from './job-sections.tsx';
+import type { RunSummary } from './summary.ts';
+import type { Result } from './view.ts';
+
+/** Shows for each team how many runs there were, and how many of its jobs have problems. */
+export function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
+  if (teams.length === 0) return null;
+  return (
+    <section aria-labelledby="teams">
+      <div className="section-head">
+        <h2 id="teams">By team</h2>
+      </div>
+      <table className="by-team">
+        <thead>
+          <tr>
+            <th>Team</th>
+            <th className="number">Runs</th>
+            <th className="number">Failing</th>
+            <th className="number">Not run</th>
+            <th className="number">Recovered</th>
+          </tr>
+        </thead>
+        <tbody>
+          {teams.map(({ owner, runs, failing, missed, recovered }) => (
+            <tr key={owner}>
+              <td>
+                {owner === '' ? <span className="quiet">No team</span> : <ViewLink team={owner}>{owner}</ViewLink>}
+              </td>
+              <td className="number">{runs.toLocaleString(locale)}</td>
+              <Count team={owner} count={failing} result="failed" state="failed" />
+              <Count team={owner} count={missed} result="missed" state="missed" />
+              <Count team={owner} count={recovered} result="recovered" />
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+interface CountProps {
+  readonly team: string;
+  readonly count: number;
+  readonly result: Result;
+  readonly state?: string;
+}
+
+function Count({ team, count, result, state }: CountProps) {
+  const text = count.toLocaleString(locale);
+  return (
+    <td className="number">
+      {count === 0 || team === '' ? (
+        // The list can't be limited to runs without a team, so their number has no link.
+        <span className={count === 0 ? 'quiet' : state}>{text}</span>
+      ) : (
+        <ViewLink team={team} result={result} {...(state === undefined ? {} : { className: state })}>
+          {text}
+        </ViewLink>
+      )}
+    </td>
+  );
+}

@@ -1,0 +1,164 @@
+import { useCallback, useMemo } from 'react';
+import { useSearchParams } from 'wouter';
+import type { Period } from '../../../components/time-axis.tsx';
+
+export const rangeKinds = ['night', 'day', 'custom'] as const;
+export type RangeKind = (typeof rangeKinds)[number];
+
+/**
+ * Which runs the list contains. By default, these are the ones that did not succeed. `running` and `waiting` select all
+ * active runs, regardless of the period.
+ */
+export const results = ['all', 'failed', 'recovered', 'stopped', 'missed', 'skipped', 'running', 'waiting'] as const;
+export type Result = (typeof results)[number];
+
+export const sorts = ['scheduled_at', 'job', 'owner'] as const;
+export type Sort = (typeof sorts)[number];
+
+/**
+ * What the page shows. It is stored in the page's address, together with the selected team, which `useTeam` manages.
+ */
+export interface View {
+  readonly kind: RangeKind;
+  readonly period: Period;
+  /** The part of the period that is selected on the chart. Null for the whole period. */
+  readonly selected: Period | null;
+  readonly result: Result | null;
+  /** The text to search for in outputs. Empty if there is none. */
+  readonly find: string;
+  readonly sort: Sort;
+  /**
+   * Whether the default order is reversed. By default, the newest runs come first, and texts are in ascending order.
+   */
+  readonly isReversed: boolean;
+  /** The page of the list, counted from 0. */
+  readonly page: number;
+}
+
+/**
+ * Which active runs the page lists, or null if it shows the runs of a period. Active runs are listed whenever they were
+ * due.
+ */
+export const activeStateOf = ({ result, find }: View): 'running' | 'waiting' | null =>
+  find === '' && (result === 'running' || result === 'waiting') ? result : null;
+
+/** The parts of the view that the user changes. `changeView` writes them to the query parameters of the URL. */
+export interface ViewChange {
+  readonly range?: RangeKind | Period;
+  readonly selected?: Period | null;
+  readonly result?: Result | null;
+  readonly find?: string;
+  readonly sort?: Sort;
+  readonly page?: number;
+}
+
+const minuteMs = 60_000;
+const halfHourMs = 30 * minuteMs;
+const dayMs = 24 * 60 * minuteMs;
+
+/** Returns the night that ends today, from 18:00 to 8:00 in the time zone of the browser. */
+export function lastNight(nowMs: number): Period {
+  const morning = new Date(nowMs);
+  morning.setHours(8, 0, 0, 0);
+  const evening = new Date(morning);
+  evening.setDate(evening.getDate() - 1);
+  evening.setHours(18);
+  return { fromMs: evening.getTime(), toMs: morning.getTime() };
+}
+
+/**
+ * Returns the last 24 hours. The period ends at the next half hour, so that the bars of the chart don't move all the
+ * time.
+ */
+function lastDay(nowMs: number): Period {
+  const toMs = Math.ceil(nowMs / halfHourMs) * halfHourMs;
+  return { fromMs: toMs - dayMs, toMs };
+}
+
+const timeText = (atMs: number): string => new Date(atMs).toISOString().replace(/:00\.000Z$/, 'Z');
+
+const periodText = ({ fromMs, toMs }: Period): string => `${timeText(fromMs)}/${timeText(toMs)}`;
+
+/** Parses a period, which consists of two times separated by a slash. Null if it isn't valid. */
+function readPeriod(text: string | null): Period | null {
+  const [from = '', to = ''] = (text ?? '').split('/');
+  const [fromMs, toMs] = [Date.parse(from), Date.parse(to)];
+  return fromMs < toMs ? { fromMs, toMs } : null;
+}
+
+const oneOf = <Value extends string>(values: readonly Value[], text: string | null): Value | null =>
+  values.find((value) => value === text) ?? null;
+
+export function readView(parameters: URLSearchParams, nowMs: number): View {
+  const range = parameters.get('range');
+  const custom = readPeriod(range);
+  const kind = custom !== null ? 'custom' : range === 'day' ? 'day' : 'night';
+  const period = custom ?? (kind === 'day' ? lastDay(nowMs) : lastNight(nowMs));
+  const selected = readPeriod(parameters.get('selected'));
+  const isInside = selected !== null && selected.fromMs >= period.fromMs && selected.toMs <= period.toMs;
+  const sort = parameters.get('sort') ?? '';
+  return {
+    kind,
+    period,
+    selected: isInside ? selected : null,
+    result: oneOf(results, parameters.get('result')),
+    find: parameters.get('find') ?? '',
+    sort: oneOf(sorts, sort.replace('-', '')) ?? 'scheduled_at',
+    isReversed: sort.startsWith('-'),
+    page: Math.max(0, Math.trunc(Number(parameters.get('page') ?? 1) || 1) - 1),
+  };
+}
+
+/** Applies a change to the query parameters of the URL. Parameters that don't belong to the view remain unchanged. */
+export function changeView(before: URLSearchParams, change: ViewChange): URLSearchParams {
+  const after = new URLSearchParams(before);
+  const write = (name: string, value: string): void => {
+    if (value === '') after.delete(name);
+    else after.set(name, value);
+  };
+  const { range, selected, result, find, sort, page } = change;
+  if (range !== undefined) {
+    write('range', typeof range === 'object' ? periodText(range) : range === 'night' ? '' : range);
+    after.delete('selected');
+  }
+  if (selected !== undefined) write('selected', selected === null ? '' : periodText(selected));
+  if (result !== undefined) write('result', result ?? '');
+  if (find !== undefined) write('find', find);
+  if (sort !== undefined) {
+    const current = before.get('sort') ?? 'scheduled_at';
+    const next = current === sort ? `-${sort}` : sort;
+    write('sort', next === 'scheduled_at' ? '' : next);
+  }
+  // Any change except for turning the page shows different runs, so the list starts at its first page again.
+  write('page', page === undefined || page === 0 ? '' : String(page + 1));
+  return after;
+}
+
+/**
+ * Returns a link to the view for other users. It contains the times instead of "last night". It also contains the team,
+ * even if all teams are selected, because the other user's browser may remember a different selection.
+ */
+export function sharedAddress(address: string, { period }: View): string {
+  const url = new URL(address);
+  url.searchParams.set('range', periodText(period));
+  if (!url.searchParams.has('owner')) url.searchParams.set('owner', '');
+  url.hash = '';
+  return url.href;
+}
+
+/**
+ * Returns the view, and a function that changes it. The view remains the same object until the address or the period
+ * changes.
+ */
+export function useView(nowMs: number): [view: View, change: (change: ViewChange) => void] {
+  const [parameters, setParameters] = useSearchParams();
+  // The end of periods such as the last 24 hours. It only changes every half hour, so that the charts don't move all
+  // the time.
+  const untilMs = (Math.floor(nowMs / halfHourMs) + 1) * halfHourMs - 1;
+  const view = useMemo(() => readView(parameters, untilMs), [parameters, untilMs]);
+  const change = useCallback(
+    (one: ViewChange): void => setParameters((before) => changeView(before, one)),
+    [setParameters],
+  );
+  return [view, change];
+}

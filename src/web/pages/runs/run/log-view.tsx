@@ -1,0 +1,143 @@
+import { useEffect, useEffectEvent, useRef, useState } from 'react';
+import { LogLines } from '../../../components/log-lines.tsx';
+import { NoOutput } from '../../../components/no-output.tsx';
+import { useLogTimes } from '../../../components/use-log-times.ts';
+import { type OutputPage, useOutput } from '../../../components/use-output.ts';
+import { bytes } from '../../../format/bytes.ts';
+import { locale } from '../../../format/formats.ts';
+import { useKeys } from '../../../layout/keys.ts';
+import { LogBar } from './log-bar.tsx';
+import { Overview } from './overview.tsx';
+import { useLogAddress } from './use-log-address.ts';
+import { useMatches, type VisibleLines } from './use-matches.ts';
+
+interface Props {
+  readonly job: string;
+  readonly execution: string;
+  readonly startedMs: number;
+  readonly isRunning: boolean;
+  readonly isFailed: boolean;
+  /** Returns the URL to download the whole output as a file. */
+  readonly download: (isTimed: boolean) => string;
+}
+
+/** Shows the output of a run. Users can search it, link to a line, and jump to errors. */
+export function LogView(props: Props) {
+  const { execution, startedMs, isRunning, download } = props;
+  const log = useLog(props);
+  const { output, address, errors, matches } = log;
+  const { page, loader, isFollowed } = output;
+  const [isWrapped, setWrapped] = useState(true);
+  const field = useRef<HTMLInputElement>(null);
+  const times = useLogTimes(startedMs);
+  const goToStart = (): Promise<void> => loader.goTo(page?.first_line ?? 1);
+  const toggleWrap = (): void => setWrapped(!isWrapped);
+  useKeys({
+    '/': () => field.current?.select(),
+    e: () => errors.step('after'),
+    w: toggleWrap,
+    Home: goToStart,
+    End: log.goToEnd,
+  });
+  return (
+    <section className="output log-box" aria-label="Log">
+      <LogBar
+        field={field}
+        search={address.typed}
+        setSearch={address.setTyped}
+        enter={log.enter}
+        matches={matches}
+        errors={errors}
+        follow={
+          isRunning
+            ? { isOn: isFollowed, toggle: isFollowed ? () => loader.setFollowed(false) : () => void log.goToEnd() }
+            : null
+        }
+        wrap={{ isOn: isWrapped, toggle: toggleWrap }}
+        times={times}
+        download={{ href: download(times.timeOf !== undefined), name: `${execution}.log` }}
+      />
+      {page !== null && <Dropped page={page} />}
+      {page !== null && page.lines.length > 0 && (
+        <div className="log-frame">
+          <LogLines
+            output={output}
+            page={page}
+            isRunning={isRunning}
+            timeOf={times.timeOf}
+            isWrapped={isWrapped}
+            search={address.search}
+            match={matches.current}
+            chosen={address.chosen}
+            choose={address.choose}
+            seen={log.see}
+          />
+          <Overview page={page} visible={log.visible} errors={errors} matches={matches} />
+        </div>
+      )}
+      <NoOutput output={output} isRunning={isRunning} startedMs={startedMs} />
+    </section>
+  );
+}
+
+/** Loads the output, and goes to lines, search matches and errors. */
+function useLog({ job, execution, isRunning, isFailed }: Props) {
+  const output = useOutput(job, execution, isRunning);
+  const { page, loader, version } = output;
+  const address = useLogAddress((line) => void loader.goTo(line));
+  const [visible, setVisible] = useState<VisibleLines>([1, 1]);
+  const latestVisible = useRef(visible);
+  const see = (first: number, last: number): void => {
+    latestVisible.current = [first, last];
+    setVisible((before) => (before[0] === first && before[1] === last ? before : [first, last]));
+  };
+  const goTo = (line: number): Promise<void> => {
+    latestVisible.current = [line, line];
+    address.choose(line);
+    return loader.goTo(line);
+  };
+  const goToEnd = (): Promise<void> => {
+    address.choose(null);
+    return loader.goToEnd();
+  };
+  const searching = { job, execution, version, visible: latestVisible, goTo };
+  const matches = useMatches({ ...searching, text: address.search });
+  const errors = useMatches(searching);
+  const open = useEffectEvent(async (): Promise<void> => {
+    if (address.chosen !== null) await loader.goTo(address.chosen);
+    else if (isRunning) await loader.goToEnd();
+    else {
+      await loader.goTo(1);
+      if (isFailed) errors.step('after');
+    }
+  });
+  useEffect(() => {
+    void open();
+  }, []);
+  const enter = (isBack: boolean): void => {
+    const { typed, typedLine } = address;
+    if (!typed.startsWith(':') || address.search !== '') matches.step(isBack ? 'before' : 'after');
+    else if (typedLine !== null && page !== null)
+      void goTo(Math.max(page.first_line, Math.min(typedLine, page.last_line)));
+  };
+  return { output, address, visible, see, goToEnd, matches, errors, enter };
+}
+
+/** Explains which part of a long output is missing. */
+function Dropped({ page }: { readonly page: OutputPage }) {
+  const { first_line: first, last_line: last, dropped_lines: dropped, written_bytes: written } = page;
+  const { stored_bytes: stored } = page;
+  if (written === stored) return null;
+  const missing =
+    dropped === null
+      ? `The first ${bytes(written - stored)} weren't stored`
+      : `${last.toLocaleString(locale)} lines. The first ${(first - 1).toLocaleString(locale)} weren't stored`;
+  return (
+    <p className="dropped">
+      {missing}: the limit is {bytes(stored)}
+      <span className="only-wide"> per run (--output-limit)</span>.
+      {page.longer_output !== undefined && ` ${page.longer_output}.`}
+      {dropped === null && ' Line numbers count from the first stored line.'}
+    </p>
+  );
+}

@@ -1,0 +1,70 @@
+import { Link } from 'wouter';
+import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { useNow } from '../../../components/use-now.ts';
+import { duration, roughly } from '../../../format/duration.ts';
+import { repetitionWords } from '../../../format/follow-up.ts';
+import { statusWords } from '../../../format/http-status.ts';
+import { runPath, runState } from '../../../format/job-state.ts';
+import { endWords, lostWords } from '../../../format/problem.ts';
+import { whenWords } from '../../../format/time-of-day.ts';
+import { startWords } from '../../../format/trigger.ts';
+
+interface Props {
+  readonly run: RecentExecution;
+  /** All runs of the job, latest first. */
+  readonly runs: readonly RecentExecution[];
+}
+
+/** Summarises the run: "Scheduled today 14:10. Exit code 1 after 3 attempts in 10 min". */
+export function Outcome({ run, runs }: Props) {
+  const { repeated_by: repetition } = run;
+  // A rerun has the due time of the run that it repeats. `group` is the start of the run in ns.
+  const atMs = run.trigger === '' ? Date.parse(run.scheduled_at) : Math.floor(run.group / 1e6);
+  const when = whenWords(atMs).replace('Today', 'today');
+  return (
+    <p className="quiet">
+      {startWords(run)} {when}. {run.state === 'running' ? <Progress run={run} /> : endOf(run, runs)}
+      {repetition !== undefined && (
+        <>
+          {'. '}
+          <Link className="link" href={runPath(run.job_name, repetition.execution)}>
+            {repetitionWords(run)}
+          </Link>
+        </>
+      )}
+    </p>
+  );
+}
+
+function Progress({ run: { started_at: started, usual_ms: usualMs = null } }: Pick<Props, 'run'>) {
+  const nowMs = useNow(1_000);
+  const seconds = Math.floor(Math.max(0, nowMs - Date.parse(started)) / 1_000);
+  return `Running for ${duration(seconds * 1_000)}${usualMs === null ? '' : `, usually ${roughly(usualMs)}`}`;
+}
+
+function endOf(run: RecentExecution, runs: readonly RecentExecution[]): string {
+  const { attempt, finished_at: finished, started_at: started, node_name: node } = run;
+  const took = duration(Date.parse(finished) - Date.parse(started));
+  switch (runState(run)) {
+    case 'lost':
+      return lostWords(node, run.late_end);
+    case 'stopped':
+      return `${run.stop === 'replaced' ? 'Replaced by a newer run' : `Stopped by ${run.stopped_by ?? 'a user'}`} after ${took}`;
+    case 'failed':
+      return `${whyFailed(run)} after ${attempt === 1 ? took : `${attempt} attempts in ${sinceFirst(run, runs)}`}`;
+    default:
+      return attempt === 1 ? `Took ${took}` : `Took ${took} on attempt ${attempt}`;
+  }
+}
+
+function whyFailed(run: RecentExecution): string {
+  const status = run.values?.http_status;
+  const isUnexpected = run.error === 'received response code does not match the expected code';
+  return isUnexpected && status !== undefined ? `HTTP ${statusWords(status)}` : endWords(run);
+}
+
+/** Returns the time from the start of the run's first attempt until the end of the given attempt. */
+function sinceFirst(run: RecentExecution, runs: readonly RecentExecution[]): string {
+  const starts = runs.filter(({ group }) => group === run.group).map(({ started_at: at }) => Date.parse(at));
+  return roughly(Date.parse(run.finished_at) - Math.min(...starts));
+}

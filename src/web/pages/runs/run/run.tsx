@@ -1,0 +1,215 @@
+import { Link, useLocation, useParams } from 'wouter';
+import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { addressOf } from '../../../api/client.ts';
+import { useLiveQuery } from '../../../api/live.ts';
+import { maxRetentionCount } from '../../../api/server-limits.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { Icon } from '../../../components/icon.tsx';
+import { Notice } from '../../../components/notice.tsx';
+import { State } from '../../../components/state.tsx';
+import { askToStop } from '../../../components/stop-run.tsx';
+import { useTitle } from '../../../components/use-title.ts';
+import { nextAttemptWords } from '../../../format/follow-up.ts';
+import { jobPath, runPath, runState } from '../../../format/job-state.ts';
+import { timeOfDay, whenWords } from '../../../format/time-of-day.ts';
+import { useJobActions } from '../../jobs/list/use-job-actions.ts';
+import { useProblems } from '../../problems/count.tsx';
+import { othersOf } from '../../problems/words.ts';
+import { LogView } from './log-view.tsx';
+import { Outcome } from './outcome.tsx';
+import { Side } from './side.tsx';
+
+/** Number of latest runs that are loaded first. They almost always contain the run that the page is about. */
+const recentRuns = 1_000;
+
+/** The page of a single run. It helps to find out what went wrong. */
+export default function RunPage() {
+  const { name = '', execution = '' } = useParams();
+  const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
+  const isShown = (entry: object): boolean => 'id' in entry && entry.id === execution;
+  const recent = useLiveQuery('GET /v1/executions', { job: name, _end: recentRuns }, { concerns });
+  const isOlder = recent.answer !== undefined && !recent.isPrevious && !recent.answer.body.some(isShown);
+  const all = useLiveQuery(
+    'GET /v1/executions',
+    { job: name, _end: maxRetentionCount },
+    { concerns, restMs: 10_000, isOff: !isOlder },
+  );
+  const { answer, isPrevious, error } = isOlder ? all : recent;
+  const runs = (answer?.body ?? []).filter((entry) => 'id' in entry);
+  const run = runs.find(isShown);
+  useTitle(run === undefined ? `Run of ${name}` : `${name}, run of ${timeOfDay(run.scheduled_at)}`);
+  if (run !== undefined) return <Run key={run.id} run={run} runs={runs} />;
+  if ((answer === undefined || isPrevious) && error === null) return null;
+  return (
+    <Notice isBad isPage title={error === null ? 'This run is no longer stored.' : "Couldn't load the run."}>
+      {error?.message} <Link href={jobPath(name)}>Show {name}</Link>
+    </Notice>
+  );
+}
+
+interface Props {
+  readonly run: RecentExecution;
+  /** All runs of the job, latest first. */
+  readonly runs: readonly RecentExecution[];
+}
+
+function Run({ run, runs }: Props) {
+  const { id, job_name: job, state, next_attempt: next } = run;
+  const isRunning = state === 'running';
+  const { act, rerun, isBusy, refused, forget } = useJobActions();
+  const at = runs.indexOf(run);
+  return (
+    <div className="run-page">
+      <div className="job-head">
+        <div>
+          <h1>
+            <Link className="one-line" href={jobPath(job)}>
+              {job}
+            </Link>
+            <State state={runState(run)} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />
+          </h1>
+          <Outcome run={run} runs={runs} />
+        </div>
+        <span className="push only-wide" />
+        {(isRunning || next !== undefined) && (
+          <ActionButton
+            needs="runner"
+            job={job}
+            className="button danger"
+            onClick={() => askToStop(run)}
+            disabled={run.stop !== undefined}
+          >
+            <Icon name="stopped" />
+            {run.stop === undefined ? 'Stop…' : 'Stopping'}
+          </ActionButton>
+        )}
+        {!isRunning && <Again run={run} runs={runs} act={act} rerun={rerun} isBusy={isBusy} />}
+        <span className="pair">
+          <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />
+          <Step to={runs[at - 1]} label="Next run" none="This is the latest run" icon="right" />
+        </span>
+      </div>
+      {refused !== null && (
+        <Notice isBad title={refused.title} action={{ label: 'Close', run: forget }}>
+          {refused.message}
+        </Notice>
+      )}
+      <SameProblem run={run} latest={runs[0]} />
+      <div className="run-body">
+        <LogView
+          job={job}
+          execution={id}
+          startedMs={Date.parse(run.started_at)}
+          isRunning={isRunning}
+          isFailed={!isRunning && state !== 'succeeded'}
+          download={(isTimed) =>
+            addressOf('GET /v1/jobs/{job}/executions/{execution}/output', {
+              path: { job, execution: id },
+              query: isTimed ? { times: true } : {},
+            })
+          }
+        />
+        <Side run={run} runs={runs} />
+      </div>
+    </div>
+  );
+}
+
+type AgainProps = Props & Pick<ReturnType<typeof useJobActions>, 'act' | 'rerun' | 'isBusy'>;
+
+/** Buttons that run the job again, or compare the run with an earlier one. */
+function Again({ run, runs, act, rerun, isBusy }: AgainProps) {
+  const { id, job_name: job } = run;
+  const [, navigate] = useLocation();
+  /** Shows the page of the job if the new run has started. */
+  const follow = async (action: Promise<boolean>): Promise<void> => {
+    if (await action) navigate(jobPath(job));
+  };
+  const { answer } = useLiveQuery(
+    'GET /v1/runs/{run}',
+    {},
+    { path: { run: run.run }, concerns: (event) => event.job === job },
+  );
+  const hasGood = runs.slice(runs.indexOf(run) + 1).some(({ state }) => state === 'succeeded');
+  return (
+    <>
+      <ActionButton
+        needs="runner"
+        job={job}
+        className="button main"
+        disabled={isBusy}
+        onClick={() => void follow(rerun(run))}
+      >
+        <Icon name="run" />
+        Rerun
+      </ActionButton>
+      {answer?.body.failed_nodes !== undefined && (
+        <ActionButton
+          needs="runner"
+          job={job}
+          className="button"
+          disabled={isBusy}
+          onClick={() => void follow(act('runFailed', [job]))}
+        >
+          Rerun on failed nodes
+        </ActionButton>
+      )}
+      <ActionButton
+        needs="runner"
+        job={job}
+        className="button"
+        onClick={() => navigate(`${jobPath(job)}?with=${encodeURIComponent(id)}`)}
+      >
+        Run with options…
+      </ActionButton>
+      {hasGood && (
+        <Link className="button only-wide" href={`${runPath(job, id)}/compare`}>
+          Compare
+        </Link>
+      )}
+    </>
+  );
+}
+
+/** Informs the user if other jobs have the same problem, because its cause is then probably not in this job. */
+function SameProblem({ run, latest }: { readonly run: RecentExecution; readonly latest: RecentExecution | undefined }) {
+  const { answer } = useProblems(10_000);
+  const [, navigate] = useLocation();
+  const cause = answer?.body.causes.find(({ jobs }) => jobs.includes(run.job_name));
+  if (run !== latest || run.state === 'running' || run.state === 'succeeded') return null;
+  const others = cause === undefined ? null : othersOf(cause);
+  if (cause === undefined || others === null) return null;
+  return (
+    <Notice isBad title={others} action={{ label: 'View problem', run: () => navigate('/problems') }}>
+      <span className="only-wide">
+        {cause.title}
+        {cause.since !== null && ` since ${timeOfDay(cause.since)}`}.
+      </span>
+    </Notice>
+  );
+}
+
+interface StepProps {
+  readonly to: RecentExecution | undefined;
+  readonly label: string;
+  /** Tooltip of the disabled button if there is no next or previous run. Explains why. */
+  readonly none: string;
+  readonly icon: 'left' | 'right';
+}
+
+function Step({ to, label, none, icon }: StepProps) {
+  const [, navigate] = useLocation();
+  const when = to && whenWords(Date.parse(to.scheduled_at)).replace('Today', 'today');
+  return (
+    <button
+      className="button square"
+      type="button"
+      aria-label={label}
+      title={when === undefined ? none : `${label}: ${when}`}
+      disabled={to === undefined}
+      onClick={() => to && navigate(runPath(to.job_name, to.id))}
+    >
+      <Icon name={icon} />
+    </button>
+  );
+}

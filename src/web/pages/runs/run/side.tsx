@@ -1,0 +1,289 @@
+import { Link } from 'wouter';
+import type { Job, JobChange, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { useLiveQuery } from '../../../api/live.ts';
+import { type Fact, Facts } from '../../../components/facts.tsx';
+import { Progress } from '../../../components/progress.tsx';
+import { State } from '../../../components/state.tsx';
+import { useNow } from '../../../components/use-now.ts';
+import { bytes, memory } from '../../../format/bytes.ts';
+import { duration } from '../../../format/duration.ts';
+import { dateFormat, locale, percent } from '../../../format/formats.ts';
+import { statusWords } from '../../../format/http-status.ts';
+import { chainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
+import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
+import { triggerWords } from '../../../format/trigger.ts';
+import { StoredOutput } from './stored-output.tsx';
+
+interface Props {
+  readonly run: RecentExecution;
+  /** All runs of the job, latest first. */
+  readonly runs: readonly RecentExecution[];
+}
+
+/**
+ * The column next to the log. It shows how the job was started and with which settings, and which jobs run after it.
+ */
+export function Side({ run, runs }: Props) {
+  const { job_name: name } = run;
+  const path = { job: name };
+  const concerns = ({ job, topic }: { readonly job?: string; readonly topic: string }): boolean =>
+    topic === 'job' && job === name;
+  const job = useLiveQuery('GET /v1/jobs/{job}', {}, { path, concerns }).answer?.body;
+  const changes = useLiveQuery('GET /v1/jobs/{job}/changes', {}, { path, concerns }).answer?.body ?? [];
+  return (
+    <div className="stack side">
+      {run.state === 'running' && <HowFar run={run} />}
+      <Attempts run={run} runs={runs} />
+      {run.values?.http_status !== undefined && <Response run={run} status={run.values.http_status} job={job} />}
+      <Details run={run} job={job} changes={changes} />
+      {run.state !== 'running' && job?.processors?.s3 !== undefined && <StoredOutput job={name} execution={run.id} />}
+      {run.pod !== undefined && <Pod pod={run.pod} />}
+      {run.state === 'running' && <Followers names={job?.dependent_jobs ?? []} job={name} />}
+      {job !== undefined && isLinked(job) && <ChainLink run={run.run} />}
+      <LastGood run={run} runs={runs} />
+    </div>
+  );
+}
+
+/** Shows the progress of a run, based on its usual duration. */
+function HowFar({ run: { started_at: started, usual_ms: usualMs = null } }: Pick<Props, 'run'>) {
+  const nowMs = useNow(1_000);
+  if (usualMs === null) return null;
+  const startedMs = Date.parse(started);
+  const share = (nowMs - startedMs) / Math.max(usualMs, 1);
+  const words = share > 1 ? 'Longer than usual' : `Ends around ${timeOfDay(startedMs + usualMs)}`;
+  return (
+    <section>
+      <div className="section-head">
+        <h2>Progress</h2>
+        <span className="push" />
+        <span className="quiet">{words}</span>
+      </div>
+      <Progress share={share} label={`${percent(Math.min(share, 1))} of the usual duration`} isFull={share > 1.5} />
+    </section>
+  );
+}
+
+const clock = dateFormat({ timeStyle: 'medium' });
+
+/** Lists the attempts of the run, and the nodes if there are several. */
+function Attempts({ run, runs }: Props) {
+  const attempts = runs.filter(({ group }) => group === run.group).reverse();
+  if (attempts.length < 2) return null;
+  const hasRetries = attempts.some(({ attempt }) => attempt > 1);
+  const hasNodes = new Set(attempts.map(({ node_name: node }) => node)).size > 1;
+  return (
+    <section>
+      <h2>{hasRetries ? 'Attempts' : 'Nodes'}</h2>
+      <ol className="tries">
+        {attempts.map((one) => (
+          <li key={one.id}>
+            <Link href={runPath(one.job_name, one.id)} aria-current={one === run ? 'page' : undefined}>
+              <State state={runState(one)} iconOnly />
+              <span>{one.attempt}</span>
+              <span className="one-line">{hasNodes ? one.node_name : clock.format(Date.parse(one.started_at))}</span>
+              <span className="quiet">
+                {one.state === 'running'
+                  ? 'Running'
+                  : duration(Date.parse(one.finished_at) - Date.parse(one.started_at))}
+              </span>
+            </Link>
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
+}
+
+/** Whether the job runs after other jobs, or other jobs run after it. */
+const isLinked = ({ parent_job: parent, dependent_jobs: children }: Job): boolean =>
+  parent !== '' || (children ?? []).length > 0;
+
+const ChainLink = ({ run }: { readonly run: string }) => (
+  <section>
+    <div className="section-head">
+      <h2>Chain</h2>
+      <span className="push" />
+      <Link className="button low plain" href={chainPath(run)}>
+        Show all runs
+      </Link>
+    </div>
+  </section>
+);
+
+interface ResponseProps {
+  readonly run: RecentExecution;
+  readonly status: string;
+  readonly job: Job | undefined;
+}
+
+/** The response to the request of an HTTP job. */
+function Response({ run, status, job }: ResponseProps) {
+  const facts: readonly Fact[] = [
+    ['Status', <State key="status" state={runState(run)} label={statusWords(status)} />],
+    ['Expected', job?.executor_config?.expectCode],
+    ['Duration', duration(Date.parse(run.finished_at) - Date.parse(run.started_at))],
+    ['Size', run.response_bytes !== undefined && bytes(run.response_bytes)],
+  ];
+  return (
+    <section>
+      <h2>Response</h2>
+      <Facts facts={facts} />
+    </section>
+  );
+}
+
+/** The pod in which a Kubernetes job has run. */
+function Pod({ pod }: { readonly pod: NonNullable<RecentExecution['pod']> }) {
+  return (
+    <section>
+      <h2>Pod</h2>
+      <Facts
+        facts={[
+          ['Name', pod.name && <code className="command">{pod.name}</code>],
+          ['Namespace', pod.namespace],
+          ['Kubernetes node', pod.node],
+          ['Events', pod.events.length > 0 && pod.events.map((event) => <div key={event}>{event}</div>)],
+        ]}
+      />
+    </section>
+  );
+}
+
+interface DetailsProps {
+  readonly run: RecentExecution;
+  readonly job: Job | undefined;
+  /** Changes of the job, latest first. */
+  readonly changes: readonly JobChange[];
+}
+
+function Details({ run, job, changes }: DetailsProps) {
+  const { input, attempt, late_ms: lateMs } = run;
+  const later = changes.filter(({ at }) => at !== null && Date.parse(at) > Date.parse(run.started_at));
+  const definition = changes[later.length];
+  /** Returns a setting of the job at the time of the run. */
+  const settingAtStart = (key: string, now: string | undefined): string | undefined => {
+    const changed = later.flatMap(({ settings }) => settings).findLast((setting) => setting.key === key);
+    return changed === undefined ? now : (changed.before ?? undefined);
+  };
+  const config = job?.executor_config ?? {};
+  const command = input?.command ?? settingAtStart('executor_config.command', config.command);
+  const secrets = job === undefined ? [] : secretsOf(job);
+  const onTime = lateMs === undefined ? 'on time' : `${duration(lateMs)} late`;
+  const facts: readonly Fact[] = [
+    [
+      'Node',
+      <Link key="node" className="link" href={`/nodes?node=${encodeURIComponent(run.node_name)}`}>
+        {run.node_name}
+      </Link>,
+    ],
+    ['Attempt', run.state === 'running' && job !== undefined && job.retries > 0 && `${attempt} of ${job.retries + 1}`],
+    [
+      'Trigger',
+      <Link key="why" className="link" href={whyPath(run.job_name, run.scheduled_at)} title="Why did it run?">
+        {triggerWords(run)}
+        {run.cause === 'schedule' && `, ${onTime}`}
+      </Link>,
+    ],
+    ['Command', command && <code className="command">{command}</code>],
+    ['Request', job?.executor === 'http' && <code className="command">{requestOf(settingAtStart, config)}</code>],
+    ['CPU time', run.cpu_ms !== undefined && duration(run.cpu_ms)],
+    ['Memory', run.memory_bytes !== undefined && `${memory(run.memory_bytes)} at most`],
+    ['Parameters', input?.params !== undefined && <Pairs pairs={input.params} />],
+    ['Environment', input?.env !== undefined && <code className="command">{input.env}</code>],
+    [
+      'Secrets',
+      secrets.length > 0 &&
+        secrets.map(([place, secret]) => (
+          <div key={place}>
+            <code>{place}</code> <span className="quiet">from {secret}</span>
+          </div>
+        )),
+    ],
+    [
+      'Definition',
+      definition?.at != null && (
+        <Link className="link" href={`${jobPath(run.job_name)}/history`}>
+          {minuteWords(definition.at)}
+        </Link>
+      ),
+    ],
+  ];
+  return (
+    <section>
+      <h2>Details</h2>
+      <Facts facts={facts} />
+    </section>
+  );
+}
+
+const requestOf = (
+  settingAtStart: (key: string, now: string | undefined) => string | undefined,
+  { method, url }: Readonly<Record<string, string>>,
+): string =>
+  `${settingAtStart('executor_config.method', method)?.toUpperCase()} ${settingAtStart('executor_config.url', url)}`;
+
+const Pairs = ({ pairs }: { readonly pairs: Readonly<Record<string, string>> }) => (
+  <code className="command">
+    {Object.entries(pairs)
+      .map((pair) => pair.join('='))
+      .join('\n')}
+  </code>
+);
+
+/** Lists which environment variables and HTTP headers contain secrets. */
+function secretsOf({ env_secrets: variables, executor_config: config }: Job): readonly (readonly [string, string])[] {
+  const headers = (config?.headers ?? '').matchAll(/"([^":]+):[^"]*\$\{secret\.([\w-]+)\}/g);
+  return [
+    ...Object.entries(variables ?? {}),
+    ...[...headers].map(([, name = '', secret = '']) => [name, secret] as const),
+  ];
+}
+
+const shownFollowers = 5;
+
+/** Lists the jobs that the given job triggers. */
+function Followers({ names, job }: { readonly names: readonly string[]; readonly job: string }) {
+  if (names.length === 0) return null;
+  const shown = names.slice(0, shownFollowers);
+  return (
+    <section>
+      <h2>Next in chain</h2>
+      <ul>
+        {shown.map((name) => (
+          <li key={name}>
+            <Link className="link one-line" href={jobPath(name)}>
+              {name}
+            </Link>
+          </li>
+        ))}
+        {names.length > shown.length && (
+          <li>
+            <Link className="link" href={`${jobPath(job)}/graph`}>
+              {(names.length - shown.length).toLocaleString(locale)} more
+            </Link>
+          </li>
+        )}
+      </ul>
+    </section>
+  );
+}
+
+function LastGood({ run, runs }: Props) {
+  const good = runs.slice(runs.indexOf(run) + 1).find(({ state }) => state === 'succeeded');
+  if (run.state === 'succeeded' || run.state === 'running' || good === undefined) return null;
+  return (
+    <section>
+      <h2>Last successful run</h2>
+      <p>
+        <Link className="link" href={runPath(good.job_name, good.id)}>
+          {whenWords(Date.parse(good.scheduled_at))}
+        </Link>
+        , {duration(Date.parse(good.finished_at) - Date.parse(good.started_at))}, on {good.node_name}.{' '}
+        <Link className="link" href={`${runPath(run.job_name, run.id)}/compare`}>
+          Compare
+        </Link>
+      </p>
+    </section>
+  );
+}

@@ -1,0 +1,68 @@
+import { useQuery } from '@tanstack/react-query';
+import { type FormEvent, useState } from 'react';
+import { useLocation } from 'wouter';
+import { request } from '../../../api/client.ts';
+import { whyPath } from '../../../format/job-state.ts';
+
+const suggestedJobs = 20;
+
+interface Props {
+  readonly job: string;
+  /** The time that the user asks about. Empty for the latest due time. */
+  readonly at: string;
+  readonly timezone: string;
+}
+
+/** A form to ask about another job or time. The time is in the browser's time zone. */
+export function Question({ job, at, timezone }: Props) {
+  const [, navigate] = useLocation();
+  const local = at.slice(0, at.slice(17, 19) === '00' ? 16 : 19);
+  const [name, setName] = useState(job);
+  const [time, setTime] = useState(local);
+  const { data: names = [] } = useQuery({
+    queryKey: ['job names', name],
+    enabled: name !== job,
+    queryFn: async ({ signal }) => {
+      const { body } = await request('GET /v1/jobs', { query: { q: name, _start: 0, _end: suggestedJobs }, signal });
+      return body.map((one) => one.name);
+    },
+    gcTime: 10_000,
+    placeholderData: (before) => before,
+  });
+  const submit = (event: FormEvent): void => {
+    event.preventDefault();
+    navigate(whyPath(name.trim(), time === '' ? undefined : time));
+  };
+  return (
+    <form className="question" onSubmit={submit}>
+      <input
+        className="input"
+        aria-label="Job"
+        required
+        autoComplete="off"
+        spellCheck={false}
+        list="why-jobs"
+        value={name}
+        onChange={({ target }) => setName(target.value)}
+      />
+      <datalist id="why-jobs">
+        {names.map((one) => (
+          <option key={one} value={one} />
+        ))}
+      </datalist>
+      <input
+        className="input"
+        type="datetime-local"
+        aria-label={timezone === '' ? 'Scheduled time' : `Scheduled time, ${timezone}`}
+        title={timezone}
+        step={local.length > 16 ? 1 : undefined}
+        value={time}
+        onChange={({ target }) => setTime(target.value)}
+      />
+      {timezone !== '' && <span className="quiet">{timezone}</span>}
+      <button className="button" type="submit">
+        Explain
+      </button>
+    </form>
+  );
+}

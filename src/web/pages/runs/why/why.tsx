@@ -1,0 +1,133 @@
+import { Link, useLocation, useParams, useSearchParams } from 'wouter';
+import type { WaitingExecution } from '../../../../../dist/api-types.d.ts';
+import { request } from '../../../api/client.ts';
+import { useLiveQuery } from '../../../api/live.ts';
+import { useRefusal } from '../../../api/session.ts';
+import { Problem } from '../../../components/dialog-parts.tsx';
+import { Icon } from '../../../components/icon.tsx';
+import { Notice } from '../../../components/notice.tsx';
+import { State } from '../../../components/state.tsx';
+import { StopWaiting } from '../../../components/stop-run.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
+import { useTitle } from '../../../components/use-title.ts';
+import { jobPath, runPath } from '../../../format/job-state.ts';
+import { ownZone } from '../../../format/zone.ts';
+import { Around } from './around.tsx';
+import { Facts } from './facts.tsx';
+import { clockOf, dayOf } from './local-time.ts';
+import { type Explanation, outcomeStates } from './outcomes.ts';
+import { Question } from './question.tsx';
+
+/** Explains why a job ran or didn't run at a certain time: the answer, and the facts that led to it. */
+export default function WhyPage() {
+  const { name = '' } = useParams();
+  const [parameters] = useSearchParams();
+  const at = parameters.get('at') ?? '';
+  const { answer, error } = useLiveQuery(
+    'GET /v1/jobs/{job}/why',
+    { timezone: ownZone, ...(at === '' ? {} : { at }) },
+    { path: { job: name }, concerns: ({ job, topic }) => job === name || topic === 'pause' },
+  );
+  const title = answer === undefined ? `Why did ${name} run, or not?` : question(answer.body);
+  useTitle(title);
+  if (error !== null) {
+    const isUnknown = error.status === 404;
+    return (
+      <>
+        <Notice isBad isPage title={isUnknown ? `Job ${name} not found.` : "Couldn't explain this time."}>
+          {isUnknown ? <Link href="/jobs">Show all jobs</Link> : error.message}
+        </Notice>
+        <Question key={name} job={name} at="" timezone="" />
+      </>
+    );
+  }
+  if (answer === undefined) return null;
+  const { body } = answer;
+  return (
+    <>
+      <div className="head why-head">
+        <h1>{title}</h1>
+      </div>
+      <Question key={`${body.job} ${body.at}`} job={body.job} at={body.at} timezone={body.timezone} />
+      <div className="columns">
+        <section aria-label="Answer">
+          <div className="answer">
+            <State state={outcomeStates[body.outcome]} iconOnly />
+            <div>
+              <h2>{body.answer}</h2>
+              {body.detail !== '' && <p className="quiet">{body.detail}.</p>}
+              <Actions explanation={body} />
+            </div>
+          </div>
+          <Facts explanation={body} />
+        </section>
+        <Around explanation={body} />
+      </div>
+    </>
+  );
+}
+
+const withoutRun: readonly Explanation['outcome'][] = ['waiting', 'skipped', 'missed', 'not_due', 'not_stored'];
+
+function question({ job, outcome, at }: Explanation): string {
+  const time = timeWords(at);
+  if (Date.parse(at) > Date.now()) return `Will ${job} run at ${time}?`;
+  return withoutRun.includes(outcome) ? `Why didn't ${job} run at ${time}?` : `Why did ${job} run at ${time}?`;
+}
+
+/** Formats a time: "03:00" or, for another day, "03:00 on Thu 25 March". */
+function timeWords(at: string): string {
+  const offsetMs = Date.parse(`${at.slice(0, 19)}Z`) - Math.floor(Date.parse(at) / 1_000) * 1_000;
+  const today = new Date(Date.now() + offsetMs).toISOString();
+  return at.slice(0, 10) === today.slice(0, 10) ? clockOf(at) : `${clockOf(at)} on ${dayOf(at, today)}`;
+}
+
+/** Buttons to open the run, to start a run that was skipped or missed, or to change the setting that prevented it. */
+function Actions({ explanation }: { readonly explanation: Explanation }) {
+  const { job, at, outcome, decided_by: decidedBy, around } = explanation;
+  const [, navigate] = useLocation();
+  const { attempt, error, isBusy } = useAttempt();
+  const mayRun = useRefusal('runner', job) === null;
+  const mayEdit = useRefusal('operator', job) === null;
+  const run = around.find((one) => one.at === at)?.run;
+  const isUnrun = outcome === 'skipped' || outcome === 'missed';
+  const backfill = async (): Promise<void> => {
+    await request('POST /v1/jobs/{job}/backfill', { path: { job }, body: { due_times: [at], at_once: 1 } });
+    navigate(jobPath(job));
+  };
+  return (
+    <div className="remedies">
+      {run !== undefined && (
+        <Link className="button" href={runPath(run.job, run.execution)}>
+          Show run
+        </Link>
+      )}
+      {outcome === 'waiting' && <StopWaitingAt job={job} at={at} />}
+      {isUnrun && mayRun && (
+        <button className="button" type="button" disabled={isBusy} onClick={() => attempt(backfill)}>
+          <Icon name="run" />
+          Run for {clockOf(at)}
+        </button>
+      )}
+      {isUnrun && mayEdit && decidedBy === 'overlap' && (
+        <Link className="button" href={`${jobPath(job)}/edit`}>
+          Change overlap rule
+        </Link>
+      )}
+      <Problem error={error} />
+    </div>
+  );
+}
+
+/** A button to stop the run that was due at this time, and still waits. */
+function StopWaitingAt({ job, at }: { readonly job: string; readonly at: string }) {
+  const { answer } = useLiveQuery(
+    'GET /v1/executions',
+    { job, state: 'waiting' },
+    { concerns: (event) => event.job === job },
+  );
+  const isMeant = (run: object): run is WaitingExecution =>
+    'due_at' in run && 'scheduled_at' in run && Date.parse(String(run.scheduled_at)) === Date.parse(at);
+  const run = answer?.body.find(isMeant);
+  return run === undefined ? null : <StopWaiting run={run} className="button danger" />;
+}

@@ -1,0 +1,279 @@
+import { useQuery } from '@tanstack/react-query';
+import { useState } from 'react';
+import { Link } from 'wouter';
+import type { Operations } from '../../../../dist/api-types.d.ts';
+import { type BulkChange, changeJobs, changeWords, undoChange } from '../../api/bulk-changes.ts';
+import { request } from '../../api/client.ts';
+import { useLiveQuery } from '../../api/live.ts';
+import { ActionButton } from '../../components/action-button.tsx';
+import { Problem, Select } from '../../components/dialog-parts.tsx';
+import { Icon } from '../../components/icon.tsx';
+import type { Period } from '../../components/time-axis.tsx';
+import { useAttempt } from '../../components/use-attempt.ts';
+import { useTitle } from '../../components/use-title.ts';
+import { roughly } from '../../format/duration.ts';
+import { countText, locale } from '../../format/formats.ts';
+import { jobPath } from '../../format/job-state.ts';
+import { timeOfDay } from '../../format/time-of-day.ts';
+import { ForecastChart } from './forecast-chart.tsx';
+import { useLoad } from './load-panel.tsx';
+import { peakIn } from './peak.ts';
+
+type LoadedJob = Operations['GET /v1/forecast/jobs']['answer'][number];
+type Plan = Operations['POST /v1/forecast/plan']['answer'];
+
+const minuteMs = 60_000;
+const hourMs = 60 * minuteMs;
+
+/** How the selected jobs are moved: all by the same time, or each by up to this time. */
+const moves = [
+  ['spread 30', 'Spread over 30 min'],
+  ['spread 60', 'Spread over 1 h'],
+  ['spread 120', 'Spread over 2 h'],
+  ['spread 240', 'Spread over 4 h'],
+  ['move 30', 'Move 30 min later'],
+  ['move 60', 'Move 1 h later'],
+  ['move -30', 'Move 30 min earlier'],
+  ['move -60', 'Move 1 h earlier'],
+] as const;
+type Move = (typeof moves)[number][0];
+
+/** A page to move jobs to times with less load. It compares the load before and after, and applies all moves together. */
+export default function PlanPage() {
+  useTitle('Plan');
+  const { answer, renew } = useLoad();
+  const load = answer?.body;
+  const [chosen, setChosen] = useState<Period | null>(null);
+  const [jobs, setJobs] = useState<ReadonlySet<string>>(new Set());
+  const [move, setMove] = useState<Move>('spread 60');
+  const [applied, setApplied] = useState<BulkChange | null>(null);
+  const { attempt, error, isBusy } = useAttempt();
+  const fromMs = load === undefined ? 0 : Date.parse(load.from);
+  const period = chosen ?? (load && peakHour(load.peak.at, fromMs)) ?? null;
+  const listed = useJobs(period);
+  const { plan, isCurrent } = usePlan(load?.from, [...jobs], move);
+  if (load === undefined) return null;
+  const stepMs = load.step_seconds * 1_000;
+  const moved = plan?.moves.length ?? 0;
+  const finish = (change: Promise<BulkChange>): void =>
+    attempt(async () => {
+      const done = await change;
+      setApplied(done.action === 'revert' ? null : done);
+      setJobs(new Set());
+      renew();
+      if (done.refusal !== null) throw new Error(done.refusal);
+    });
+  const toggle = (name: string): void => {
+    const next = new Set(jobs);
+    if (!next.delete(name)) next.add(name);
+    setJobs(next);
+  };
+  const isAll = listed.length > 0 && listed.every(({ job }) => jobs.has(job));
+  return (
+    <>
+      <div className="head">
+        <h1>Plan</h1>
+        <span className="quiet">Select jobs, and move them to times with less load</span>
+      </div>
+      <section className="panel" aria-labelledby="active">
+        <div className="section-head">
+          <h2 id="active">Active runs</h2>
+          <span className="quiet" role="status">
+            {peakIn(load.runs, plan && moved > 0 ? plan.after.runs : null)}
+          </span>
+        </div>
+        <ForecastChart
+          {...{ fromMs, stepMs }}
+          values={load.runs}
+          planned={moved > 0 ? plan?.after.runs : undefined}
+          limit={null}
+          label={`Active runs in the next 24 hours: ${peakIn(load.runs, null)}`}
+          selected={period}
+          onSelect={setChosen}
+        />
+      </section>
+      <section className="panel">
+        <div className="section-head plan-head">
+          <h2>{period === null ? 'Jobs' : `Due from ${timeOfDay(period.fromMs)} to ${withoutDay(period.toMs)}`}</h2>
+          <span className="push" />
+          {applied !== null && jobs.size === 0 && (
+            <>
+              <span role="status">{changeWords(applied)}</span>
+              <button
+                className="button low"
+                type="button"
+                onClick={() => finish(undoChange(applied.id, () => undefined))}
+              >
+                Undo
+              </button>
+            </>
+          )}
+          {jobs.size > 0 && (
+            <>
+              <Select aria-label="Change" value={move} onChange={(value) => setMove(value as Move)}>
+                {moves.map(([value, words]) => (
+                  <option key={value} value={value}>
+                    {words}
+                  </option>
+                ))}
+              </Select>
+              <ActionButton
+                className="button main"
+                disabled={isBusy || !isCurrent || moved === 0}
+                onClick={() => plan && finish(changeJobs({ action: 'change', each: plan.each }, () => undefined))}
+              >
+                Move {countText(moved, 'job')}
+              </ActionButton>
+            </>
+          )}
+        </div>
+        <Problem error={error} />
+        {listed.length === 0 ? (
+          <p className="quiet">No jobs are due in this period</p>
+        ) : (
+          <table className="plan-jobs">
+            <thead>
+              <tr>
+                <th className="cell-pick">
+                  <input
+                    className="pick"
+                    type="checkbox"
+                    aria-label="Select all jobs"
+                    checked={isAll}
+                    onChange={() => setJobs(isAll ? new Set() : new Set(listed.map(({ job }) => job)))}
+                  />
+                </th>
+                <th>Job</th>
+                <th className="cell-due">Due</th>
+                <th className="only-wide">Duration</th>
+                <th className="only-wide">Nodes</th>
+                <th className="only-wide">Team</th>
+              </tr>
+            </thead>
+            <tbody>
+              {listed.map((job) => (
+                <Row key={job.job} job={job} plan={plan} isSelected={jobs.has(job.job)} toggle={toggle} />
+              ))}
+            </tbody>
+          </table>
+        )}
+      </section>
+      {load.slower.length > 0 && <Slower jobs={load.slower} />}
+    </>
+  );
+}
+
+const withoutDay = (atMs: number): string => timeOfDay(atMs).replace(/^\D+/, '');
+
+/** Returns the hour around the peak. */
+function peakHour(at: string, fromMs: number): Period {
+  const startMs = fromMs + Math.floor((Date.parse(at) - fromMs) / hourMs) * hourMs;
+  return { fromMs: startMs, toMs: startMs + hourMs };
+}
+
+function useJobs(period: Period | null): readonly LoadedJob[] {
+  const { answer } = useLiveQuery(
+    'GET /v1/forecast/jobs',
+    period === null ? {} : { from: new Date(period.fromMs).toISOString(), to: new Date(period.toMs).toISOString() },
+    { concerns: ({ topic }) => topic === 'job', restMs: 5_000, isOff: period === null },
+  );
+  return answer?.body ?? [];
+}
+
+interface ShownPlan {
+  /** The moves of the selected jobs, and the load before and after them. Null if no job is selected. */
+  readonly plan: Plan | null;
+  /** False while the previous plan is still shown. It must not be applied, because the user has selected another one. */
+  readonly isCurrent: boolean;
+}
+
+function usePlan(from: string | undefined, jobs: readonly string[], move: Move): ShownPlan {
+  const [kind, minutes] = move.split(' ');
+  const amount = kind === 'spread' ? { spread_minutes: Number(minutes) } : { move_minutes: Number(minutes) };
+  const body = { jobs: [...jobs], ...amount, ...(from === undefined ? {} : { from }) };
+  const { data, isPlaceholderData } = useQuery({
+    queryKey: ['load plan', body],
+    queryFn: async ({ signal }) => (await request('POST /v1/forecast/plan', { body, signal })).body,
+    enabled: jobs.length > 0,
+    gcTime: 0,
+    placeholderData: (before) => before,
+  });
+  return { plan: jobs.length === 0 ? null : (data ?? null), isCurrent: !isPlaceholderData };
+}
+
+interface RowProps {
+  readonly job: LoadedJob;
+  readonly plan: Plan | null;
+  readonly isSelected: boolean;
+  readonly toggle: (name: string) => void;
+}
+
+function Row({ job: { job, at, followers, duration_ms: took, nodes, owner }, plan, isSelected, toggle }: RowProps) {
+  const moved = isSelected ? plan?.moves.find((one) => one.job === job) : undefined;
+  const problem = isSelected ? plan?.problems.find((one) => one.job === job)?.problem : undefined;
+  const dueMs = Date.parse(at);
+  return (
+    <tr>
+      <td className="cell-pick">
+        <input
+          className="pick"
+          type="checkbox"
+          aria-label={`Select ${job}`}
+          checked={isSelected}
+          onChange={() => toggle(job)}
+        />
+      </td>
+      <td>
+        <Link className="one-line" href={jobPath(job)}>
+          {job}
+        </Link>
+        {followers > 0 && <span className="quiet"> and {followers.toLocaleString(locale)} after it</span>}
+        {problem !== undefined && <p className="late small">Not moved: {problem}</p>}
+      </td>
+      <td>
+        {timeOfDay(dueMs)}
+        {moved !== undefined && (
+          <>
+            {' → '}
+            <b>{withoutDay(dueMs + moved.minutes * minuteMs)}</b>
+          </>
+        )}
+      </td>
+      <td className="only-wide">{took === 0 ? <span className="quiet">Unknown</span> : roughly(took)}</td>
+      <td className="only-wide">{nodes.toLocaleString(locale)}</td>
+      <td className="only-wide quiet">{owner}</td>
+    </tr>
+  );
+}
+
+type SlowerJob = Operations['GET /v1/forecast/load']['answer']['slower'][number];
+
+/** Jobs whose latest runs all took longer than earlier ones. */
+const Slower = ({ jobs }: { readonly jobs: readonly SlowerJob[] }) => (
+  <section className="panel" aria-labelledby="slower">
+    <div className="section-head">
+      <h2 id="slower">Getting slower</h2>
+      <span className="quiet">The latest runs took longer than earlier ones</span>
+    </div>
+    <table className="plan-jobs">
+      <tbody>
+        {jobs.map(({ job, owner, before_ms: beforeMs, now_ms: afterMs }) => (
+          <tr key={job}>
+            <td>
+              <Link className="one-line" href={jobPath(job)}>
+                {job}
+              </Link>
+            </td>
+            <td>
+              {roughly(beforeMs)} → <b>{roughly(afterMs)}</b>
+            </td>
+            <td className="late">
+              <Icon name="clock" /> +{Math.round((afterMs / Math.max(1, beforeMs) - 1) * 100)}%
+            </td>
+            <td className="only-wide quiet">{owner}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  </section>
+);

@@ -1,0 +1,252 @@
+// `npm run sim:mutants`: changes one decision in the sources at a time, and checks whether the simulation or other tests
+// detect it.
+import { spawn, spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { basename, join, resolve } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { ensure } from '../../src/packaging/build/ensure.mjs';
+import { inParallel } from '../runner/in-parallel.mjs';
+import { mutantFolder, mutantNames, root } from '../runner/test-files.mjs';
+import { withBundledTest } from './bundled-test.mjs';
+import { anyNumber, anyWord, endOfGroup, endSignals, oneOrMore, readOptions, refuse } from './campaign.mjs';
+
+const folder = join(root, mutantFolder);
+/**
+ * For each mutant that seed 1 doesn't detect, a seed that does. It is tried first. Mutants don't use the seed of a test
+ * run, so their results only depend on the sources.
+ */
+const seedsFile = join(folder, 'seeds.json');
+const knownSeeds = JSON.parse(fs.readFileSync(seedsFile, 'utf8'));
+const copied = ['src', 'actors', 'bench', 'test', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
+/** Only the part of a patch that affects copied files. In git's patterns, `*` also matches slashes. */
+const included = copied.flatMap((name) => [`--include=${name}`, `--include=${name}/*`]);
+
+/** Problems between nodes are rare, and a seed with several nodes takes longer. */
+const defaultCpuSeconds = { fleet: '240', other: '60' };
+
+const options = readOptions('npm run sim:mutants -- [options]', {
+  only: {
+    placeholder: 'NAME',
+    multiple: true,
+    pattern: anyWord,
+    about: 'only test this patch in test/simulation/mutants; can be repeated',
+  },
+  patch: {
+    placeholder: 'FILE',
+    multiple: true,
+    pattern: anyWord,
+    about: 'test any other patch instead; can be repeated',
+  },
+  tests: {
+    placeholder: 'PATH',
+    multiple: true,
+    pattern: anyWord,
+    about: 'run the tests below this path instead of the simulation; can be repeated',
+  },
+  fleet: { about: 'simulate servers and agents, as for patches whose names begin with fleet-' },
+  seed: { default: '1', pattern: anyNumber, about: 'first seed of the search, if the recorded seed detects nothing' },
+  record: { about: `save the seeds that detect the changes in ${mutantFolder}/seeds.json` },
+  'cpu-seconds': {
+    placeholder: defaultCpuSeconds.other,
+    pattern: oneOrMore,
+    about:
+      'processor time after which no further seed is tried; with servers and agents, the default is ' +
+      defaultCpuSeconds.fleet,
+  },
+  'end-seconds': {
+    default: '300',
+    pattern: oneOrMore,
+    about: 'processor time after which a simulation or test that does not end is killed',
+  },
+});
+
+/** Returns the selected patches, or all of them. Exits if a name or file doesn't exist. */
+function chosenPatches() {
+  const wanted = (options.only ?? mutantNames()).map((name) => `${name}.patch`);
+  const files = options.patch?.map((file) => resolve(file)) ?? wanted.map((name) => join(folder, name));
+  for (const file of files) {
+    if (!fs.existsSync(file)) refuse(`there is no ${file}`);
+    if (gitApply(tmpdir(), file, '--numstat').stdout === '') refuse(`${file} changes nothing of ${copied.join(', ')}`);
+  }
+  return files;
+}
+
+/** Ignores changes of documentation and similar files, which the simulation doesn't use. */
+function gitApply(tree, patch, ...args) {
+  return spawnSync('git', ['apply', ...args, ...included, patch], { cwd: tree, encoding: 'utf8' });
+}
+
+function copySources(filter) {
+  const tree = fs.mkdtempSync(join(tmpdir(), 'carillon-mutant-'));
+  for (const name of copied) fs.cpSync(join(root, name), join(tree, name), { recursive: true, filter });
+  for (const name of ['node_modules', 'dist']) fs.symlinkSync(join(root, name), join(tree, name));
+  return tree;
+}
+
+/** Creates a copy of the sources with the patch. The original sources are never changed. */
+function mutatedTree(patch) {
+  // Simulations use no recordings, which take long to copy.
+  const tree = copySources((path) => path !== join(root, 'test', 'fixtures'));
+  const applied = gitApply(tree, patch);
+  if (applied.status === 0) return tree;
+  fs.rmSync(tree, { recursive: true });
+  throw new Error(`${patch} does not apply to the sources: ${applied.stderr}${applied.error ?? ''}`);
+}
+
+const changedFiles = (patch) =>
+  gitApply(tmpdir(), patch, '--numstat')
+    .stdout.split('\n')
+    .map((line) => line.split('\t')[2] ?? '');
+
+/**
+ * Returns the simulation that can detect the change. Raft's core and snapshots have their own, and some problems only
+ * occur between nodes.
+ */
+function stormFor(patch) {
+  if (options.fleet || basename(patch).startsWith('fleet-')) return 'fleet';
+  if (basename(patch).startsWith('rollback-')) return 'rollback';
+  if (basename(patch).startsWith('pause-')) return 'pause';
+  if (basename(patch).startsWith('rerun-')) return 'rerun';
+  if (basename(patch).startsWith('rollout-')) return 'rollout';
+  const files = changedFiles(patch).filter((path) => path !== '');
+  if (files.every((path) => path.startsWith('actors/log/core/'))) return 'raft';
+  if (files.every((path) => path.startsWith('actors/log/etcd/'))) return 'etcd';
+  if (files.every((path) => path.startsWith('actors/membership/core/'))) return 'membership';
+  return files.every((path) => /\/(snapshots|lifecycle)/.test(path)) ? 'snapshots' : 'node';
+}
+
+const cpuSecondsFor = (patch) =>
+  options['cpu-seconds'] ?? (stormFor(patch) === 'fleet' ? defaultCpuSeconds.fleet : defaultCpuSeconds.other);
+
+/**
+ * Runs Vitest in a copy of the sources. A change can cause an endless loop, which the process can't interrupt itself, so
+ * the operating system limits its processor time.
+ */
+function spawnTests(tree, args, settings) {
+  const vitest = join(tree, 'node_modules', 'vitest', 'vitest.mjs');
+  const limited = ['-c', `ulimit -t ${options['end-seconds']} && exec "$0" "$@"`, process.execPath, vitest, 'run'];
+  return spawn('/bin/sh', [...limited, ...args], { cwd: tree, detached: true, ...settings });
+}
+
+/** Null if the simulation never runs the changed code. */
+async function hunt(patch) {
+  const tree = mutatedTree(patch);
+  const report = join(tree, 'hunt.json');
+  const env = {
+    ...process.env,
+    HUNT_REPORT: report,
+    HUNT_KNOWN_SEED: knownSeeds[basename(patch, '.patch')],
+    HUNT_SEED: options.seed,
+    HUNT_STORM: stormFor(patch),
+    HUNT_CPU_SECONDS: cpuSecondsFor(patch),
+  };
+  const run = async (folder, modules) => {
+    if (!changedFiles(patch).some((path) => modules.includes(path))) return null;
+    const child = spawnTests(tree, ['--root', folder], { env });
+    const output = await Promise.all([text(child.stdout), text(child.stderr), endOfGroup(child)]);
+    return output.slice(0, 2).join('');
+  };
+  try {
+    const output = await withBundledTest(tree, 'test/simulation/hunt.ts', [], run);
+    if (output === null) return null;
+    if (!fs.existsSync(report)) throw new Error(`${patch}: the simulation does not run\n${output}`);
+    return JSON.parse(fs.readFileSync(report, 'utf8'));
+  } finally {
+    fs.rmSync(tree, { recursive: true });
+  }
+}
+
+/** Runs the tests with each patch in the same copy of the sources, because Vitest then reuses the unchanged modules. */
+async function missedByTests(patches) {
+  const tree = copySources();
+  const report = join(tree, 'report.json');
+  const args = ['--root', tree, '--reporter=json', `--outputFile=${report}`, ...options.tests];
+  const env = { ...process.env, TEST_SEED: options.seed };
+  let missed = 0;
+  try {
+    for (const patch of patches) {
+      if (gitApply(tree, patch).status !== 0) throw new Error(`${patch} does not apply to the sources`);
+      fs.rmSync(report, { force: true });
+      const status = await endOfGroup(spawnTests(tree, args, { env, stdio: 'ignore' }));
+      gitApply(tree, patch, '--reverse');
+      const files = fs.existsSync(report) ? JSON.parse(fs.readFileSync(report, 'utf8')).testResults : [];
+      const broken = files.find((file) => file.status === 'failed' && file.assertionResults.length === 0);
+      if (broken !== undefined) throw new Error(`${patch}: ${broken.name} can't be loaded: ${broken.message}`);
+      const tests = files.flatMap((file) => file.assertionResults);
+      const failed = tests.filter((test) => test.status === 'failed').map(({ title }) => title);
+      if (status !== 0 && failed.length === 0) failed.push('(the tests were not completed)');
+      console.log(`${basename(patch, '.patch').padEnd(34)} ${failed.length === 0 ? 'NOT FOUND' : 'found'}`);
+      for (const title of failed) console.log(`    ${title}`);
+      if (failed.length === 0) missed += 1;
+    }
+  } finally {
+    fs.rmSync(tree, { recursive: true });
+  }
+  return missed;
+}
+
+/** Returns the changed decision, which is in the first line of each patch. */
+function decisionOf(patch) {
+  const [first = ''] = fs.readFileSync(patch, 'utf8').split('\n', 1);
+  return /^(diff|---|Index|From) /.test(first) ? '' : first;
+}
+
+const plainLine = (message) => {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: colours of the assertion library
+  const [line = ''] = message.replaceAll(/\u001b\[\d+m/g, '').split('\n', 1);
+  return line.length > 100 ? `${line.slice(0, 99)}…` : line;
+};
+
+const ownFailureLine = ({ seed, message }) =>
+  `    detected by the product itself, with seed ${seed}: ${plainLine(message)}`;
+
+/** Prints the result for a patch, and returns whether the simulation has detected the change. */
+function printResult(patch, outcome) {
+  const name = basename(patch, '.patch').padEnd(34);
+  if (outcome === null) {
+    console.log(`${name} NOT SIMULATED: the simulation uses none of the files that the patch changes`);
+    return false;
+  }
+  const { failure, ownFailure, seeds, cpuSeconds, unended } = outcome;
+  if (unended !== null) {
+    console.log(`${name} NOT ENDED: the simulation did not come to its end with seed ${unended}`);
+    return false;
+  }
+  const found = failure === null ? 'NOT FOUND' : `found by seed ${failure.seed}`;
+  const effort = `${cpuSeconds.toFixed(1).padStart(5)} s CPU, ${String(seeds).padStart(2)} seeds`;
+  console.log(`${name} ${found.padEnd(20)} ${effort}`);
+  console.log(`    ${decisionOf(patch)}`);
+  if (failure !== null) console.log(`    ${plainLine(failure.message)}`);
+  if (ownFailure !== null) console.log(ownFailureLine(ownFailure));
+  return failure !== null;
+}
+
+function recordSeed(patch, seed) {
+  const name = basename(patch, '.patch');
+  if (seed === 1) delete knownSeeds[name];
+  else knownSeeds[name] = seed;
+  fs.writeFileSync(seedsFile, `${JSON.stringify(knownSeeds, Object.keys(knownSeeds).sort(), 2)}\n`);
+}
+
+async function missedBySimulation(patches) {
+  let missed = 0;
+  // `endOfGroup` only ends the running simulations.
+  let isInterrupted = false;
+  for (const signal of endSignals) process.on(signal, () => (isInterrupted = true));
+  await inParallel(patches, availableParallelism(), async (patch) => {
+    if (isInterrupted) {
+      missed += 1;
+      return;
+    }
+    const outcome = await hunt(patch);
+    if (!printResult(patch, outcome)) missed += 1;
+    else if (options.record && options.patch === undefined) recordSeed(patch, outcome.failure.seed);
+  });
+  return missed;
+}
+
+await ensure();
+const missed = await (options.tests === undefined ? missedBySimulation : missedByTests)(chosenPatches());
+console.log(missed === 0 ? 'all found' : `${missed} not found`);
+process.exitCode = missed === 0 ? 0 : 1;

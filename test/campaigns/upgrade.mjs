@@ -1,0 +1,35 @@
+// `npm run upgrade`: upgrades three servers from an earlier release to this one, one after the other, while jobs start
+// every second. Also checks that both releases compute the same state from the same commands.
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { readOptions, runTestsOnce } from './campaign.mjs';
+
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const { from } = readOptions('npm run upgrade -- [options]', {
+  from: {
+    default: 'd773806,c2391537',
+    pattern: /^[^,]+(,[^,]+)*$/,
+    about: 'commits of earlier releases, which are built first. The default is the two previous releases',
+  },
+});
+const folder = mkdtempSync(join(tmpdir(), 'carillon-upgrade-'));
+process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+
+function run(cwd, command, ...args) {
+  const { status } = spawnSync(command, args, { cwd, stdio: ['ignore', 2, 2] });
+  if (status !== 0) process.exit(1);
+}
+
+for (const commit of from.split(',')) {
+  const release = join(folder, commit.replaceAll('/', '-'));
+  run(root, 'git', 'clone', '--quiet', '--no-checkout', root, release);
+  run(release, 'git', 'checkout', '--quiet', '--detach', commit);
+  run(release, process.execPath, 'src/packaging/build/ensure.mjs');
+  const program = join(release, 'dist/bundle/actors/main.js');
+  const tests = ['test/unit/src/state/machine/earlier-rules.test.ts', 'test/cluster/upgrade.test.ts'];
+  const status = await runTestsOnce(tests, { UPGRADE_FROM: program });
+  if (status !== 0) process.exit(status);
+}

@@ -1,0 +1,599 @@
+import { Api } from '../../../actors/api/api.ts';
+import { HostCrontabs } from '../../../actors/api/crontabs/host-crontabs.ts';
+import { JobListing } from '../../../actors/api/jobs/job-index/listing.ts';
+import { JobJsonCache } from '../../../actors/api/jobs/job-json-cache.ts';
+import type { ClusterRequests, KeyChange, KeyReport, LogServers } from '../../../actors/api/nodes/cluster-requests.ts';
+import type { ClusterMember, ClusterView } from '../../../actors/api/nodes/cluster-view.ts';
+import { OpenOutputs } from '../../../actors/api/outputs/open-outputs.ts';
+import type { OutputSoFar } from '../../../actors/api/outputs/output-snapshots.ts';
+import { FailureReader } from '../../../actors/api/problems/failures.ts';
+import { RunReports } from '../../../actors/api/runs/report/reports.ts';
+import { ActiveWork } from '../../../actors/api/runs/running.ts';
+import { DueForecast } from '../../../actors/api/schedules/due-forecast.ts';
+import { JobLoads } from '../../../actors/api/schedules/job-loads.ts';
+import { TokenRateLimiter } from '../../../actors/api/server/authentication.ts';
+import { isApiErrorCode } from '../../../actors/api/server/errors.ts';
+import { EventHub } from '../../../actors/api/server/events/event-hub.ts';
+import type { HttpAnswer, RequestHeaders, WebSocketPort } from '../../../actors/api/server/http.ts';
+import type { Done, Outcome } from '../../../actors/api/server/outcomes.ts';
+import type { Services, WebFile } from '../../../actors/api/server/services.ts';
+import { PacedReads } from '../../../actors/api/server/shared-reads.ts';
+import { OutputFollowers, storedOutput } from '../../../actors/api/server/subscriptions.ts';
+import type { ManualRunRequest, Writes } from '../../../actors/api/server/writes.ts';
+import type { BusyExecution, RefusingNode } from '../../../actors/dispatcher/protocol.ts';
+import type { TakeOverReport } from '../../../actors/dispatcher/take-over.ts';
+import { executionId, type NodeName, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import type { CalendarOutcome } from '../../../src/importers/calendars/calendar-reader.ts';
+import { readCalendar } from '../../../src/importers/calendars/read-calendar.ts';
+import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
+import type { AskOutcome } from '../../../src/runtime/types.ts';
+import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
+import { IntlZones } from '../../../src/schedule/time-zones.ts';
+import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
+import { SecretKeys } from '../../../src/security/secret-keys.ts';
+import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
+import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
+import type { ExecutionRecord, JobRecord, StringMap } from '../../../src/state/jobs/records.ts';
+import type { Command, CommandResult, ImportItem, ImportRefusal } from '../../../src/state/machine/command-results.ts';
+import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
+import { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
+import { gatheredStream } from '../cli/gathered-stream.ts';
+import { completeBulkChanges } from '../state/bulk-changes.ts';
+import { NODE, StateHarness } from '../state/state-harness.ts';
+
+const zones = new IntlZones('UTC');
+export const testRules = new ScheduleRules(zones, cronExtensions);
+
+export const testMember: ClusterMember = {
+  name: NODE,
+  address: '127.0.0.1',
+  port: 8946,
+  tags: {
+    dc: 'dc1',
+    expect: '1',
+    port: '6868',
+    region: 'global',
+    role: 'dkron',
+    rpc_addr: '127.0.0.1:6868',
+    server: 'true',
+    version: 'devel',
+  },
+  status: 'alive',
+};
+
+export interface SentRequest {
+  readonly body?: string | Uint8Array;
+  readonly headers?: Partial<RequestHeaders>;
+  /** Requests an upgrade to a WebSocket that accepts and discards all messages. */
+  readonly isUpgrade?: boolean;
+}
+
+/** The key that encrypts the stored secrets. */
+export const secretsKey = Buffer.alloc(16, 7).toString('base64');
+
+const secretOf = (count: number): string => `carillon_${String(count).padStart(40, '0')}`;
+/** The secret of the first token that is created. */
+export const firstSecret = secretOf(0);
+
+/** Passes a message to an agent. */
+export type AskAgent = (node: string, message: unknown, done: (outcome: AskOutcome<unknown>) => void) => void;
+
+const silentSocket: WebSocketPort = {
+  send: () => undefined,
+  cork: (send) => send(),
+  bufferedBytes: 0,
+  isBehind: false,
+  close: () => undefined,
+};
+
+/**
+ * The API with the real state machine, in memory. Most requests are completed in the same turn. Executions only end
+ * when the test ends them, for example with `runToEnd`.
+ */
+export class ApiHarness {
+  readonly state = new StateHarness();
+  readonly warnings: string[] = [];
+  /** Whether runs end as soon as a request waits for one. */
+  endsRuns = false;
+  /** The output so far of each running execution, as returned by its node. */
+  writtenSoFar: OutputSoFar | null = null;
+  /** The summaries of runs that were sent. */
+  readonly summaries: { readonly to: readonly string[]; readonly message: RunSummaryMessage }[] = [];
+  readonly services: Services;
+  readonly outputs = new OutputFollowers(
+    () => undefined,
+    (job, id) => storedOutput(this.state.reader, job, id),
+  );
+  readonly api: Api;
+  readonly #turns: (() => void)[] = [];
+  #problemReads = 0;
+  readonly #jobTexts = new JobJsonCache();
+  readonly #listing = new JobListing(this.state.reader, () => {
+    this.#after(0, () => this.#listing.readNextSlice());
+  });
+  hasRoom = true;
+  hasStoodStill = false;
+  /** Called before each consistent read. Tests use it to apply changes that only other servers have received so far. */
+  catchUp = (): void => undefined;
+  asksForTokens: boolean | null = false;
+  /** The address of a proxy that authenticates users. */
+  trustedProxy = '';
+  readonly webFiles = new Map<string, WebFile>();
+  /** Set this to store the history of jobs, with the user who made the changes. */
+  signature: Pick<Command, 'by' | 'keepsFormer'> = {};
+  /** The result for every calendar file. If this is null, files are really parsed, which takes more than one turn. */
+  readFile: CalendarOutcome | null = null;
+  /** Answers the messages to the actors `crontabs` of the nodes. By default, no node has this actor. */
+  askAgent: AskAgent = (_node, _message, done) => done({ ok: false, reason: 'dead' });
+  /** The next write, or the next request to the cluster, fails with this error code. */
+  failNext: string | null = null;
+  servers: LogServers = {
+    clusterId: 'c1',
+    term: 3,
+    leader: 'd1',
+    commit: 9,
+    servers: [
+      { id: 'd1', name: 'n1', votes: true, match: 9, silentMs: 0 },
+      { id: 'd2', name: 'n2', votes: true, match: 7, silentMs: 40 },
+      { id: 'd3', name: '', votes: false, match: null, silentMs: null },
+    ],
+  };
+  readonly removed: string[] = [];
+  /** If this is true, requests to remove a server fail, because the remaining servers would have no majority. */
+  isServerNeeded = false;
+  readonly takenOver: string[] = [];
+  takeOver: TakeOverReport = { taken: [], refused: [], working: [] };
+  uuid = '1de66b1e-5ac7-07e6-3630-439294d5d3a1';
+  /** Reports that are returned first, in this order. After that, all requests return `takeOver`. */
+  readonly firstTakeOvers: TakeOverReport[] = [];
+  members: readonly ClusterMember[] = [testMember];
+  /** Manual runs that were requested. */
+  readonly runs: ManualRunRequest[] = [];
+  readonly keyChanges: KeyChange[] = [];
+  keys: KeyReport = { nodes: 1, keys: [], problems: [] };
+  leader: NodeName | null = NODE;
+  refusing: readonly RefusingNode[] = [];
+  hasMailServer: boolean | undefined = true;
+  mailServer = 'localhost:25';
+  serversWithoutKey: readonly NodeName[] = [];
+  /** Requests that wait for the end of an execution that was stopped. Each function completes one of them. */
+  readonly stopping = new Set<() => void>();
+  readonly waiting = new Map<Stamp, (outcome: Outcome<Stamp>) => void>();
+
+  constructor(ui = true) {
+    this.state.nowMs = wallMs(Date.UTC(2026, 10, 21, 7, 5));
+    const calendars = new StoredCalendars(this.state.reader);
+    const zonesOfCluster = new ZonesWithDefault(zones, () => this.state.reader.timezone()?.name ?? null);
+    const rules = new ScheduleRules(zonesOfCluster, cronExtensions, calendars);
+    this.services = {
+      node: { name: NODE, version: 'devel', region: 'global', encrypted: false, ui },
+      state: this.state.reader,
+      jobPage: (query, done) => {
+        // The harness doesn't track which jobs have changed, so all of them are read again.
+        this.#listing.changesMissed();
+        this.#listing.page(query, done);
+      },
+      jobIndex: (done) => {
+        this.#listing.changesMissed();
+        this.#listing.index(done);
+      },
+      runReports: new RunReports({
+        state: this.state.reader,
+        rules,
+        jobs: { index: (done) => this.services.jobIndex(done) },
+        nowMs: () => this.state.nowMs,
+        after: (delayMs, turn) => this.#after(delayMs, turn),
+      }),
+      problems: new PacedReads({
+        // A new version for each request, so that no result is reused.
+        version: () => {
+          this.#problemReads += 1;
+          return String(this.#problemReads);
+        },
+        nowMs: () => this.state.nowMs,
+        after: (delayMs, turn) => this.#after(delayMs, turn),
+      }),
+      failures: new FailureReader({
+        state: this.state.reader,
+        jobs: {
+          index: (done) => {
+            this.#listing.changesMissed();
+            this.#listing.index(done);
+          },
+        },
+        after: (delayMs, turn) => this.#after(delayMs, turn),
+      }),
+      forecast: new DueForecast({
+        rules,
+        jobs: { index: (done) => this.services.jobIndex(done) },
+        nowMs: () => this.state.nowMs,
+        after: (delayMs, turn) => this.#after(delayMs, turn),
+      }),
+      jobLoads: new JobLoads(
+        this.state.reader,
+        () => 'all',
+        (delayMs, turn) => this.#after(delayMs, turn),
+      ),
+      activeWork: new ActiveWork({
+        state: this.state.reader,
+        rules,
+        cluster: this.#cluster(),
+        nowMs: () => this.state.nowMs,
+        after: (delayMs, turn) => this.#after(delayMs, turn),
+      }),
+      jobJsonCache: this.#jobTexts,
+      writes: this.#writes(),
+      requests: this.#requests(),
+      access: {
+        areTokensRequired: () => this.asksForTokens,
+        rule: () => this.state.reader.access.rule() ?? 'off',
+        isReachable: true,
+        isKnownHost: () => true,
+        isTls: false,
+        newSecret: () => secretOf(this.state.reader.access.tokens().length),
+        isTrustedProxy: (address) => address === this.trustedProxy,
+        publicUrl: '',
+      },
+      tokenRateLimiter: new TokenRateLimiter(),
+      sessions: null,
+      whenConsistent: (done) => {
+        this.catchUp();
+        done(true);
+      },
+      cluster: this.#cluster(),
+      crontabs: new HostCrontabs({
+        nodeName: NODE,
+        context: {
+          ask: (to, message, _, done) =>
+            this.askAgent(to.node ?? NODE, message, done as (outcome: AskOutcome<unknown>) => void),
+          log: { info: () => undefined },
+        },
+        cluster: this.#cluster(),
+        state: this.state.reader,
+        writes: this.#writes(),
+        rules,
+        nowMs: () => this.state.nowMs,
+        after: (delayMs, turn) => this.#after(delayMs, turn),
+      }),
+      rules,
+      secrets: new JobSecrets(),
+      secretKeys: new SecretKeys({ file: '', keys: secretsKey }),
+      provideSecretsKey: (done) => done(),
+      metrics: {
+        readCounters: () =>
+          new Map([
+            ['launches', 3],
+            ['http_answers_total{class="2xx"}', 7],
+          ]),
+        readGauges: () => new Map([['state_applied_index', 12]]),
+      },
+      events: new EventHub({
+        nowMs: () => this.state.nowMs,
+        output: { wanted: () => undefined, after: (delayMs, turn) => this.#after(delayMs, turn) },
+      }),
+      outputs: this.outputs,
+      openOutputs: new OpenOutputs({
+        state: this.state.reader,
+        nowMs: () => this.state.nowMs,
+        after: (delayMs, turn) => this.#after(delayMs, turn),
+        snapshots: { read: (_, done) => done(this.writtenSoFar) },
+      }),
+      webFiles: this.webFiles,
+      findStoredOutput: (query, done) => {
+        const { job, execution, settings } = query;
+        done(settings.config === 'none' ? { problem: 'no account' } : { url: `https://s3/${job}/${execution}` });
+      },
+      readCalendar: (request, done) => {
+        if (this.readFile === null) void readCalendar(request).then(done);
+        else done(this.readFile);
+      },
+      pause: { isPaused: false },
+      running: { backups: 0, searches: 0 },
+      nowMs: () => this.state.nowMs,
+      after: (delayMs, turn) => this.#after(delayMs, turn),
+      hasCapacity: () => this.hasRoom,
+      hasStoodStill: () => this.hasStoodStill,
+      uuid: () => this.uuid,
+      warn: (message) => this.warnings.push(message),
+    };
+    this.api = new Api(this.services);
+  }
+
+  /** Must be called before each request, because the harness doesn't track which jobs have changed since the last one. */
+  clearCaches(): void {
+    this.#jobTexts.clear();
+    this.services.jobLoads.changesMissed();
+  }
+
+  /** Returns the response, or null if the request is still waiting. */
+  request(
+    method: string,
+    target: string,
+    { body = '', headers = {}, isUpgrade = false }: SentRequest = {},
+  ): HttpAnswer | null {
+    this.clearCaches();
+    let given: HttpAnswer | null = null;
+    const answer = (one: HttpAnswer): void => {
+      if (given !== null) throw new Error('the request got two responses');
+      given = one;
+    };
+    this.api.handle({
+      request: {
+        method,
+        target,
+        headers: {
+          host: 'localhost:8080',
+          origin: '',
+          accept: '',
+          contentType: '',
+          fetchSite: '',
+          fetchMode: '',
+          acceptEncoding: '',
+          idempotencyKey: '',
+          authorization: '',
+          cookie: '',
+          dkronToken: '',
+          forwardedUser: '',
+          forwardedGroups: '',
+          ...headers,
+        },
+        body: typeof body === 'string' ? new TextEncoder().encode(body) : body,
+      },
+      answer,
+      stream: (head) =>
+        gatheredStream(head, (whole) => {
+          if (whole !== null) answer(whole);
+        }),
+      upgrade: isUpgrade
+        ? (listener) => {
+            answer({ status: 101, headers: [], body: '' });
+            listener.opened(silentSocket);
+          }
+        : null,
+      address: () => '127.0.0.1',
+      onAborted: () => undefined,
+    });
+    return given;
+  }
+
+  send(method: string, target: string, options: SentRequest = {}): HttpAnswer {
+    const answer = this.request(method, target, options);
+    if (answer === null) throw new Error(`${method} ${target} has no response yet`);
+    return answer;
+  }
+
+  /** Completes all runs, including retries and child jobs. The output of `echo` is its argument, and `false` fails. */
+  runToEnd(): void {
+    for (let round = 0; round < 20; round += 1) {
+      const jobs: string[] = [];
+      this.state.reader.eachJob((job) => jobs.push(job.name));
+      for (const record of jobs.flatMap((name) => this.state.running(name))) {
+        const command = this.state.job(record.job).executorConfig?.command ?? '';
+        const fails = command === 'false';
+        this.state.finish(record, fails ? 'failed' : 'success', fails ? 'exit status 1\n' : `${command.slice(5)}\n`);
+      }
+      this.state.nowMs = wallMs(this.state.nowMs + 1_000);
+      if (this.state.assignAll() === 0) break;
+    }
+    this.endWaits();
+    for (const end of this.stopping) end();
+    this.stopping.clear();
+  }
+
+  /** Completes all requests that wait for the end of a launch. */
+  endWaits(): void {
+    for (const [group, ended] of this.waiting) ended({ ok: true, value: group });
+    this.waiting.clear();
+  }
+
+  /** Runs turns without a delay immediately, in order and without recursion. All other turns never run. */
+  #after(delayMs: number, turn: () => void): () => void {
+    if (delayMs > 0) return () => undefined;
+    this.#turns.push(turn);
+    if (this.#turns.length === 1) {
+      for (let next = this.#turns[0]; next !== undefined; next = this.#turns[0]) {
+        next();
+        this.#turns.shift();
+      }
+    }
+    return () => undefined;
+  }
+
+  #cluster(): ClusterView {
+    return {
+      members: () => this.members,
+      regionMembers: () => this.members.filter(({ tags }) => (tags.region ?? 'global') === 'global'),
+      statusSince: () => this.state.nowMs,
+      id: () => this.servers.clusterId,
+      leader: () => this.leader,
+      leaderlessSince: () => (this.leader === null ? this.state.nowMs : null),
+      defaultUntagged: () => 'all',
+      isLeader: () => this.leader === NODE,
+      isReady: () => this.leader !== null,
+      isBehind: () => false,
+      serversWithoutKey: () => this.serversWithoutKey,
+      hasKeyMajority: () => this.serversWithoutKey.length === 0,
+    };
+  }
+
+  #writes(): Writes {
+    const writes: Writes = {
+      onBehalfOf: () => writes,
+      recordAuditEntry: () => undefined,
+      setJob: (job, next, done, replaces, jobId) => {
+        const failure = this.#takeFailure();
+        const basis = {
+          ...(replaces === undefined ? {} : { replaces: definitionChecksum(replaces) }),
+          ...(jobId === undefined ? {} : { jobId }),
+        };
+        const result =
+          failure === null
+            ? this.state.apply({ type: 'setJob', nowMs: this.state.nowMs, job, next, ...basis, ...this.signature })
+            : null;
+        done(failure ?? (result?.type === 'done' ? { ok: true, value: null } : refusal(result)));
+      },
+      deleteJob: (name, stops, done) =>
+        this.#job({ type: 'deleteJob', name, running: stops ? 'stopped' : 'kept' }, done),
+      setDisabled: (job, disabled, next, done) => {
+        const change = { nowMs: this.state.nowMs, name: job.name, disabled, next, replaces: definitionChecksum(job) };
+        this.#job({ type: 'setDisabled', ...change }, done);
+      },
+      deleteExecutions: (name, done) => this.#job({ type: 'deleteExecutions', name }, done),
+      run: (wish, awaitEnd, done) => this.#run(wish, awaitEnd, done),
+      importRecords: (lastStamp, items, done) => this.#import(lastStamp, items, done),
+      stop: (execution, awaitEnd, done) => this.#stop(execution, awaitEnd, done),
+      propose: (command, done) => this.#apply(command, done),
+      changeAccess: (change, done) => {
+        const failure = this.#takeFailure();
+        if (failure === null) this.state.apply({ type: 'changeAccess', change });
+        done(failure ?? { ok: true, value: null });
+      },
+    };
+    return writes;
+  }
+
+  #requests(): ClusterRequests {
+    return {
+      listBusy: (done) => done(this.#takeFailure() ?? { ok: true, value: this.#busy() }),
+      listRefusing: (done) => done(this.#takeFailure() ?? { ok: true, value: this.refusing }),
+      listServers: (done) => done(this.#takeFailure() ?? { ok: true, value: this.servers }),
+      removeServer: (id, done) => {
+        this.removed.push(id);
+        if (this.isServerNeeded) this.failNext = 'server_needed';
+        done(this.#takeFailure() ?? { ok: true, value: null });
+      },
+      takeOver: (cluster, done) => {
+        this.takenOver.push(cluster);
+        done(this.#takeFailure() ?? { ok: true, value: this.firstTakeOvers.shift() ?? this.takeOver });
+      },
+      listChannels: (done) =>
+        done(this.#takeFailure() ?? { ok: true, value: [{ kind: 'mail', to: '', place: this.mailServer }] }),
+      hasMailServer: (done) => done(this.hasMailServer),
+      sendTest: (to, done) =>
+        done(this.#takeFailure() ?? { ok: true, value: { failure: to === 'webhook' ? 'HTTP 500' : null } }),
+      sendSummary: (to, message, done) => {
+        this.summaries.push({ to, message });
+        done(this.#takeFailure() ?? { ok: true, value: { failure: null } });
+      },
+      changeKeys: (change, done) => {
+        this.keyChanges.push(change);
+        done(this.#takeFailure() ?? { ok: true, value: this.keys });
+      },
+      removeMember: (node, done) => {
+        this.members = this.members.filter(({ name }) => name !== node);
+        done(this.#takeFailure() ?? { ok: true, value: true });
+      },
+      cancelLeave: (node, done) => done(this.#takeFailure() ?? { ok: true, value: node === NODE }),
+      leave: (_node, done) => {
+        if (this.isServerNeeded) this.failNext = 'server_needed';
+        done(this.#takeFailure() ?? { ok: true, value: this.members });
+      },
+    };
+  }
+
+  #job(command: Command, done: Done<JobRecord>): void {
+    const failure = this.#takeFailure();
+    if (failure !== null) {
+      done(failure);
+      return;
+    }
+    const result = this.state.apply({ ...command, ...this.signature });
+    done(result.type === 'job' ? { ok: true, value: result.job } : refusal(result));
+  }
+
+  get #by(): Pick<Command, 'by'> {
+    const { by } = this.signature;
+    return by === undefined ? {} : { by };
+  }
+
+  #apply(command: Command, done: Done<null>): void {
+    const failure = this.#takeFailure();
+    const signature = command.type === 'renameJob' ? this.signature : this.#by;
+    const result = failure === null ? this.state.apply({ ...command, ...signature }) : null;
+    if (command.type === 'beginBulkChange') completeBulkChanges(this.state);
+    done(failure ?? (result?.type === 'done' ? { ok: true, value: null } : refusal(result)));
+  }
+
+  #import(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {
+    const failure = this.#takeFailure();
+    if (failure !== null) {
+      done(failure);
+      return;
+    }
+    const result = this.state.apply({ type: 'import', nowMs: this.state.nowMs, lastStamp, items });
+    done(result.type === 'imported' ? { ok: true, value: result.refusals } : refusal(result));
+  }
+
+  #run(request: ManualRunRequest, awaitEnd: boolean, done: Done<Stamp>): () => void {
+    const { name, tags, input, key, nodes, series } = request;
+    this.runs.push(request);
+    const failure = this.#takeFailure();
+    this.state.nowMs = wallMs(this.state.nowMs + 1_000);
+    const isOnline = (node: NodeName): boolean =>
+      this.members.some(({ name, status }) => name === node && status === 'alive');
+    const wanted = input?.node === undefined ? (nodes?.filter(isOnline) ?? ['n0']) : [input.node];
+    const targets = isServed(tags) ? wanted : [];
+    const result = failure === null ? this.state.run(name, targets, input, key, series, this.#by) : null;
+    if (failure !== null) done(failure);
+    else if (result?.type !== 'launched') done(refusal(result));
+    else if (awaitEnd) {
+      this.waiting.set(result.group, done);
+      if (this.endsRuns) this.runToEnd();
+    } else done({ ok: true, value: result.group });
+    return () => this.waiting.clear();
+  }
+
+  /** If the request waits for the end of the execution, a function in `stopping` completes it. */
+  #stop({ job, stamp, node }: ExecutionRecord, awaitEnd: boolean, done: Done<null>): () => void {
+    const failure = this.#takeFailure();
+    const nowNs = wallNsOf(this.state.nowMs);
+    const result = failure === null ? this.state.apply({ type: 'stop', nowNs, job, stamp, node }) : null;
+    const end = (): void => done({ ok: true, value: null });
+    if (failure !== null) done(failure);
+    else if (result?.type !== 'done') done(refusal(result));
+    else if (awaitEnd && this.state.running(job).length > 0) this.stopping.add(end);
+    else end();
+    return () => this.stopping.delete(end);
+  }
+
+  #takeFailure(): Extract<Outcome<never>, { ok: false }> | null {
+    const code = this.failNext;
+    this.failNext = null;
+    return code === null || !isApiErrorCode(code) ? null : { ok: false, failure: { code, message: '' } };
+  }
+
+  #busy(): BusyExecution[] {
+    const jobs: string[] = [];
+    this.state.reader.eachJob((job) => jobs.push(job.name));
+    return jobs
+      .flatMap((name) => this.state.running(name))
+      .map((record) => ({
+        id: executionId(record.stamp, record.node),
+        job: record.job,
+        node: record.node,
+        group: record.group,
+        attempt: record.attempt,
+        startedAtNs: record.startedAtNs,
+        latestOutput: new TextEncoder().encode('one\n'),
+      }));
+  }
+}
+
+function refusal(result: CommandResult | null): Extract<Outcome<never>, { ok: false }> {
+  if (result?.type !== 'refused') throw new Error(`unexpected result ${JSON.stringify(result)}`);
+  return { ok: false, failure: { code: result.code, message: result.message } };
+}
+
+/** Whether the only member matches all tags, with a count of at least 1. */
+function isServed(tags: StringMap | null): boolean {
+  return Object.entries(tags ?? {}).every(([key, spec]) => {
+    const [value, count = '1'] = spec.split(':');
+    return testMember.tags[key] === value && Number(count) > 0;
+  });
+}
+
+export const header = (answer: HttpAnswer, name: string): string | null =>
+  answer.headers.find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1] ?? null;
+
+export const textOf = (answer: HttpAnswer): string =>
+  typeof answer.body === 'string' ? answer.body : new TextDecoder().decode(answer.body);

@@ -1,0 +1,182 @@
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { homedir } from 'node:os';
+import path from 'node:path';
+import { freePorts } from '../processes/free-ports.ts';
+import { TemporaryFolder } from '../temporary-folder.ts';
+
+/** A third-party server that a test has started on loopback. Its data is in a temporary folder. */
+export interface Broker {
+  readonly ports: readonly number[];
+  stop(): Promise<void>;
+}
+
+interface Start {
+  readonly command: string;
+  readonly args: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
+  /** Matches the output that the server prints when it is ready. */
+  readonly ready: RegExp;
+  /** Time limit for the start in milliseconds. */
+  readonly limitMs?: number;
+}
+
+/** `.ci/install` installs Kafka here, with Maven. */
+export const kafkaFolder = path.join(homedir(), '.cache/carillon/kafka');
+export const rabbitProgram = '/usr/lib/rabbitmq/bin/rabbitmq-server';
+
+/** Starts a server and waits until it is ready. Throws if it exits or needs too long. */
+export async function start(
+  folder: TemporaryFolder,
+  { command, args, environment, ready, limitMs = 120_000 }: Start,
+): Promise<ChildProcess> {
+  const child = spawn(command, args, {
+    cwd: folder.path,
+    env: { PATH: process.env.PATH, HOME: folder.path, ...environment },
+    stdio: ['ignore', 'pipe', 'pipe'],
+    // Some servers are started by a script. With a separate process group, `end` can kill both.
+    detached: true,
+  });
+  let printed = '';
+  const isReady = new Promise<void>((resolve, reject) => {
+    const read = (chunk: Buffer): void => {
+      printed = (printed + chunk.toString()).slice(-20_000);
+      if (ready.test(printed)) resolve();
+    };
+    child.stdout.on('data', read);
+    child.stderr.on('data', read);
+    child.once('error', reject);
+    child.once('exit', (code) => reject(new Error(`${command} exited with ${code}:\n${printed}`)));
+    setTimeout(() => reject(new Error(`${command} was not ready in time:\n${printed}`)), limitMs).unref();
+  });
+  try {
+    await isReady;
+  } catch (error) {
+    await end(child);
+    throw error;
+  }
+  return child;
+}
+
+export async function end(child: ChildProcess): Promise<void> {
+  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  const ended = once(child, 'exit');
+  process.kill(-child.pid, 'SIGKILL');
+  await ended;
+}
+
+const broker = (ports: readonly number[], folder: TemporaryFolder, ...children: readonly ChildProcess[]): Broker => ({
+  ports,
+  stop: async () => {
+    for (const child of children) await end(child);
+    folder.remove();
+  },
+});
+
+/** Paths of a self-signed certificate for 127.0.0.1 and of its private key. */
+export interface Certificate {
+  readonly certificate: string;
+  readonly key: string;
+}
+
+export function makeCertificate(folder: TemporaryFolder): Certificate {
+  const [certificate, key] = ['certificate.pem', 'key.pem'].map((name) => path.join(folder.path, name));
+  const subject = ['-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1'];
+  const kind = ['-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2'];
+  const files = ['-out', certificate ?? '', '-keyout', key ?? ''];
+  const { status, stderr } = spawnSync('openssl', ['req', ...kind, ...subject, ...files], { encoding: 'utf8' });
+  if (status !== 0) throw new Error(`openssl could not create a certificate: ${stderr}`);
+  return { certificate: certificate ?? '', key: key ?? '' };
+}
+
+/** Starts a NATS server. `user` may publish to all subjects except `closed`. */
+export async function startNats(user: string, password: string, tls?: Certificate): Promise<Broker> {
+  const folder = new TemporaryFolder();
+  const ports = await freePorts(1);
+  const secured = tls === undefined ? [] : ['--tls', '--tlscert', tls.certificate, '--tlskey', tls.key];
+  const permissions = '{ publish: { deny: "closed" } }';
+  folder.write(
+    'nats.conf',
+    `authorization { users = [{ user: "${user}", password: "${password}", permissions: ${permissions} }] }\n`,
+  );
+  const child = await start(folder, {
+    command: 'nats-server',
+    args: ['-a', '127.0.0.1', '-p', String(ports[0]), '-c', 'nats.conf', ...secured],
+    ready: /Server is ready/,
+  });
+  return broker(ports, folder, child);
+}
+
+/**
+ * Starts RabbitMQ, and separately Erlang's port mapper. RabbitMQ would start the port mapper itself, but leave it
+ * running at the end.
+ */
+export async function startRabbit(): Promise<Broker> {
+  const folder = new TemporaryFolder();
+  const ports = await freePorts(3);
+  const [port = 0, mapperPort = 0, distributionPort = 0] = ports;
+  const mapper = spawn('epmd', ['-port', String(mapperPort), '-address', '127.0.0.1'], {
+    stdio: 'ignore',
+    detached: true,
+  });
+  folder.write('rabbitmq.conf', `listeners.tcp.1 = 127.0.0.1:${port}\nlog.console = true\nlog.file = false\n`);
+  folder.write('enabled_plugins', '[].');
+  const child = await start(folder, {
+    command: rabbitProgram,
+    args: [],
+    environment: {
+      ERL_EPMD_PORT: String(mapperPort),
+      RABBITMQ_NODENAME: `bells${process.pid}@localhost`,
+      RABBITMQ_DIST_PORT: String(distributionPort),
+      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '-kernel inet_dist_use_interface {127,0,0,1}',
+      RABBITMQ_CONFIG_FILE: `${folder.path}/rabbitmq.conf`,
+      RABBITMQ_ENABLED_PLUGINS_FILE: `${folder.path}/enabled_plugins`,
+      RABBITMQ_MNESIA_BASE: `${folder.path}/data`,
+      RABBITMQ_LOG_BASE: `${folder.path}/log`,
+      RABBITMQ_LOGS: '-',
+    },
+    ready: /Server startup complete|completed with \d+ plugins/,
+  });
+  return broker(ports, folder, child, mapper);
+}
+
+/** Starts Kafka. Clients of its second port have to log in as `user`, with either of Kafka's SCRAM mechanisms. */
+export async function startKafka(user: string, password: string): Promise<Broker> {
+  const folder = new TemporaryFolder();
+  const ports = await freePorts(3);
+  const [port = 0, securePort = 0, controllerPort = 0] = ports;
+  folder.write(
+    'server.properties',
+    `process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@127.0.0.1:${controllerPort}
+listeners=PLAINTEXT://127.0.0.1:${port},SASL_PLAINTEXT://127.0.0.1:${securePort},CONTROLLER://127.0.0.1:${controllerPort}
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
+controller.listener.names=CONTROLLER
+inter.broker.listener.name=PLAINTEXT
+sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512
+listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+log.dirs=${folder.path}/data
+num.partitions=1
+offsets.topic.replication.factor=1
+offsets.topic.num.partitions=1
+group.initial.rebalance.delay.ms=0
+`,
+  );
+  const java = ['-XX:TieredStopAtLevel=1', '-Xmx256m', '-cp', `${kafkaFolder}/*`];
+  const scram = ['256', '512'].flatMap((bits) => [
+    '--add-scram',
+    `SCRAM-SHA-${bits}=[name=${user},password=${password}]`,
+  ]);
+  const format = ['kafka.tools.StorageTool', 'format', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', 'server.properties'];
+  const formatted = spawnSync('java', [...java, ...format, ...scram], { cwd: folder.path, encoding: 'utf8' });
+  if (formatted.status !== 0)
+    throw new Error(`Kafka's storage could not be formatted: ${formatted.stdout}${formatted.stderr}`);
+  const child = await start(folder, {
+    command: 'java',
+    args: [...java, 'kafka.Kafka', 'server.properties'],
+    ready: /Kafka Server started/,
+  });
+  return broker(ports, folder, child);
+}

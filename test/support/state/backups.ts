@@ -1,0 +1,54 @@
+import { BackupRestore } from '../../../actors/api/backups/backup.ts';
+import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
+import { IntlZones } from '../../../src/schedule/time-zones.ts';
+import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
+import type { Command } from '../../../src/state/machine/command-results.ts';
+import { NODE, type StateHarness } from './state-harness.ts';
+
+/** Creates a backup of the current state. */
+export function backupBytes({ reader, nowMs }: StateHarness): Uint8Array {
+  const backup = reader.backup({
+    version: 'devel',
+    node: NODE,
+    createdAtMs: nowMs,
+    clusterId: 'c1',
+    defaultUntagged: 'all',
+    agents: [],
+  });
+  const pieces: Uint8Array[] = [];
+  for (let piece = backup.next(); piece !== null; piece = backup.next()) pieces.push(piece);
+  backup.close();
+  return Buffer.concat(pieces);
+}
+
+/** Restores a small backup by passing its commands to `apply`. Throws if the backup is rejected. */
+export function restoreBytes(harness: StateHarness, bytes: Uint8Array, apply: (command: Command) => void): void {
+  const turns: (() => void)[] = [];
+  const restore = new BackupRestore(
+    {
+      rules: new ScheduleRules(new IntlZones('UTC'), cronExtensions),
+      state: harness.reader,
+      nowMs: () => harness.nowMs,
+      after: (_, turn) => {
+        turns.push(turn);
+        return () => undefined;
+      },
+      writes: {
+        importRecords: (lastStamp, items, done) => {
+          apply({ type: 'import', nowMs: harness.nowMs, lastStamp, items });
+          done({ ok: true, value: [] });
+        },
+        propose: (command, done) => {
+          apply(command);
+          done({ ok: true, value: null });
+        },
+      },
+    },
+    bytes,
+    (outcome) => {
+      if ('code' in outcome) throw new Error(outcome.message);
+    },
+  );
+  restore.begin();
+  for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) turn();
+}

@@ -1,0 +1,29 @@
+import { epoch, executionId, jobName, nodeName, stamp, wallMs, wallNs } from '../../../src/common/units.ts';
+import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+
+/**
+ * The start of an execution, as reported by the state: `job1` was due and runs on `n0`. Its launch has the same stamp.
+ */
+export function executionStart(at: bigint, fields: Partial<ExecutionStart> = {}): ExecutionStart {
+  const { node = nodeName('n0') } = fields;
+  return {
+    id: executionId(stamp(at), node),
+    job: jobName('job1'),
+    stamp: stamp(at),
+    node,
+    epoch: epoch(3),
+    group: stamp(at),
+    attempt: 1,
+    scheduledAtMs: wallMs(0),
+    cause: 'schedule',
+    assignedAtNs: wallNs(0n),
+    executor: 'shell',
+    executorConfig: null,
+    processors: null,
+    retries: 0,
+    retry: null,
+    exclusive: false,
+    stop: null,
+    ...fields,
+  };
+}

@@ -1,0 +1,213 @@
+import {
+  EPOCH_INSTANT,
+  epoch,
+  type Instant,
+  jobName,
+  logIndex,
+  nodeName,
+  type WallMs,
+  wallMs,
+  wallNs,
+} from '../../../src/common/units.ts';
+import { emptyDraft, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
+import type { ExecutionRecord, JobRecord, RunInput, StringMap, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { applyCommand } from '../../../src/state/machine/apply.ts';
+import { encodeChanges } from '../../../src/state/machine/change-messages.ts';
+import type { Change } from '../../../src/state/machine/changes.ts';
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
+import type { Command, CommandResult, FinishItem, Origin } from '../../../src/state/machine/command-results.ts';
+import { Ledger } from '../../../src/state/machine/ledger.ts';
+import { decodeEntry, encodeEntry } from '../../../src/state/machine/log-entries.ts';
+import { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { stateWrites } from '../../../src/state/machine/state-writes.ts';
+import type { SeriesSoFar } from '../../../src/state/reruns/run-series.ts';
+import type { Measurements } from '../../../src/state/runs/execution-result.ts';
+import { missingEntries } from '../../../src/state/runs/history/runs-by-time.ts';
+import { MemoryStore } from '../fakes/memory-store.ts';
+
+export const NODE = nodeName('n0');
+export const T0 = wallMs(1_705_314_030_000);
+
+/** A job as a client would submit it, with the fields given. */
+export const submitted = (name: string, fields: Partial<SubmittedJob> = {}): SubmittedJob => ({
+  ...submittedJob(emptyDraft('allow')),
+  name: jobName(name),
+  schedule: '@every 10s',
+  executor: 'shell',
+  executorConfig: { command: 'true' },
+  ...fields,
+});
+
+/** The execution ends 5 ms after its start. If it is retried, the retry is due in one second. */
+function finishItem(
+  record: ExecutionRecord,
+  outcome: FinishItem['outcome'],
+  output: string | Uint8Array,
+  nowMs: WallMs,
+): FinishItem {
+  return {
+    job: record.job,
+    stamp: record.stamp,
+    node: record.node,
+    startedAtNs: record.startedAtNs,
+    finishedAtNs: wallNs(record.startedAtNs + 5_000_000n),
+    outcome,
+    output: typeof output === 'string' ? new TextEncoder().encode(output) : output,
+    droppedBytes: 0,
+    retryAtMs: wallMs(nowMs + 1_000),
+  };
+}
+
+/**
+ * The state machine with a store in memory. Each command is encoded and decoded as in the log, and committed
+ * immediately.
+ */
+export class StateHarness {
+  readonly store: MemoryStore;
+  readonly reader: StateReader;
+  readonly changes: Change[] = [];
+  nowMs: WallMs = T0;
+  #ledger: Ledger;
+  #index: number;
+  #sequence = 0;
+
+  /** `store` can contain the state of an earlier harness. */
+  constructor(store = new MemoryStore()) {
+    this.store = store;
+    this.reader = new StateReader(store);
+    this.#ledger = new Ledger(this.reader);
+    this.#index = this.reader.appliedIndex();
+    if (!this.reader.hasRunIndex()) store.publish([...missingEntries(store)].flat());
+  }
+
+  apply(command: Command, origin?: Origin): CommandResult {
+    this.#sequence += 1;
+    const sent = encodeEntry(origin ?? { node: NODE, actor: 'api', epoch: 1, sequence: this.#sequence }, command);
+    const entry = decodeEntry(sent);
+    this.#index += 1;
+    const index = logIndex(this.#index);
+    const before = this.changes.length;
+    const result = applyCommand(this.#ledger, index, entry.origin, entry.command, this.changes);
+    // Throws an error if a change can't be sent to the other actors.
+    encodeChanges(this.changes.slice(before), [{ index, end: this.changes.length - before }]);
+    this.store.commit(stateWrites(this.#ledger.drain(), index), (error) => {
+      if (error !== null) throw error;
+    });
+    this.store.settle();
+    return result;
+  }
+
+  /** Simulates a restart: data that is only in memory is lost. */
+  restart(): void {
+    this.#ledger = new Ledger(this.reader);
+  }
+
+  setJob(name: string, fields: Partial<SubmittedJob> = {}, next: Instant | null = EPOCH_INSTANT): CommandResult {
+    return this.apply({ type: 'setJob', nowMs: this.nowMs, job: submitted(name, fields), next });
+  }
+
+  /**
+   * Launches a job as the scheduler does. The job is due `afterMs` after the current time of the harness, and assigned
+   * to its nodes `aheadMs` before that.
+   */
+  launch(name: string, afterMs: number, nodes: readonly string[] = ['n0'], aheadMs = 0): CommandResult {
+    const scheduledAtMs = wallMs(this.nowMs + afterMs);
+    return this.apply({
+      type: 'launch',
+      nowNs: wallNs(BigInt(scheduledAtMs - aheadMs) * 1_000_000n),
+      items: [
+        {
+          name: jobName(name),
+          scheduleRevision: this.job(name).scheduleRevision,
+          scheduledAtMs,
+          targets: nodes.map((node) => ({ node: nodeName(node), epoch: epoch(1) })),
+          next: null,
+        },
+      ],
+    });
+  }
+
+  run(
+    name: string,
+    nodes: readonly string[] = ['n0'],
+    input?: RunInput,
+    key?: string,
+    series?: SeriesSoFar,
+    signature: Pick<Command, 'by'> = {},
+  ): CommandResult {
+    return this.apply({
+      type: 'run',
+      ...signature,
+      ...(series === undefined ? {} : { series }),
+      notesRefusal: true,
+      nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n),
+      name: jobName(name),
+      targets: nodes.map((node) => ({ node: nodeName(node), epoch: epoch(1) })),
+      ...(input === undefined ? {} : { input }),
+      ...(key === undefined ? {} : { key }),
+    });
+  }
+
+  finish(
+    record: ExecutionRecord,
+    outcome: FinishItem['outcome'],
+    output: string | Uint8Array = '',
+    values?: StringMap,
+    measured?: Measurements,
+    droppedBytes = 0,
+  ): CommandResult {
+    const ended = { ...finishItem(record, outcome, output, this.nowMs), droppedBytes };
+    const item = measured === undefined ? ended : { ...ended, measured };
+    return this.apply({
+      type: 'finish',
+      nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n),
+      items: [values === undefined ? item : { ...item, values }],
+    });
+  }
+
+  /** Launches a job on `count` nodes, and completes all of its executions. */
+  runOnMany(name: string, count: number): void {
+    this.nowMs = wallMs(this.nowMs + 1_000);
+    this.launch(
+      name,
+      0,
+      Array.from({ length: count }, (_, index) => `n${index}`),
+    );
+    const items = this.running(name).map((record) => finishItem(record, 'success', 'out', this.nowMs));
+    this.apply({ type: 'finish', nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n), items });
+  }
+
+  /** Begins to apply the rules of this release, as a new leader does. */
+  adoptRules(): void {
+    this.apply({ type: 'adoptRules', level: commandLevel });
+    for (let after = this.reader.single('pastResults'); after !== null; after = this.reader.single('pastResults'))
+      this.apply({ type: 'recordPastResults', after: after ?? '', nowMs: this.nowMs });
+  }
+
+  /** Assigns all waiting work to these nodes. Returns the number of assignments. */
+  assignAll(nodes: readonly string[] = ['n0']): number {
+    const items: Extract<Command, { type: 'assign' }>['items'][number][] = [];
+    const targets = nodes.map((node) => ({ node: nodeName(node), epoch: epoch(1) }));
+    this.reader.eachWork((work) => items.push({ job: work.job, stamp: work.stamp, targets }));
+    if (items.length > 0) this.apply({ type: 'assign', nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n), items });
+    return items.length;
+  }
+
+  job(name: string): JobRecord {
+    const job = this.reader.job(name);
+    if (job === undefined) throw new Error(`no job ${name}`);
+    return job;
+  }
+
+  executions(name: string): readonly ExecutionRecord[] {
+    return this.reader.executions(jobName(name));
+  }
+
+  running(name: string): ExecutionRecord[] {
+    return this.executions(name).filter((record) => record.outcome === 'running');
+  }
+
+  changesOf<Type extends Change['type']>(type: Type): Extract<Change, { type: Type }>[] {
+    return this.changes.filter((change): change is Extract<Change, { type: Type }> => change.type === type);
+  }
+}

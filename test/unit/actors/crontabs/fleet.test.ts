@@ -1,0 +1,367 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { ConnectionFailedError } from '../../../../src/cli/client/api-client.ts';
+import { moveEach } from '../../../../src/cli/crontabs/fleet-moves.ts';
+import { wallMs } from '../../../../src/common/units.ts';
+import { HttpApi } from '../../../support/api/http-api.ts';
+import { noTerminal } from '../../../support/cli/cli.ts';
+import { addCronAgents, type CronAgent } from '../../../support/cluster/cron-agents.ts';
+
+let api: HttpApi;
+let agents: ReadonlyMap<string, CronAgent>;
+
+beforeEach(async () => {
+  api = await HttpApi.start();
+  agents = addCronAgents(api.harness, ['web1', 'web2']);
+  // Cron doesn't read the crontabs at this time.
+  api.harness.state.nowMs = wallMs(Date.UTC(2026, 10, 21, 7, 5, 20));
+});
+afterEach(() => {
+  api.close();
+  for (const { folder } of agents.values()) folder.remove();
+});
+
+const agent = (name: string): CronAgent => {
+  const found = agents.get(name);
+  if (found === undefined) throw new Error(`there is no host ${name}`);
+  return found;
+};
+const fleet = (...args: readonly string[]) => api.cli(['fleet', ...args]);
+const enabled = (): readonly string[] => api.names().filter((name) => api.harness.state.job(name)?.disabled === false);
+
+/** The jobs that `problems list` contains when the servers have looked at all crontabs again. */
+async function problems(): Promise<readonly string[]> {
+  for (let second = 0; second < 60; second += 1) {
+    api.harness.state.nowMs = wallMs(api.harness.state.nowMs + 1_000);
+    api.harness.services.crontabs.look();
+    await new Promise((resume) => setTimeout(resume, 0));
+  }
+  const found = JSON.parse((await api.cli(['problems', 'list', '--json'])).out);
+  return found.problems.map((one: { job: string; state: string }) => `${one.job} ${one.state}`);
+}
+
+/** From now on, changes are recorded with the person who makes them, as by a real server. */
+const recordChanges = (): void => {
+  api.harness.signature = { by: { who: 'ann', from: '', atMs: api.harness.state.nowMs }, keepsFormer: true };
+};
+
+const notManaged = 'Warning: 1 host skipped, because `manage-crontabs` is not set there: n0\n';
+const report = '0 6 * * * root /srv/report.sh --password=hunter2\n';
+
+describe('carillon fleet', () => {
+  it('plan groups the same lines, and masks passwords', async () => {
+    for (const { folder, missing } of agents.values()) {
+      folder.write(
+        'etc/crontab',
+        `${report}0 7 * * * root /srv/gone.sh\n@reboot root /srv/start\n1 1 * * * ann work &\n`,
+      );
+      missing.add('/srv/gone.sh');
+    }
+    const { out, error, exitCode } = await fleet('plan');
+    expect([exitCode, error]).toEqual([0, '']);
+    expect(out).toMatchInlineSnapshot(`
+      "3 hosts, 8 crontab lines: 2 can move to Carillon, 2 dead, 2 start a background process, 2 run when the host starts
+
+      HOSTS       STATE                             READY  SWITCHED  DEAD  IGNORED  OTHER
+      n0          not allowed: set manage-crontabs      0         0     0        0      0
+      web1, web2  cron runs the lines                   1         0     1        0      2
+
+      Can move to Carillon: 2 lines
+      HOSTS       CRONTAB         SCHEDULE   USER  COMMAND                        HASH
+      web1, web2  /etc/crontab:1  0 6 * * *  root  /srv/report.sh --password=***  0a677880
+
+      If a line is on several hosts, each of them will run its own job, as with cron. To run it only once in the fleet, use: carillon fleet switch --tag KEY=VALUE --once HASH
+
+      Dead: 2 lines. They stay in cron. Delete them, or correct them
+      HOSTS       CRONTAB         SCHEDULE   USER  COMMAND       REASON
+      web1, web2  /etc/crontab:2  0 7 * * *  root  /srv/gone.sh  the program /srv/gone.sh doesn't exist, or root can't use it
+
+      Start a background process: 2 lines. They stay in cron. Create a systemd service for each of them
+      HOSTS       CRONTAB         SCHEDULE   USER  COMMAND
+      web1, web2  /etc/crontab:4  1 1 * * *  ann   work &
+
+      Run when the host starts: 2 lines. They stay in cron. Create a systemd service for each of them
+      HOSTS       CRONTAB         SCHEDULE  USER  COMMAND
+      web1, web2  /etc/crontab:3  @reboot   root  /srv/start
+
+      Contain a password: 2 lines. Everybody who may see the jobs can read it. To hide it, store it with: carillon secrets set
+      HOSTS       CRONTAB         SCHEDULE   USER  COMMAND                        HASH
+      web1, web2  /etc/crontab:1  0 6 * * *  root  /srv/report.sh --password=***  0a677880
+
+      Timers of systemd that continue to run: logrotate
+
+      CronJobs of Kubernetes that continue to run. To import them, see 'carillon jobs import --help': shop/report
+      "
+    `);
+  });
+
+  it('plan leaves lines in cron that do nothing, because of systemd or a removed package', async () => {
+    const { folder, missing } = agent('web1');
+    missing.add('/usr/sbin/removed');
+    folder.write('run/systemd/system/x', '');
+    folder.write(
+      'etc/crontab',
+      `${report}1 * * * * root test -e /run/systemd/system || /sbin/e2scrub_all
+2 * * * * root test -x /usr/bin/certbot -a \\! -d /run/systemd/system && certbot -q renew
+3 * * * * root [ -x /usr/lib/php/clean ] && if [ ! -d /run/systemd/system ]; then /usr/lib/php/clean; fi
+4 * * * * root [ -x /usr/sbin/removed ] && /usr/sbin/removed
+`,
+    );
+    const { hosts } = JSON.parse((await fleet('plan', 'web1', '--json')).out);
+    expect(hosts[0].lines).toEqual({ ready: 1, ignored: 3, dead: 1 });
+  });
+
+  it('switch comments out the lines and enables their jobs, and undo restores every byte', async () => {
+    for (const { folder } of agents.values()) folder.write('etc/crontab', `# Daily\n${report}`);
+    const switched = await fleet('switch', '--all', '--yes');
+    expect([switched.exitCode, switched.error]).toEqual([0, notManaged]);
+    expect(enabled()).toEqual(['web1-report', 'web2-report']);
+    expect(agent('web1').read('etc/crontab')).toMatch(/^# Daily\n#carillon [0-9a-f]{8}# 0 6/);
+    const undone = await fleet('undo', 'web1', '--yes');
+    expect([undone.exitCode, undone.error]).toEqual([0, '']);
+    expect(agent('web1').read('etc/crontab')).toBe(`# Daily\n${report}`);
+    expect(enabled()).toEqual(['web2-report']);
+  });
+
+  it('switch assigns owners with the rules of a file, and otherwise the user of the line', async () => {
+    agent('web1').folder.write('etc/crontab', `${report}0 7 * * * ann /srv/billing/send.sh\n`);
+    agent('web1').folder.write(
+      'owners.yaml',
+      '- {owner: billing, host: web*, crontab: /etc/crontab, user: ann, command: /srv/billing}\n',
+    );
+    const { exitCode } = await fleet('switch', 'web1', '--yes', '--owners', `${agent('web1').folder.path}/owners.yaml`);
+    expect(exitCode).toBe(0);
+    expect(enabled().map((name) => `${name} ${api.harness.state.job(name)?.owner}`)).toEqual([
+      'web1-billing-send billing',
+      'web1-report root',
+    ]);
+  });
+
+  it('switch moves the other lines if one was edited after the report, and can be repeated', async () => {
+    const { folder } = agent('web1');
+    folder.write('etc/crontab', `${report}0 7 * * * root /srv/late.sh\n`);
+    const ask = api.harness.askAgent;
+    api.harness.askAgent = (node, message, done) => {
+      if (typeof message === 'object' && message !== null && 'type' in message && message.type === 'moveLines')
+        folder.write('etc/crontab', `${report}0 8 * * * root /srv/late.sh\n`);
+      ask(node, message, done);
+    };
+    const { exitCode, error } = await fleet('switch', 'web1', '--yes');
+    expect([exitCode, error]).toEqual([3, expect.stringContaining('web1: 1 of the lines were edited or removed')]);
+    expect(enabled()).toEqual(['web1-report']);
+    api.harness.askAgent = ask;
+    expect((await fleet('switch', 'web1', '--yes')).out).toContain('1 line of 1 host moved to Carillon');
+    expect(enabled()).toEqual(['web1-late', 'web1-report']);
+    expect(api.harness.state.job('web1-late').schedule).toBe('0 0 8 * * *');
+    expect((await fleet('switch', 'web1', '--yes')).out).toContain('Nothing to switch');
+  });
+
+  it('reports an offline host, which can be switched later', async () => {
+    agent('web1').folder.write('etc/crontab', report);
+    const { members } = api.harness;
+    api.harness.members = members.map((one) => (one.name === 'web1' ? { ...one, status: 'failed' } : one));
+    const { out, error } = await fleet('switch', 'web1', '--yes');
+    expect([out, error]).toEqual([
+      expect.stringContaining('Nothing to switch'),
+      'Warning: 1 host offline. Repeat the command later: web1\n',
+    ]);
+    api.harness.members = members;
+    await fleet('switch', 'web1', '--yes');
+    expect(enabled()).toEqual(['web1-report']);
+  });
+
+  it('switch --once runs a line on any of the hosts, and undo then requires all of them', async () => {
+    for (const { folder } of agents.values()) folder.write('etc/crontab', report);
+    const { members } = api.harness;
+    api.harness.members = members.map((one) => ({ ...one, tags: { ...one.tags, tier: one.name.slice(0, 3) } }));
+    const hash = /^web1, web2 .* ([0-9a-f]{8})$/m.exec((await fleet('plan')).out)?.[1] ?? '';
+    const { exitCode, error } = await fleet('switch', '--tag', 'tier=web', '--once', hash, '--yes');
+    expect([exitCode, error]).toEqual([0, '']);
+    expect(enabled()).toEqual(['web1-report']);
+    expect(api.harness.state.job('web1-report').tags).toEqual({ tier: 'web:1' });
+    expect(agent('web2').read('etc/crontab')).toMatch(/^#carillon/);
+    expect((await fleet('status')).out).not.toContain('neither');
+    expect((await fleet('undo', 'web1', '--yes')).error).toContain('Also select web2');
+    expect((await fleet('undo', '--tag', 'tier=web', '--yes')).exitCode).toBe(0);
+    expect([agent('web2').read('etc/crontab'), enabled()]).toEqual([report, []]);
+    await fleet('switch', '--tag', 'tier=web', '--yes');
+    expect(enabled()).toEqual(['web1-report', 'web2-report']);
+  });
+
+  it('problems list contains lines that run twice, until they are switched again', async () => {
+    const { folder } = agent('web1');
+    folder.write('etc/crontab', report);
+    await fleet('switch', 'web1', '--yes');
+    expect(await problems()).toEqual([]);
+    // For example, Ansible has written the crontab again.
+    folder.write('etc/crontab', report);
+    expect(await problems()).toEqual(['web1-report runs_twice']);
+    await fleet('switch', 'web1', '--yes');
+    expect(await problems()).toEqual([]);
+  });
+
+  it('problems list contains deleted jobs, until their comments are deleted too', async () => {
+    const { folder } = agent('web1');
+    folder.write('etc/crontab', report);
+    await fleet('switch', 'web1', '--yes');
+    recordChanges();
+    api.harness.send('DELETE', '/v1/jobs/web1-report');
+    expect(await problems()).toEqual(['web1-report never_runs']);
+    const { out } = await api.cli(['problems', 'list']);
+    expect(out).toContain('Run by neither cron nor Carillon');
+    expect((await fleet('status')).out).toContain('Run by neither cron nor a job: 1 line');
+    folder.write('etc/crontab', '');
+    expect(await problems()).toEqual([]);
+  });
+
+  it('problems list contains comments whose jobs are unknown, for example in a new cluster', async () => {
+    agent('web1').folder.write('etc/crontab', `#carillon 1a2b3c4d# ${report}`);
+    expect(await problems()).toEqual(['web1-1a2b3c4d never_runs']);
+  });
+
+  it('a job that a user has disabled or replaced is no problem', async () => {
+    agent('web1').folder.write('etc/crontab', `${report}0 7 * * * root /srv/other.sh\n`);
+    await fleet('switch', 'web1', '--yes');
+    recordChanges();
+    api.harness.send('POST', '/v1/jobs/web1-report/toggle');
+    api.harness.send('DELETE', '/v1/jobs/web1-other');
+    const job = { name: 'web1-other', schedule: '@daily', executor: 'shell', executor_config: { command: 'true' } };
+    api.harness.send('POST', '/v1/jobs', { body: JSON.stringify(job) });
+    expect(await problems()).toEqual([]);
+  });
+
+  it('problems list contains lines that became comments again after undo', async () => {
+    const { folder } = agent('web1');
+    folder.write('etc/crontab', report);
+    await fleet('switch', 'web1', '--yes');
+    const comment = agent('web1').read('etc/crontab');
+    recordChanges();
+    await fleet('undo', 'web1', '--yes');
+    expect(await problems()).toEqual([]);
+    // For example, the template of Ansible contains the comments.
+    folder.write('etc/crontab', comment);
+    expect(await problems()).toEqual(['web1-report never_runs']);
+  });
+
+  it('undo lists the jobs that differ from the old lines, and deletes none', async () => {
+    const { folder } = agent('web1');
+    const others = ['disabled', 'deleted', 'kept'].map((name) => `0 7 * * * root /srv/${name}.sh\n`).join('');
+    folder.write('etc/crontab', `${report}${others}`);
+    await fleet('switch', 'web1', '--yes');
+    const job = JSON.parse(String(api.harness.send('GET', '/v1/jobs/web1-report').body));
+    api.harness.send('POST', '/v1/jobs', { body: JSON.stringify({ ...job, schedule: '0 30 6 * * *', retries: 2 }) });
+    api.harness.send('POST', '/v1/jobs/web1-disabled/toggle');
+    api.harness.send('DELETE', '/v1/jobs/web1-deleted');
+    const { out, exitCode } = await fleet('undo', 'web1', '--yes');
+    expect(exitCode).toBe(0);
+    expect(out).toMatchInlineSnapshot(`
+      "1 job changed since the switch. Cron will run the old lines, and the jobs keep their changes (job → crontab):
+        web1-report
+          schedule: "0 30 6 * * *" → "0 0 6 * * *"
+      Cron will also run the lines of 1 disabled job: web1-disabled
+      Cron will also run the lines of 1 deleted job: web1-deleted
+      Will disable 2 jobs, and restore the lines of web1. No job is deleted
+      4 lines of 1 host returned to cron
+      "
+    `);
+    expect(api.names()).toEqual(['web1-disabled', 'web1-kept', 'web1-report']);
+    await fleet('switch', 'web1', '--yes');
+    expect(enabled()).toEqual(['web1-deleted', 'web1-kept', 'web1-report']);
+    expect(api.harness.state.job('web1-report')).toMatchObject({ schedule: '0 30 6 * * *', retries: 2 });
+  });
+
+  it('requires an admin token for all jobs', async () => {
+    for (const [role, jobs] of [
+      ['operator', ''],
+      ['admin', 'web1-'],
+    ]) {
+      const answer = api.harness.send('POST', '/v1/tokens', {
+        body: JSON.stringify({ name: `t${role}`, role, ...(jobs === '' ? {} : { jobs }) }),
+      });
+      const { token } = JSON.parse(String(answer.body));
+      api.harness.asksForTokens = true;
+      const headers = { authorization: `Bearer ${token}` };
+      for (const [method, target] of [
+        ['GET', '/v1/crontabs'],
+        ['GET', '/v1/crontabs/web1/jobs'],
+        ['POST', '/v1/crontabs/web1/switch'],
+        ['POST', '/v1/crontabs/web1/undo'],
+      ] as const)
+        expect(api.harness.send(method, target, { headers, body: '{"jobs":["a"]}' }).status, target).toBe(403);
+      api.harness.asksForTokens = false;
+    }
+  });
+});
+
+it('if the connection is lost, the hosts that were already changed are still reported', async () => {
+  const nothing = (): void => undefined;
+  const output = { out: nothing, outBytes: () => Promise.resolve(), error: nothing, protectFile: nothing };
+  const lost = new ConnectionFailedError(new URL(api.url), new Error('closed'));
+  const results = await moveEach(['web1', 'web2', 'web3'], { output, terminal: noTerminal }, (node) =>
+    node === 'web2' ? Promise.reject(lost) : Promise.resolve({ node, lines: 1, problem: '' }),
+  );
+  expect(results.map(({ node, lines }) => `${node} ${lines}`).sort()).toEqual(['web1 1', 'web2 0', 'web3 1']);
+  expect(results.find(({ node }) => node === 'web2')?.problem).toContain("can't connect to");
+});
+
+it('a half-written crontab is restored without a restart of the agent', async () => {
+  const { folder } = agent('web1');
+  folder.write('etc/crontab', report);
+  await fleet('switch', 'web1', '--yes');
+  const comment = agent('web1').read('etc/crontab');
+  // The disk was so full that neither the new nor the previous version could be written.
+  const unfinished = { path: '/etc/crontab', before: btoa(comment), after: btoa(report) };
+  folder.write('var/backups/carillon/unfinished.json', JSON.stringify([unfinished]));
+  folder.write('etc/crontab', '');
+  await problems();
+  expect(agent('web1').read('etc/crontab')).toBe(comment);
+});
+
+describe('a move of crontab lines that is interrupted', () => {
+  /** Lets the leader look for interrupted moves for a while. */
+  const recover = async (): Promise<void> => {
+    for (let second = 0; second < 8; second += 1) {
+      api.harness.state.nowMs = wallMs(api.harness.state.nowMs + 1_000);
+      api.harness.services.crontabs.look();
+      await new Promise((resume) => setTimeout(resume, 0));
+    }
+  };
+  /** The host or the connection fails before or after the agent changes the crontab. */
+  const interrupt = (when: 'before' | 'after'): (() => void) => {
+    const ask = api.harness.askAgent;
+    api.harness.askAgent = (node, message, done) => {
+      const isMove =
+        typeof message === 'object' && message !== null && 'type' in message && message.type === 'moveLines';
+      if (!isMove) ask(node, message, done);
+      else if (when === 'before') done({ ok: false, reason: 'dead' });
+      else ask(node, message, () => done({ ok: false, reason: 'dead' }));
+    };
+    return () => {
+      api.harness.askAgent = ask;
+    };
+  };
+  const runsIn = (): readonly [cron: boolean, carillon: boolean] => [
+    !agent('web1').read('etc/crontab').startsWith('#carillon'),
+    enabled().length === 1,
+  ];
+
+  beforeEach(() => agent('web1').folder.write('etc/crontab', report));
+
+  it.each(['before', 'after'] as const)('is completed if the host fails %s its crontab is changed', async (when) => {
+    const repair = interrupt(when);
+    expect((await fleet('switch', 'web1', '--yes')).error).toContain("web1: the node doesn't respond");
+    expect(runsIn()).toEqual([when === 'before', false]);
+    expect((await fleet('status', 'web1')).out).toContain('switch not complete');
+    expect(await problems()).toEqual(when === 'before' ? [] : ['web1-report never_runs']);
+    repair();
+    agent('web1').restart();
+    await recover();
+    expect(runsIn()).toEqual([false, true]);
+
+    const repairAgain = interrupt(when);
+    await fleet('undo', 'web1', '--yes');
+    expect(runsIn()).toEqual([when === 'after', false]);
+    repairAgain();
+    await recover();
+    expect(runsIn()).toEqual([true, false]);
+  });
+});

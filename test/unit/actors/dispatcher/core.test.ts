@@ -1,0 +1,516 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
+import { giveUpTimeoutMs } from '../../../../actors/dispatcher/core/open-executions.ts';
+import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
+import type { WorkerReport } from '../../../../actors/executor/core/types.ts';
+import { limits } from '../../../../src/common/limits.ts';
+import {
+  type ExecutionId,
+  epoch,
+  executionId,
+  jobName,
+  monoMs,
+  type Now,
+  nodeName,
+  stamp,
+  term,
+  wallMs,
+  wallNs,
+} from '../../../../src/common/units.ts';
+import type { UnplacedWork } from '../../../../src/state/jobs/records.ts';
+import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import { executionStart } from '../../../support/state/execution-start.ts';
+
+const N0 = nodeName('n0');
+const WALL_MS = 1_705_314_030_000;
+
+function at(elapsedMs: number): Now {
+  return { wallNs: wallNs(BigInt(WALL_MS + elapsedMs) * 1_000_000n), monoMs: monoMs(1_000 + elapsedMs) };
+}
+
+const start = (at: bigint, fields: Partial<ExecutionStart> = {}): ExecutionStart =>
+  executionStart(at, { scheduledAtMs: wallMs(WALL_MS), assignedAtNs: wallNs(at), ...fields });
+
+function report(fields: Partial<WorkerReport> = {}): WorkerReport {
+  return {
+    node: N0,
+    epoch: epoch(3),
+    sameBoot: true,
+    journalSince: epoch(1),
+    running: [],
+    finished: [],
+    interrupted: [],
+    ...fields,
+  };
+}
+
+function finished(id: ExecutionId) {
+  const output = new Uint8Array([1]);
+  const times = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n) };
+  return { id, job: jobName('job1'), ...times, success: true, output, droppedBytes: 0 };
+}
+
+describe('the dispatcher', () => {
+  let core: DispatcherCore;
+  let out: Effect[];
+
+  beforeEach(() => {
+    core = new DispatcherCore({ below: () => 0 });
+    out = [];
+    core.setWorkers([{ node: N0, epoch: epoch(3), tags: {} }], [], out);
+  });
+
+  function effects<Type extends Effect['type']>(type: Type): Extract<Effect, { type: Type }>[] {
+    const found = out.filter((effect): effect is Extract<Effect, { type: Type }> => effect.type === type);
+    out.length = 0;
+    return found;
+  }
+
+  it('does nothing while it is not the leader', () => {
+    const launch = { name: jobName('job1'), scheduleRevision: 1, scheduledAtMs: wallMs(1), next: null, tags: null };
+    core.due(at(0), [launch], [], out);
+    core.renewed(at(0), { node: N0, epoch: epoch(3), sentAtMs: monoMs(1), isStopping: false }, out);
+    core.tick(at(0), out);
+    expect(out).toEqual([]);
+    expect(core.nextDeadline()).toBeNull();
+    core.run(at(0), { request: 1, name: jobName('job1'), tags: null }, out);
+    expect(effects('runRefused')).toMatchObject([{ request: 1, reason: 'not_leader' }]);
+  });
+
+  it('sends a start request only to a node that has reported, and repeats the request until it is acknowledged', () => {
+    const one = start(1n);
+    core.begin(at(0), term(5), [one], [], out);
+    expect(effects('attach')).toEqual([{ type: 'attach', node: N0, term: 5 }]);
+    core.tick(at(0), out);
+    expect(effects('start')).toEqual([]);
+    core.reported(at(0), report(), out);
+    expect(effects('start')).toMatchObject([{ node: N0, term: 5, start: { id: one.id } }]);
+    core.tick(at(999), out);
+    expect(effects('start')).toEqual([]);
+    expect(core.nextDeadline()).toBe(at(1_000).monoMs);
+    core.tick(at(1_000), out);
+    expect(effects('start')).toHaveLength(1);
+    core.startAcknowledged(one.id, wallNs(7n));
+    core.tick(at(60_000), out);
+    expect(out).toEqual([]);
+    expect([...core.running()]).toMatchObject([{ start: { id: one.id }, startedAtNs: 7n }]);
+  });
+
+  it('ignores a request to renew a lease if it was sent before the node restarted', () => {
+    core.begin(at(0), term(5), [], [], out);
+    core.reported(at(0), report(), out);
+    for (const life of [2, 3])
+      core.renewed(at(0), { node: N0, epoch: epoch(life), sentAtMs: monoMs(1), isStopping: false }, out);
+    expect(effects('grantLease')).toEqual([{ type: 'grantLease', node: N0, epoch: 3, sentAtMs: 1 }]);
+  });
+
+  it('repeats its requests in batches if many nodes have not responded', () => {
+    const fleet = Array.from({ length: limits.maxAttachRetriesPerTurn + 2 }, (_, index) => nodeName(`n${index}`));
+    core.setWorkers(
+      fleet.map((node) => ({ node, epoch: epoch(3), tags: {} })),
+      [],
+      out,
+    );
+    core.begin(at(0), term(5), [], [], out);
+    const asked = () => effects('attach').map(({ node }) => node);
+    expect(asked()).toEqual(fleet);
+    core.tick(at(limits.attachRetryIntervalMs), out);
+    expect(asked()).toEqual(fleet.slice(0, -2));
+    core.tick(at(2 * limits.attachRetryIntervalMs), out);
+    expect(asked()).toEqual([...fleet.slice(-2), ...fleet.slice(0, -4)]);
+  });
+
+  /** The change that the state reports when the end of the execution was committed. */
+  const endOf = ({ id, job, group, node }: ExecutionStart, outcome: 'success' | 'lost' = 'success'): Change => {
+    const times = { startedAtNs: wallNs(0n), finishedAtNs: wallNs(0n) };
+    const details = { attempt: 1, outputBytes: 0, isRetried: false, hasSurplus: false, hasRetentionAge: false };
+    return { type: 'executionEnded', id, job, group, node, outcome, ...times, ...details, ephemeral: null };
+  };
+
+  /** The change that the state reports when a stop of the execution was committed. */
+  const stopping = (one: ExecutionStart): Change[] => [
+    { type: 'executionStopping', id: one.id, job: one.job, group: one.group, reason: 'request' },
+  ];
+
+  it('repeats the stop request until the end of the execution is committed', () => {
+    const one = start(1n);
+    core.begin(at(0), term(5), [], [], out);
+    core.reported(at(0), report(), out);
+    core.tick(at(0), out);
+    core.changed(at(0), [{ type: 'executionOpened', start: one }], out);
+    core.startAcknowledged(one.id, wallNs(7n));
+    out.length = 0;
+    core.changed(at(10), stopping(one), out);
+    expect(out).toEqual([{ type: 'stopExecution', node: N0, id: one.id, reason: 'request' }]);
+    out.length = 0;
+    core.tick(at(5_009), out);
+    expect(effects('stopExecution')).toEqual([]);
+    core.tick(at(5_010), out);
+    expect(effects('stopExecution')).toHaveLength(1);
+    core.finished(at(5_020), N0, finished(one.id), out);
+    core.tick(at(60_000), out);
+    expect(effects('stopExecution')).toEqual([]);
+    core.check();
+  });
+
+  it('acknowledges the end of an interrupted execution when its loss is committed', () => {
+    const one = start(1n);
+    core.begin(at(0), term(5), [one], [], out);
+    core.reported(at(0), report({ interrupted: [{ id: one.id, startedAtNs: wallNs(20n) }] }), out);
+    core.tick(at(5), out);
+    expect(effects('acknowledgeEnds')).toEqual([]);
+    core.changed(at(6), [endOf(one, 'lost')], out);
+    expect(out).toEqual([{ type: 'acknowledgeEnds', node: N0, ids: [one.id] }]);
+  });
+
+  it('notifies a silent node that its executions were recorded as lost, and then ignores their results', () => {
+    const one = start(1n);
+    core.begin(at(0), term(5), [one], [], out);
+    core.reported(at(0), report({ running: [one.id] }), out);
+    for (let ms = 0; ms <= giveUpTimeoutMs; ms += limits.leaseRenewMs) core.tick(at(ms), out);
+    expect(effects('giveUp')).toEqual([{ type: 'giveUp', node: N0, ids: [one.id] }]);
+    core.finished(at(giveUpTimeoutMs), N0, finished(one.id), out);
+    core.tick(at(giveUpTimeoutMs + 5), out);
+    expect(effects('propose')).toMatchObject([{ command: { items: [{ outcome: 'lost' }] } }]);
+  });
+
+  it('assigns work to a node again if the second of two overlapping assignments is rejected', () => {
+    const work: UnplacedWork = {
+      stamp: stamp(1n),
+      job: jobName('job1'),
+      group: stamp(1n),
+      attempt: 1,
+      scheduledAtMs: wallMs(WALL_MS),
+      cause: 'schedule',
+      reason: 'start',
+      dueAtMs: wallMs(WALL_MS),
+      node: null,
+      waits: { for: 'queue', sinceMs: wallMs(WALL_MS) },
+    };
+    const input = { work, tags: null, retry: null };
+    core.begin(at(0), term(5), [], [input], out);
+    core.reported(at(0), report(), out);
+    core.tick(at(0), out);
+    const [early] = effects('propose');
+    // The state reports that the run still waits, and then that the previous run has ended. Both happen before the
+    // result of the first assignment arrives.
+    core.changed(at(1), [{ type: 'workOpened', ...input }], out);
+    core.changed(
+      at(2),
+      [{ type: 'launchEnded', job: work.job, group: stamp(9n), status: 'success', before: '', result: 'succeeded' }],
+      out,
+    );
+    core.tick(at(2), out);
+    const [second] = effects('propose');
+    expect([early?.command, second?.command]).toMatchObject([
+      { type: 'assign', items: [{ stamp: 1n }] },
+      { type: 'assign', items: [{ stamp: 1n }] },
+    ]);
+    core.proposalEnded(at(3), early?.proposal ?? 0, { type: 'done' }, out);
+    core.proposalEnded(at(4), second?.proposal ?? 0, { type: 'refused', reason: 'overloaded' }, out);
+    core.tick(at(60_000), out);
+    expect(effects('propose')).toMatchObject([{ command: { type: 'assign', items: [{ stamp: 1n }] } }]);
+    core.check();
+  });
+
+  it('repeats a job on its failed nodes only, with the nodes on which it has succeeded in the command', () => {
+    const [failed, other] = [nodeName('n1'), nodeName('n2')];
+    core.setWorkers(
+      [failed, other].map((node) => ({ node, epoch: epoch(3), tags: {} })),
+      [],
+      out,
+    );
+    core.begin(at(0), term(5), [], [], out);
+    for (const node of [failed, other]) core.reported(at(0), { ...report(), node }, out);
+    const series = { first: stamp(1n), succeeded: [other] };
+    core.run(at(0), { request: 1, name: jobName('job1'), tags: null, nodes: [failed], series }, out);
+    core.tick(at(0), out);
+    expect(effects('propose')).toMatchObject([{ command: { type: 'run', targets: [{ node: failed }], series } }]);
+  });
+
+  it('continues to use its known nodes until a restarted membership actor lists them again', () => {
+    core.begin(at(0), term(5), [], [], out);
+    core.reported(at(0), report(), out);
+    core.tick(at(0), out);
+    out.length = 0;
+    core.setWorkers([], [N0], out);
+    core.run(at(1), { request: 1, name: jobName('job1'), tags: null }, out);
+    core.tick(at(1), out);
+    expect(effects('propose')).toMatchObject([{ command: { targets: [{ node: N0, epoch: 3 }] } }]);
+    core.setWorkers([{ node: N0, epoch: epoch(3), tags: {} }], [], out);
+    expect(effects('attach')).toEqual([]);
+  });
+
+  it('delays due launches until the previous batch is committed, but only briefly', () => {
+    const due = (atMs: number): number => {
+      const launch = { name: jobName('job1'), scheduleRevision: 1, scheduledAtMs: wallMs(1), next: null, tags: null };
+      core.due(at(atMs), [launch], [], out);
+      core.tick(at(atMs), out);
+      return effects('propose').length;
+    };
+    core.begin(at(0), term(5), [], [], out);
+    core.reported(at(0), report(), out);
+    core.tick(at(0), out);
+    expect(due(0)).toBe(1);
+    expect(due(1)).toBe(0);
+    expect(due(2)).toBe(0);
+    core.proposalEnded(at(3), 1, { type: 'done' }, out);
+    core.tick(at(3), out);
+    expect(effects('propose')).toMatchObject([{ command: { type: 'launch', items: [{}, {}] } }]);
+    expect(due(4)).toBe(0);
+    expect(core.nextDeadline()).toBe(at(4 + limits.batchWaitMs).monoMs);
+    core.tick(at(4 + limits.batchWaitMs), out);
+    expect(effects('propose')).toHaveLength(1);
+  });
+
+  it('delays manual runs until earlier ones are committed, so that they share a disk flush', () => {
+    const run = (atMs: number): number => {
+      core.run(at(atMs), { request: atMs, name: jobName('job1'), tags: null }, out);
+      core.tick(at(atMs), out);
+      return effects('propose').length;
+    };
+    core.begin(at(0), term(5), [], [], out);
+    core.reported(at(0), report(), out);
+    core.tick(at(0), out);
+    expect([run(0), run(1), run(2)]).toEqual([1, 0, 0]);
+    core.proposalEnded(at(3), 1, { type: 'launched', group: stamp(9n) }, out);
+    core.tick(at(3), out);
+    expect(effects('propose')).toMatchObject([{ command: { type: 'run' } }, { command: { type: 'run' } }]);
+    expect(run(4)).toBe(0);
+    core.tick(at(4 + limits.batchWaitMs), out);
+    expect(effects('propose')).toHaveLength(1);
+  });
+
+  it('records results that arrive within a few milliseconds in one log entry', () => {
+    const [one, two] = [start(1n), start(2n)];
+    core.begin(at(0), term(5), [one, two], [], out);
+    core.reported(at(0), report({ running: [one.id, two.id] }), out);
+    out.length = 0;
+    core.finished(at(10), N0, finished(one.id), out);
+    core.finished(at(12), N0, finished(two.id), out);
+    core.finished(at(13), N0, finished(two.id), out);
+    expect(core.nextDeadline()).toBe(at(15).monoMs);
+    core.tick(at(15), out);
+    const [proposal] = effects('propose');
+    expect(proposal?.command).toMatchObject({ type: 'finish', items: [{ stamp: 1n }, { stamp: 2n }] });
+    core.proposalEnded(at(16), proposal?.proposal ?? 0, { type: 'refused', reason: 'storage_full' }, out);
+    core.tick(at(516), out);
+    const [again] = effects('propose');
+    expect(again?.command).toMatchObject({ type: 'finish', items: [{ stamp: 1n }, { stamp: 2n }] });
+    core.changed(at(520), [endOf(one), endOf(two)], out);
+    expect(effects('acknowledgeEnds')).toEqual([{ type: 'acknowledgeEnds', node: N0, ids: [one.id, two.id] }]);
+    core.check();
+  });
+
+  it('runs the processors before it proposes the result of an execution', () => {
+    const one = start(1n, { processors: { log: { forward: 'true' } } });
+    core.begin(at(0), term(5), [one], [], out);
+    core.reported(at(0), report({ running: [one.id] }), out);
+    out.length = 0;
+    core.finished(at(0), N0, finished(one.id), out);
+    expect(effects('process')).toMatchObject([{ start: { id: one.id } }]);
+    core.tick(at(100), out);
+    expect(effects('propose')).toEqual([]);
+    core.processed(at(100), one.id, new Uint8Array([9]));
+    core.tick(at(105), out);
+    expect(effects('propose')).toMatchObject([{ command: { items: [{ output: new Uint8Array([9]) }] } }]);
+  });
+
+  it('stores only the last part of an output that a processor received in full', () => {
+    const written = `exit status 1\n${'x'.repeat(2_000_000)}`;
+    const output = Buffer.from(written);
+    const one = start(1n, { processors: { files: { forward: 'true' } } });
+    core.begin(at(0), term(5), [one], [], out);
+    core.reported(at(0), report({ running: [one.id] }), out);
+    core.finished(at(0), N0, { ...finished(one.id), success: false, output }, out);
+    out.length = 0;
+    core.processed(at(100), one.id, output);
+    core.tick(at(105), out);
+    const [item] = effects('propose').flatMap(({ command }) => (command.type === 'finish' ? command.items : []));
+    expect([item?.output.length, item?.droppedBytes]).toEqual([limits.outputBytes, 2_000_000 - limits.outputBytes]);
+  });
+
+  it('stores how many bytes of an output were dropped, unless a processor has replaced the output with a note', () => {
+    const output = Buffer.alloc(limits.outputBytes, 'x');
+    const [noted, edited] = [start(1n, { processors: { fluent: {} } }), start(2n, { processors: { mask: {} } })];
+    core.begin(at(0), term(5), [noted, edited], [], out);
+    core.reported(at(0), report({ running: [noted.id, edited.id] }), out);
+    for (const { id } of [noted, edited]) core.finished(at(0), N0, { ...finished(id), output, droppedBytes: 7 }, out);
+    out.length = 0;
+    core.processed(at(100), noted.id, Buffer.from('Output sent to Fluent'));
+    core.processed(at(100), edited.id, Buffer.alloc(limits.outputBytes - 100, '*'));
+    core.tick(at(105), out);
+    const items = effects('propose').flatMap(({ command }) => (command.type === 'finish' ? command.items : []));
+    expect(items.map(({ droppedBytes }) => droppedBytes)).toEqual([0, 7]);
+  });
+
+  it('stores the number of dropped lines only if no processor has changed the output', () => {
+    const droppedLines = 7;
+    const processors = { log: {} };
+    const [kept, changed] = [start(1n, { processors }), start(2n, { processors })];
+    core.begin(at(0), term(5), [kept, changed], [], out);
+    core.reported(at(0), report({ running: [kept.id, changed.id] }), out);
+    for (const { id } of [kept, changed]) core.finished(at(0), N0, { ...finished(id), droppedLines }, out);
+    core.processed(at(0), kept.id, Uint8Array.of(1));
+    core.processed(at(0), changed.id, Uint8Array.of(2));
+    out.length = 0;
+    core.tick(at(100), out);
+    const items = effects('propose').flatMap(({ command }) => (command.type === 'finish' ? command.items : []));
+    expect(items.map((item) => [item.stamp, item.droppedLines])).toEqual([
+      [1n, droppedLines],
+      [2n, undefined],
+    ]);
+  });
+
+  it('sends nothing to a node that has left, and sets no timer for it', () => {
+    core.begin(at(0), term(5), [start(1n)], [], out);
+    core.reported(at(0), report(), out);
+    core.tick(at(0), out);
+    expect(effects('start')).toHaveLength(1);
+    core.setWorkers([], [], out);
+    core.tick(at(1_000), out);
+    expect(out).toEqual([]);
+    // The only timer left is the one that checks the node's lease.
+    expect(core.nextDeadline()).toBe(at(1_000 + limits.leaseRenewMs).monoMs);
+    core.setWorkers([{ node: N0, epoch: epoch(3), tags: {} }], [], out);
+    core.reported(at(2_000), report(), out);
+    expect(effects('start')).toHaveLength(1);
+  });
+
+  it('sends the result of an execution to the processors again if they restarted', () => {
+    const one = start(1n, { processors: { log: {} } });
+    core.begin(at(0), term(5), [one], [], out);
+    core.reported(at(0), report({ running: [one.id] }), out);
+    core.finished(at(0), N0, finished(one.id), out);
+    expect(effects('process')).toHaveLength(1);
+    core.processorStarted(out);
+    expect(effects('process')).toMatchObject([{ start: { id: one.id }, finished: { id: one.id } }]);
+    core.processed(at(1), one.id, new Uint8Array());
+    core.processorStarted(out);
+    expect(effects('process')).toEqual([]);
+  });
+
+  it('replies to a run request even if it reads the state again in the meantime, and rejects waiting requests when it stops leading', () => {
+    core.begin(at(0), term(5), [], [], out);
+    core.reported(at(0), report(), out);
+    core.tick(at(0), out);
+    core.run(at(0), { request: 1, name: jobName('job1'), tags: null }, out);
+    core.tick(at(0), out);
+    const [proposal] = effects('propose');
+    core.begin(at(1), term(5), [], [], out);
+    core.run(at(1), { request: 2, name: jobName('job1'), tags: null }, out);
+    core.proposalEnded(at(2), proposal?.proposal ?? 0, { type: 'launched', group: stamp(9n) }, out);
+    expect(effects('runLaunched')).toMatchObject([{ request: 1, group: 9n }]);
+    core.end(out);
+    expect(effects('runRefused')).toMatchObject([{ request: 2, reason: 'not_leader' }]);
+    core.check();
+  });
+
+  it('proposes to prune execution histories only while it is the leader', () => {
+    const items = [{ job: jobName('job1'), endedBeforeMs: wallMs(WALL_MS) }];
+    core.maintain({ type: 'prune', items }, out);
+    expect(effects('propose')).toEqual([]);
+    core.begin(at(0), term(5), [], [], out);
+    out.length = 0;
+    core.maintain({ type: 'prune', items }, out);
+    expect(effects('propose')).toMatchObject([{ command: { type: 'prune', items } }]);
+  });
+
+  it('splits the launches for a large fleet into commands that fit into a log entry', () => {
+    const fleet = Array.from({ length: 2_000 }, (_, index) => ({
+      node: nodeName(`node-${index}`),
+      epoch: epoch(1),
+      tags: {},
+    }));
+    core.setWorkers(fleet, [], out);
+    core.begin(at(0), term(5), [], [], out);
+    for (const { node } of fleet) core.reported(at(1), report({ node, epoch: epoch(1) }), out);
+    core.tick(at(5_000), out);
+    out.length = 0;
+    const launches = Array.from({ length: 60 }, (_, index) => ({
+      name: jobName(`job${index % 20}`),
+      scheduleRevision: 1,
+      scheduledAtMs: wallMs(WALL_MS + index),
+      next: null,
+      tags: null,
+    }));
+    core.due(at(5_000), launches, [], out);
+    core.tick(at(5_000), out);
+    const batches = effects('propose').map(({ command }) => (command.type === 'launch' ? command.items : []));
+    expect(batches.length).toBeGreaterThan(1);
+    expect(batches.flat()).toHaveLength(60);
+    const owners = batches.flatMap((items) => [...new Set(items.map((item) => item.name))]);
+    expect(owners).toHaveLength(20);
+    for (const items of batches) {
+      const origin = { node: N0, actor: 'dispatcher', epoch: 1, sequence: 1 };
+      const entry = encodeEntry(origin, { type: 'launch', nowNs: at(0).wallNs, items });
+      expect(entry.length).toBeLessThan(limits.bytesPerAppend);
+    }
+  });
+
+  it('holds back due launches while too many starts are pending, until half of them are acknowledged', () => {
+    core.begin(at(0), term(1), [], [], out);
+    core.reported(at(0), report(), out);
+    const starts = Array.from({ length: limits.maxPendingStarts }, (_, index) => start(BigInt(index + 1)));
+    const opened = starts.map((each): Change => ({ type: 'executionOpened', start: each }));
+    core.changed(at(1), opened.slice(1), out);
+    core.tick(at(1), out);
+    expect(core.launchDemand.isHeld).toBe(false);
+    core.changed(at(2), opened.slice(0, 1), out);
+    core.tick(at(2), out);
+    expect(core.launchDemand.isHeld).toBe(true);
+    const half = limits.maxPendingStarts / 2;
+    for (const { id } of starts.slice(0, half)) core.startAcknowledged(id, wallNs(1n));
+    core.tick(at(3), out);
+    expect(core.launchDemand.isHeld).toBe(true);
+    core.startAcknowledged(starts[half]?.id ?? executionId(stamp(0n), N0), wallNs(1n));
+    core.tick(at(4), out);
+    expect(core.launchDemand.isHeld).toBe(false);
+  });
+
+  it('records results less often while many starts are pending', () => {
+    core.begin(at(0), term(1), [], [], out);
+    core.reported(at(0), report(), out);
+    const starts = Array.from({ length: limits.endBatchingThreshold + 1 }, (_, index) => start(BigInt(index + 1)));
+    core.changed(
+      at(1),
+      starts.map((each): Change => ({ type: 'executionOpened', start: each })),
+      out,
+    );
+    core.tick(at(1), out);
+    const [first] = starts;
+    if (first === undefined) throw new Error('there are no starts');
+    core.startAcknowledged(first.id, wallNs(1n));
+    core.finished(at(2), N0, finished(first.id), out);
+    core.tick(at(2), out);
+    const dueMs = core.nextDeadline() ?? 0;
+    expect(dueMs).toBeGreaterThan(at(2).monoMs + limits.endBatchDelayMs);
+    for (const { id } of starts) core.startAcknowledged(id, wallNs(1n));
+    for (const ms of [3, 4]) core.tick(at(ms), out);
+    expect(core.nextDeadline()).toBeLessThanOrEqual(dueMs - limits.endBatchDelayMs);
+  });
+
+  it('repeats a limited number of start requests per second, oldest first', () => {
+    core.begin(at(0), term(1), [], [], out);
+    core.reported(at(0), report(), out);
+    const starts = Array.from({ length: limits.maxStartResendsPerTurn + 3 }, (_, index) => start(BigInt(index + 1)));
+    core.changed(
+      at(0),
+      starts.map((each): Change => ({ type: 'executionOpened', start: each })),
+      out,
+    );
+    expect(effects('start')).toHaveLength(starts.length);
+    core.tick(at(1_000), out);
+    const again = effects('start').map((effect) => effect.start.id);
+    expect(again).toEqual(starts.slice(0, limits.maxStartResendsPerTurn).map(({ id }) => id));
+    core.tick(at(1_999), out);
+    expect(effects('start')).toEqual([]);
+    core.tick(at(2_000), out);
+    expect(
+      effects('start')
+        .map((effect) => effect.start.id)
+        .slice(0, 3),
+    ).toEqual(starts.slice(-3).map(({ id }) => id));
+  });
+});

@@ -1,0 +1,118 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { OutputSubscriptions } from '../../../../actors/dispatcher/output-subscriptions.ts';
+import type { DispatcherCommand, OutputEvent } from '../../../../actors/dispatcher/protocol.ts';
+import type { OutputPart } from '../../../../actors/executor/core/live-output.ts';
+import { type ExecutionId, nodeName } from '../../../../src/common/units.ts';
+import { localRef, type Ref } from '../../../../src/runtime/types.ts';
+import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import { executionStart } from '../../../../src/state/runs/apply-launch.ts';
+import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { StateHarness } from '../../../support/state/state-harness.ts';
+
+const api = localRef<OutputEvent>('api');
+const other = localRef<OutputEvent>('other');
+
+describe('output subscriptions', () => {
+  let harness: ActorHarness<DispatcherCommand>;
+  let open: Map<ExecutionId, ExecutionStart>;
+  let watch: OutputSubscriptions;
+  let start: ExecutionStart;
+
+  beforeEach(() => {
+    const state = new StateHarness();
+    state.setJob('a');
+    state.launch('a', 10_000);
+    const [running] = state.running('a');
+    if (running === undefined) throw new Error('no execution is running');
+    start = executionStart(state.job('a'), running, null);
+    open = new Map([[start.id, start]]);
+    harness = new ActorHarness('dispatcher');
+    watch = new OutputSubscriptions({
+      context: harness.context,
+      executor: () => localRef('executor'),
+      open: (id) => open.get(id),
+    });
+  });
+
+  const part = (kind: OutputPart['part']): OutputPart => ({
+    type: 'outputChunk',
+    id: start.id,
+    part: kind,
+    offset: 0,
+    chunk: new Uint8Array([1]),
+    closing: new Uint8Array(0),
+  });
+  /** Returns the actors that receive an output message of this kind. */
+  const toldOf = (kind: OutputPart['part']): string[] => {
+    harness.takeMessages();
+    watch.outputArrived(part(kind));
+    return harness.sent.splice(0).map(({ to }) => to.actor);
+  };
+  const toldExecutor = (): unknown[] => harness.takeMessages();
+
+  it('deliver the output of an execution until they are cancelled', () => {
+    expect(toldOf('live')).toEqual([]);
+    watch.update({ type: 'followOutput', id: start.id, watcher: api });
+    watch.update({ type: 'followOutput', id: start.id, watcher: other });
+    expect(toldExecutor()).toEqual([
+      { type: 'watchOutput', id: start.id },
+      { type: 'watchOutput', id: start.id },
+    ]);
+    expect(toldOf('soFar')).toEqual(['api', 'other']);
+    watch.update({ type: 'unfollowOutput', id: start.id, watcher: api });
+    watch.update({ type: 'unfollowOutput', id: start.id, watcher: api });
+    expect(toldOf('last')).toEqual(['other']);
+    open.clear();
+    expect(toldOf('last')).toEqual([]);
+  });
+
+  it('deliver each part of the output once if a client subscribes to one execution and to all of them', () => {
+    watch.nodeReported(nodeName('n0'));
+    watch.update({ type: 'followAllOutput', isWanted: true, watcher: api });
+    watch.update({ type: 'followOutput', id: start.id, watcher: api });
+    expect(toldExecutor()).toEqual([
+      { type: 'watchAllOutput', isWanted: true },
+      { type: 'watchOutput', id: start.id },
+    ]);
+    expect(toldOf('live')).toEqual(['api']);
+    watch.update({ type: 'unfollowOutput', id: start.id, watcher: api });
+    expect([toldOf('soFar'), toldOf('last')]).toEqual([[], ['api']]);
+    watch.update({ type: 'followAllOutput', isWanted: false, watcher: api });
+    expect(toldExecutor()).toEqual([{ type: 'watchAllOutput', isWanted: false }]);
+    expect(toldOf('live')).toEqual([]);
+  });
+
+  it('are sent to a node again each time it registers with the dispatcher', () => {
+    watch.update({ type: 'followOutput', id: start.id, watcher: api });
+    watch.update({ type: 'followAllOutput', isWanted: true, watcher: api });
+    toldExecutor();
+    watch.nodeReported(nodeName('n9'));
+    expect(toldExecutor()).toEqual([{ type: 'watchAllOutput', isWanted: true }]);
+    watch.nodeReported(nodeName('n0'));
+    expect(toldExecutor()).toEqual([
+      { type: 'watchAllOutput', isWanted: true },
+      { type: 'watchOutput', id: start.id },
+    ]);
+  });
+
+  it('end when the connection to the subscribed server is lost', () => {
+    const remote: Ref<OutputEvent> = { actor: 'api', node: nodeName('s2') };
+    watch.nodeReported(nodeName('n0'));
+    for (const watcher of [api, remote]) watch.update({ type: 'followOutput', id: start.id, watcher });
+    watch.update({ type: 'followAllOutput', isWanted: true, watcher: remote });
+    expect(toldOf('live')).toEqual(['api', 'api']);
+    watch.linkLost(nodeName('s2'));
+    expect(toldExecutor()).toEqual([{ type: 'watchAllOutput', isWanted: false }]);
+    expect(toldOf('live')).toEqual(['api']);
+  });
+
+  it('can be created before the dispatcher knows the execution', () => {
+    open.clear();
+    watch.update({ type: 'followOutput', id: start.id, watcher: api });
+    expect(toldExecutor()).toEqual([]);
+    open.set(start.id, start);
+    watch.executionSent(start.id);
+    watch.executionSent('9-n0' as ExecutionId);
+    expect(toldExecutor()).toEqual([{ type: 'watchOutput', id: start.id }]);
+  });
+});

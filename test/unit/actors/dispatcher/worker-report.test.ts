@@ -1,0 +1,98 @@
+import { describe, expect, it } from 'vitest';
+import { judgeReport } from '../../../../actors/dispatcher/core/open-executions.ts';
+import type { OpenExecution } from '../../../../actors/dispatcher/core/types.ts';
+import type { WorkerReport } from '../../../../actors/executor/core/types.ts';
+import { epoch, executionId, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
+import { executionStart } from '../../../support/state/execution-start.ts';
+
+const node = nodeName('n0');
+const id = executionId(stamp(1n), node);
+
+const execution = (life: number, fields: Partial<OpenExecution> = {}): OpenExecution => ({
+  start: executionStart(1n, { epoch: epoch(life) }),
+  phase: 'starting',
+  isPossiblySent: true,
+  reassignedEpoch: null,
+  ackDeadlineMs: null,
+  sentAtMs: null,
+  leasedAtMs: 0,
+  stopSentAtMs: null,
+  startedAtNs: wallNs(7n),
+  latestOutput: new Uint8Array(),
+  ended: null,
+  begunAtNs: null,
+  isInterrupted: false,
+  ...fields,
+});
+
+const report = (fields: Partial<WorkerReport> = {}): WorkerReport => ({
+  node,
+  epoch: epoch(9),
+  sameBoot: true,
+  journalSince: epoch(5),
+  running: [],
+  finished: [],
+  interrupted: [],
+  ...fields,
+});
+
+const verdict = (of: OpenExecution, by: WorkerReport) => judgeReport(by)(of);
+
+describe('judgeReport for an execution of an earlier epoch (P2)', () => {
+  it("repeats the start request if the node's journal doesn't contain the execution, because it never started", () => {
+    expect(verdict(execution(8), report())).toEqual({ type: 'again' });
+    expect(verdict(execution(5), report())).toEqual({ type: 'again' });
+  });
+
+  it('reports an execution as lost if it was assigned before the current journal of its node was created', () => {
+    const lost = { type: 'lost', startedAtNs: 7n, why: "may have been running before its node's journal begins" };
+    expect(verdict(execution(4), report())).toEqual(lost);
+    expect(verdict(execution(4), report({ epoch: epoch(12) }))).toEqual(lost);
+    expect(verdict(execution(4), report({ sameBoot: false }))).toMatchObject({ type: 'lost' });
+  });
+
+  it('reports an execution as lost if its epoch is higher than that of its node, because the clock was set back', () => {
+    expect(verdict(execution(10), report())).toMatchObject({ type: 'lost' });
+  });
+
+  it("reports an execution as lost if the state is an older copy and the node doesn't know the execution", () => {
+    const judge = judgeReport(report({ running: [id] }), () => true);
+    expect(judge(execution(9))).toEqual({ type: 'runs' });
+    const why = 'may have run before the cluster came back from an older copy of its data';
+    expect(judgeReport(report(), () => true)(execution(9))).toEqual({ type: 'lost', startedAtNs: 7n, why });
+  });
+
+  it('reports an execution as lost if its machine was rebooted in the meantime', () => {
+    const why = 'may have been running when its machine was restarted';
+    expect(verdict(execution(8), report({ sameBoot: false }))).toEqual({ type: 'lost', startedAtNs: 7n, why });
+  });
+
+  it('repeats the start request if it was never sent, even after a reboot or with a new journal', () => {
+    const unsent = execution(4, { isPossiblySent: false });
+    expect(verdict(unsent, report({ sameBoot: false }))).toEqual({ type: 'again' });
+  });
+
+  it('ignores an execution that is already being reassigned to the current process of the node', () => {
+    expect(verdict(execution(8, { reassignedEpoch: epoch(9) }), report())).toEqual({ type: 'settled' });
+    expect(verdict(execution(7, { reassignedEpoch: epoch(8) }), report({ sameBoot: false }))).toEqual({
+      type: 'again',
+    });
+  });
+});
+
+describe('judgeReport for an execution of the current epoch', () => {
+  it.each([
+    ['the node has not received the start yet', execution(9), {}, 'send'],
+    ['the execution is running', execution(9), { running: [id] }, 'runs'],
+    ['the execution has ended', execution(9), { finished: [id] }, 'settled'],
+    ['the end of the execution is being committed', execution(9, { phase: 'ending' }), {}, 'settled'],
+    [
+      'the node no longer knows the execution, because its end is committed',
+      execution(9, { phase: 'running' }),
+      {},
+      'settled',
+    ],
+  ])('returns the correct verdict if %s', (_, of, fields, type) => {
+    expect(verdict(of, report(fields))).toEqual({ type });
+  });
+});

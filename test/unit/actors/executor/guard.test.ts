@@ -1,0 +1,50 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, describe, expect, it } from 'vitest';
+import { findGuardShell, guardScript } from '../../../../actors/executor/guard.ts';
+import { TemporaryFolder } from '../../../support/temporary-folder.ts';
+
+const shell = process.platform === 'linux' ? findGuardShell() : null;
+
+/** Starts the script. To stop the executions, it creates a file. */
+function startGuard(
+  stopped: string,
+  graceSeconds = 1,
+): { readonly guard: ChildProcess; readonly ended: Promise<unknown> } {
+  const guard = spawn(shell ?? '', ['-c', guardScript, 'guard', String(graceSeconds), 'touch', stopped], {
+    stdio: ['pipe', 'ignore', 'inherit'],
+  });
+  return { guard, ended: new Promise((resolve) => guard.once('exit', resolve)) };
+}
+
+describe.skipIf(shell === null)('the guard of a node', () => {
+  const folder = new TemporaryFolder();
+  const stopped = join(folder.path, 'stopped');
+  afterAll(() => folder.remove());
+  afterEach(() => rmSync(stopped, { force: true }));
+
+  it('stops the executions when the node has ended and the lease is over', async () => {
+    const { guard, ended } = startGuard(stopped);
+    guard.stdin?.end('1\n');
+    expect(await ended).toBe(0);
+    expect(existsSync(stopped)).toBe(true);
+  });
+
+  it('does nothing if no execution needed the lease when the node ended', async () => {
+    const { guard, ended } = startGuard(stopped);
+    guard.stdin?.end('1\n\n');
+    expect(await ended).toBe(0);
+    expect(existsSync(stopped)).toBe(false);
+  });
+
+  it('stops the executions of a frozen node, and continues when the node does', async () => {
+    const { guard, ended } = startGuard(stopped);
+    guard.stdin?.write('0\n');
+    await expect.poll(() => existsSync(stopped), { timeout: 20_000 }).toBe(true);
+    rmSync(stopped);
+    guard.stdin?.end('20\n\n');
+    expect(await ended).toBe(0);
+    expect(existsSync(stopped)).toBe(false);
+  });
+});

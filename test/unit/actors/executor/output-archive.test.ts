@@ -1,0 +1,171 @@
+import { createHash } from 'node:crypto';
+import { readdirSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { OutputArchive } from '../../../../actors/executor/output-archive.ts';
+import { signRequest } from '../../../../src/notifications/s3.ts';
+import { sendToS3 } from '../../../../src/notifications/s3-requests.ts';
+import type { S3Account } from '../../../../src/notifications/settings.ts';
+import { systemTimers } from '../../../../src/platform/timers.ts';
+import type { ExecutionResult } from '../../../../src/state/jobs/executors.ts';
+import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { TemporaryFolder } from '../../../support/temporary-folder.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
+
+const keys = { region: 'eu-1', accessKey: 'key', secretKey: 'secret' };
+let folder: TemporaryFolder;
+let server: Server;
+let account: S3Account;
+let harness: ActorHarness<never>;
+/** The stored objects: their size and hash. */
+let objects: Map<string, string>;
+/** Statuses of the next responses. After that, requests with a valid signature succeed. */
+let answers: number[];
+/** The pauses between attempts. */
+let pauses: number[];
+
+beforeEach(async () => {
+  [objects, answers, pauses] = [new Map(), [], []];
+  folder = new TemporaryFolder();
+  harness = new ActorHarness<never>();
+  server = createServer((request, response) => {
+    const url = new URL(request.url ?? '', `http://${request.headers.host}`);
+    const {
+      'content-type': type = '',
+      'x-amz-date': date = '',
+      authorization,
+      'content-length': length,
+    } = request.headers;
+    const atMs = Date.parse(String(date).replace(/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z/, '$1-$2-$3T$4:$5:$6Z'));
+    const expected = signRequest({ method: 'PUT', url, headers: { 'content-type': type } }, keys, atMs);
+    const [hash, size] = [createHash('sha256'), { bytes: 0 }];
+    request.on('data', (chunk: Buffer) => {
+      hash.update(chunk);
+      size.bytes += chunk.length;
+    });
+    request.on('end', () => {
+      const isSigned = request.method === 'PUT' && expected.authorization === authorization;
+      const status = answers.shift() ?? (isSigned && Number(length) === size.bytes ? 200 : 403);
+      if (status === 200) objects.set(url.pathname, `${size.bytes} ${hash.digest('hex')}`);
+      response.writeHead(status).end(status === 200 ? '' : 'SlowDown');
+    });
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  account = { ...keys, endpoint, bucket: 'logs', prefix: 'jobs' };
+});
+
+afterEach(async () => {
+  server.closeAllConnections();
+  await new Promise((resolve) => server.close(resolve));
+  folder.remove();
+});
+
+const open = (accounts: Record<string, S3Account> = { main: account }): OutputArchive =>
+  new OutputArchive(
+    {
+      ...{ folder: join(folder.path, 'uploads'), accounts, send: sendToS3, nowMs: () => Date.now() },
+      timers: {
+        after(delayMs, fire) {
+          pauses.push(delayMs);
+          return systemTimers.after(0, fire);
+        },
+      },
+    },
+    harness.context.log,
+  );
+
+const succeeded: ExecutionResult = { success: true, error: '', output: new Uint8Array(0), droppedBytes: 0 };
+
+/** Runs a job that writes these chunks. Returns what the node has received. */
+function run(archive: OutputArchive, id: string, chunks: readonly string[], result = succeeded): readonly string[] {
+  const received: string[] = [];
+  const events = {
+    output: (chunk: Uint8Array) => void received.push(Buffer.from(chunk).toString()),
+    ended: () => void received.push('ended'),
+  };
+  const followed = archive.follow({ job: 'a b', id, settings: {}, isOutside: false }, events);
+  for (const chunk of chunks) followed.output(Buffer.from(chunk));
+  followed.ended(result);
+  return received;
+}
+
+const describeObject = (text: string): string =>
+  `${Buffer.byteLength(text)} ${createHash('sha256').update(text).digest('hex')}`;
+
+const isEmpty = (): boolean => readdirSync(join(folder.path, 'uploads')).length === 0;
+
+it('uploads whole outputs with a valid signature, and deletes them when the storage has confirmed them', async () => {
+  const archive = open();
+  const block = 'x'.repeat(1 << 20);
+  expect(run(archive, '1-n/1', ['one\n', 'two\n'])).toEqual(['one\n', 'two\n', 'ended']);
+  run(
+    archive,
+    '2-n',
+    Array.from({ length: 12 }, () => block),
+  );
+  run(archive, '3-n', [], { ...succeeded, success: false, error: 'exit status 1' });
+  run(archive, '4-n', []);
+  run(archive, '5-n', [], { ...succeeded, output: Buffer.from('a response') });
+  await waitUntil(isEmpty, { what: 'all outputs are uploaded' });
+  expect(Object.fromEntries(objects)).toEqual({
+    '/logs/jobs/a%20b/1-n%2F1.log': describeObject('one\ntwo\n'),
+    '/logs/jobs/a%20b/2-n.log': describeObject(block.repeat(12)),
+    '/logs/jobs/a%20b/3-n.log': describeObject('[carillon: exit status 1]\n'),
+    '/logs/jobs/a%20b/4-n.log': describeObject(''),
+    '/logs/jobs/a%20b/5-n.log': describeObject('a response'),
+  });
+  expect(harness.lines).toEqual([]);
+});
+
+it('repeats failed uploads after increasing pauses, and logs the failure once', async () => {
+  answers.push(503, 403, 500);
+  run(open(), '1-n', ['one\n']);
+  await waitUntil(() => isEmpty() && harness.lines.length > 1, { what: 'the output is uploaded' });
+  expect([objects.size, pauses]).toEqual([1, [1_000, 5_000, 25_000]]);
+  expect(harness.lines.map(({ message, fields }) => fields?.reason ?? message)).toEqual([
+    'the storage responded with 503: SlowDown',
+    'outputs can be stored in S3 again',
+  ]);
+});
+
+it('uploads the outputs that were left when the node was stopped', async () => {
+  const { port } = server.address() as AddressInfo;
+  const archive = open({ main: { ...account, endpoint: 'http://127.0.0.1:1' } });
+  const events = { output: () => undefined, ended: () => undefined };
+  archive
+    .follow({ job: 'killed', id: '5-n', settings: {}, isOutside: false }, events)
+    .output(Buffer.from('before the end'));
+  open({ main: { ...account, endpoint: `http://127.0.0.1:${port}` } });
+  await waitUntil(isEmpty, { what: 'the output is uploaded' });
+  expect(objects.get('/logs/jobs/killed/5-n.log')).toBe(describeObject('before the end'));
+});
+
+it('only uploads the output of an execution outside of the nodes if the node has watched it until its end', async () => {
+  const events = { output: () => undefined, ended: () => undefined };
+  const watch = (archive: OutputArchive, id: string) => {
+    const followed = archive.follow({ job: 'pod', id, settings: {}, isOutside: true }, events);
+    followed.output(Buffer.from('begin'));
+    return followed;
+  };
+  const stopped = open();
+  watch(stopped, '1-n');
+  watch(stopped, '2-n');
+  stopped.release('1-n');
+  expect(readdirSync(join(folder.path, 'uploads'))).toEqual(['2-n.log']);
+  const archive = open();
+  expect(isEmpty()).toBe(true);
+  const followed = watch(archive, '2-n');
+  followed.output(Buffer.from(' and end'));
+  followed.ended(succeeded);
+  archive.release('2-n');
+  await waitUntil(isEmpty, { what: 'the output is uploaded' });
+  expect([...objects]).toEqual([['/logs/jobs/pod/2-n.log', describeObject('begin and end')]]);
+});
+
+it('without an account, the job runs, and the reason is logged', () => {
+  expect(run(open({}), '1-n', ['one\n'])).toEqual(['one\n', 'ended']);
+  expect(harness.lines.map(({ fields }) => fields.reason)).toEqual(['carillon-processor-s3.yml has no account']);
+});

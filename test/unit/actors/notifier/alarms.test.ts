@@ -1,0 +1,311 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { Alarms } from '../../../../actors/notifier/alarms.ts';
+import { jobName, type WallMs, wallMs, wallNsOf } from '../../../../src/common/units.ts';
+import type { SchedulePause } from '../../../../src/state/pauses/schedule-pauses.ts';
+import { alarmReads } from '../../../support/state/alarm-reads.ts';
+import { StateHarness } from '../../../support/state/state-harness.ts';
+
+let state: StateHarness;
+let alarms: Alarms;
+
+/** Hours since the beginning of the day on which the job is due at 2:00. */
+const atHour = (hours: number): WallMs => wallMs(Date.UTC(2026, 0, 6, 0, hours * 60));
+const notify = { on: [], to: ['mail:a@b.c'], doneBy: '07:00' };
+const nightly = { schedule: '0 0 2 * * *', timezone: 'UTC' };
+
+beforeEach(() => {
+  state = new StateHarness();
+  const { reader } = state;
+  alarms = new Alarms({
+    run: () => Promise.reject(new Error()) as never,
+    ...alarmReads(reader),
+  });
+  alarms.begin();
+  state.nowMs = atHour(-23);
+});
+
+const eventsAt = (hours: number): readonly string[] => alarms.check(atHour(hours)).map(({ event }) => event);
+
+function finish(name: string, outcome: 'success' | 'failed' | 'lost', hours: number): void {
+  state.nowMs = atHour(hours);
+  state.assignAll();
+  for (const record of state.running(name)) state.finish(record, outcome);
+}
+
+function launch(name: string, hours: number): void {
+  state.nowMs = atHour(hours);
+  state.launch(name, 0);
+}
+
+/** Starts a run at this hour. It ends a quarter of an hour later. */
+function run(name: string, hours: number, outcome: 'success' | 'failed' | 'lost'): void {
+  launch(name, hours);
+  finish(name, outcome, hours + 0.25);
+}
+
+describe('alarms of jobs whose schedules were paused', () => {
+  function pause(fromHour: number, untilHour: number, onResume: SchedulePause['onResume']): void {
+    const selector = { jobs: '', owner: '', tags: {}, metadata: {}, names: [] };
+    const times = { fromMs: atHour(fromHour), untilMs: atHour(untilHour) };
+    const id = `p${fromHour}`;
+    state.apply({
+      type: 'pauseSchedules',
+      pause: { id, selector, reason: '', onResume, by: '', ...times, isEnded: false },
+    });
+  }
+
+  function resume(fromHour: number, untilHour: number): void {
+    expect(eventsAt(untilHour - 0.01)).toEqual([]);
+    state.apply({ type: 'resumeSchedules', id: `p${fromHour}`, nowNs: wallNsOf(atHour(untilHour)), jobs: 9 });
+  }
+
+  const spans = { before: [3, 5], during: [1, 5], after: [-1, 1] } as const;
+  const cases = (['before', 'during', 'after'] as const).flatMap((due) =>
+    (['run-once', 'skip'] as const).flatMap((onResume) =>
+      (['same', 'new'] as const).flatMap((leader) =>
+        (['alone', 'chain'] as const).map((kind) => {
+          // A new leader doesn't know whether the job runs once after the pause.
+          const isReported = due !== 'during' || (onResume === 'run-once' && leader === 'same');
+          return [isReported ? 'reports' : 'ignores', kind, due, onResume, leader] as const;
+        }),
+      ),
+    ),
+  );
+
+  it.each(cases)(
+    '%s a missed deadline of a job (%s) that was due %s a pause with %s, with the %s leader',
+    (verb, kind, due, onResume, leader) => {
+      const first = kind === 'alone' ? 'report' : 'export';
+      if (kind === 'chain') state.setJob('export', nightly);
+      state.setJob('report', { ...(kind === 'alone' ? nightly : { schedule: '', parentJob: 'export' }), notify });
+      launch(first, -22);
+      finish(first, 'success', -22);
+      finish('report', 'success', -22);
+      const [from, until] = spans[due];
+      const runs = (): void => {
+        launch(first, 2);
+        finish(first, 'failed', 2.5);
+      };
+      if (due === 'before') runs();
+      pause(from, until, onResume);
+      if (due === 'during') runs();
+      resume(from, until);
+      if (due === 'after') runs();
+      if (leader === 'new') alarms.begin();
+      expect([eventsAt(6.9), eventsAt(7.1)]).toEqual([[], verb === 'reports' ? ['deadline'] : []]);
+    },
+  );
+
+  it.each(['run-once', 'skip'] as const)(
+    'a new leader does not report a deadline during an earlier pause, %s',
+    (onResume) => {
+      state.setJob('export', nightly);
+      state.setJob('report', { schedule: '', parentJob: 'export', notify: { ...notify, overdueAfter: '26h' } });
+      launch('export', -22);
+      finish('export', 'success', -22);
+      finish('report', 'success', -22);
+      pause(-2, 9, onResume);
+      launch('export', 2);
+      resume(-2, 9);
+      alarms.begin();
+      expect(eventsAt(10)).toEqual([]);
+    },
+  );
+
+  it('a new leader reports a missed deadline if the job has been running since the end of a pause', () => {
+    state.setJob('report', { ...nightly, notify });
+    pause(1, 5, 'run-once');
+    launch('report', 2);
+    resume(1, 5);
+    state.nowMs = atHour(5);
+    state.assignAll();
+    alarms.begin();
+    expect([eventsAt(6.9), eventsAt(7.1)]).toEqual([[], ['deadline']]);
+  });
+
+  it('a child job has not missed its deadline if it was skipped because its parent job ended during a pause', () => {
+    state.setJob('export', nightly);
+    state.setJob('report', { schedule: '', parentJob: 'export', notify });
+    launch('export', 2);
+    pause(2.25, 4, 'skip');
+    finish('export', 'success', 2.5);
+    resume(2.25, 4);
+    expect(eventsAt(7.1)).toEqual([]);
+  });
+
+  it('a run that was skipped by a pause causes no alarm, even if a later pause is set to run the job once at its end', () => {
+    state.setJob('report', { ...nightly, notify });
+    pause(1, 3, 'skip');
+    launch('report', 2);
+    resume(1, 3);
+    pause(4, 5, 'run-once');
+    resume(4, 5);
+    expect(eventsAt(7.1)).toEqual([]);
+  });
+});
+
+describe('deadlines', () => {
+  const doneBy7 = { on: [], to: ['mail:a@b.c'], doneBy: '07:00' };
+  const inUtc = { timezone: 'UTC', notify: doneBy7 };
+
+  it('a job that is due several times a day has to succeed after its last due time before the deadline', () => {
+    state.setJob('report', { ...inUtc, schedule: '0 0 5,17 * * *' });
+    run('report', -7, 'success');
+    run('report', 5, 'failed');
+    expect([eventsAt(6.9), eventsAt(7.1)]).toEqual([[], ['deadline']]);
+  });
+
+  it('a run that is due exactly at the deadline has to meet the next one', () => {
+    state.setJob('hourly', { ...inUtc, schedule: '@hourly' });
+    run('hourly', 6, 'success');
+    expect([eventsAt(7.01), eventsAt(7.99)]).toEqual([[], []]);
+    state.setJob('daily', { ...inUtc, schedule: '0 0 7 * * *' });
+    alarms.add(jobName('daily'));
+    run('daily', 7, 'failed');
+    expect([eventsAt(30.9), eventsAt(31.1)]).toEqual([[], ['deadline', 'deadline']]);
+  });
+
+  it('a run that was recorded as lost, but succeeded, causes no alarm until the next run is missing', () => {
+    state.setJob('backup', { ...nightly, notify: { ...doneBy7, overdueAfter: '26h' } });
+    run('backup', -22, 'success');
+    run('backup', 2, 'lost');
+    const [lost] = state.executions('backup').slice(-1);
+    if (lost === undefined) throw new Error('the job was not launched');
+    state.finish(lost, 'success');
+    expect([eventsAt(7.1), eventsAt(27.9), eventsAt(28.1), eventsAt(31.1)]).toEqual([
+      [],
+      [],
+      ['overdue'],
+      ['deadline'],
+    ]);
+  });
+
+  const disable = (name: string, disabled: boolean, hours: number): void => {
+    state.nowMs = atHour(hours);
+    state.apply({ type: 'setDisabled', nowMs: state.nowMs, name: jobName(name), disabled, next: null });
+  };
+
+  it('a job has no deadline while the job that triggers it is disabled, and on the day on which it is enabled', () => {
+    state.setJob('extract', nightly);
+    state.setJob('report', { schedule: '', parentJob: 'extract', notify: doneBy7 });
+    disable('extract', true, -20);
+    expect(eventsAt(7.1)).toEqual([]);
+    disable('extract', false, 30);
+    expect([eventsAt(31.1), eventsAt(55.1)]).toEqual([[], ['deadline']]);
+  });
+
+  it.each([
+    ['any', ['deadline']],
+    ['all', []],
+  ] as const)('one of two parents is disabled, and the job starts after %s of them', (when, expected) => {
+    for (const name of ['a', 'b']) state.setJob(name, nightly);
+    for (const disabled of ['a', 'b']) {
+      const jobs = disabled === 'a' ? ['a', 'b'] : ['b', 'a'];
+      const after = { jobs, when, on: 'success', within: '24h' } as const;
+      state.setJob(`after-${jobs.join('-')}`, { schedule: '', parentJob: jobs[0] ?? '', after, notify: doneBy7 });
+    }
+    disable('a', true, -20);
+    expect(eventsAt(7.1)).toEqual([...expected, ...expected]);
+  });
+});
+
+describe('an alarm gives the reason why the job has not succeeded', () => {
+  const notifyBoth = { ...notify, overdueAfter: '26h' };
+  const summariesAt = (hours: number): readonly string[] => alarms.check(atHour(hours)).map(({ summary }) => summary);
+  const child = (name: string, parent: string, fields: object = {}): void =>
+    void state.setJob(name, { schedule: '', timezone: 'UTC', parentJob: parent, notify: notifyBoth, ...fields });
+  const at0214 = 2 + 14.5 / 60;
+  const endAt = (name: string, hours: number, outcome: 'success' | 'failed' | 'lost' = 'failed'): void => {
+    launch(name, 2);
+    state.nowMs = atHour(hours);
+    for (const record of state.running(name)) state.finish({ ...record, startedAtNs: wallNsOf(state.nowMs) }, outcome);
+  };
+
+  beforeEach(() => {
+    state.setJob('import', nightly);
+  });
+
+  it('its parent has failed', () => {
+    child('report', 'import');
+    endAt('import', at0214);
+    expect(summariesAt(7.1)).toEqual([
+      'was not done by 07:00: import failed at 02:14',
+      'has not succeeded for 26h: import failed at 02:14',
+    ]);
+  });
+
+  it('a job further up the chain has failed, and only its last run counts', () => {
+    child('transform', 'import', { notify: null });
+    child('report', 'transform', { timezone: 'Asia/Kolkata', notify: { ...notify, doneBy: '12:30' } });
+    launch('import', -22);
+    for (const name of ['import', 'transform', 'report']) finish(name, 'success', -21);
+    endAt('import', at0214);
+    expect(summariesAt(7.1)).toEqual(['was not done by 12:30: import failed at 07:44']);
+  });
+
+  it.each([
+    ['the job itself has failed', 'it failed at 02:14', () => endAt('report', at0214)],
+    ['its node has stopped responding', 'it was lost at 02:14', () => endAt('report', at0214, 'lost')],
+    ['it is still running', 'it is still running', () => launch('report', 2)],
+    [
+      'its run was skipped',
+      'it was skipped at 02:00: the previous run was still active',
+      () => {
+        launch('report', -20);
+        launch('report', 2);
+        for (const record of state.running('report')) state.finish(record, 'failed');
+      },
+    ],
+    ['nothing is known', '', () => undefined],
+  ])('%s', (_, reason, happen) => {
+    state.setJob('report', { ...nightly, concurrency: 'forbid', notify });
+    happen();
+    expect(summariesAt(7.1)).toEqual([`was not done by 07:00${reason === '' ? '' : `: ${reason}`}`]);
+  });
+
+  it.each([
+    ['a', 'failed', 'b failed at 02:14'],
+    ['b', 'failed', 'a failed at 02:14'],
+  ] as const)('only one of two parents has succeeded: %s', (succeeded, outcome, reason) => {
+    for (const name of ['a', 'b']) state.setJob(name, nightly);
+    const after = { jobs: ['a', 'b'], when: 'all', on: 'success', within: '24h' } as const;
+    child('report', 'a', { after, notify });
+    for (const name of ['a', 'b']) {
+      endAt(name, at0214, name === succeeded ? 'success' : outcome);
+    }
+    expect(summariesAt(7.1)).toEqual([`was not done by 07:00: ${reason}`]);
+  });
+
+  it('the job only runs after a failure of its parent, which has succeeded', () => {
+    const after = { jobs: ['import'], when: 'any', on: 'failure', within: '24h' } as const;
+    child('cleanup', 'import', { after, notify });
+    endAt('import', at0214, 'success');
+    expect(summariesAt(7.1)).toEqual(['was not done by 07:00: import succeeded at 02:14']);
+  });
+});
+
+describe('a problem that began before a new leader was elected', () => {
+  /** The former leader has delivered all news until this hour, except about the jobs in `waiting`. */
+  function changeLeader(untilHour: number, waiting: readonly string[] = []): void {
+    state.apply({ type: 'recordNotified', mark: { untilMs: atHour(untilHour), waiting: waiting.map(jobName) } });
+    alarms.begin();
+  }
+
+  beforeEach(() => {
+    state.setJob('report', { ...nightly, notify: { ...notify, repeat: '2h' } });
+    run('report', 2, 'failed');
+  });
+
+  it('is reported again only when the next reminder is due', () => {
+    changeLeader(9.5);
+    expect([eventsAt(10), eventsAt(10.9), eventsAt(11.1)]).toEqual([[], [], ['deadline']]);
+  });
+
+  it.each([
+    ['the former leader may not have noticed it', 7, []],
+    ['the message was not delivered', 9, ['report']],
+  ])('is reported if %s', (_, untilHour, waiting) => {
+    changeLeader(untilHour, waiting);
+    expect(eventsAt(9.1)).toEqual(['deadline']);
+  });
+});

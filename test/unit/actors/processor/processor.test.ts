@@ -1,0 +1,258 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { processorActor } from '../../../../actors/processor/actor.ts';
+import { createProcessors } from '../../../../actors/processor/processors.ts';
+import type { ProcessorCommand, ProcessorEvent } from '../../../../actors/processor/protocol.ts';
+import type { ProcessedExecution, Processor } from '../../../../actors/processor/types.ts';
+import { limits } from '../../../../src/common/limits.ts';
+import {
+  type ExecutionId,
+  executionId,
+  jobName,
+  nodeName,
+  stamp,
+  wallMs,
+  wallNs,
+} from '../../../../src/common/units.ts';
+import { localRef } from '../../../../src/runtime/types.ts';
+import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { sendingOptions } from '../../../support/fakes/sending.ts';
+
+const bytes = (content: string): Uint8Array => Buffer.from(content);
+const text = (content: Uint8Array): string => Buffer.from(content).toString();
+const idOf = (number: number): ExecutionId =>
+  executionId(stamp(1_795_244_843_641_123_576n + BigInt(number)), nodeName('n0'));
+
+const command = (number: number, processors: ProcessorCommand['processors'], output = 'hi\n'): ProcessorCommand => ({
+  type: 'process',
+  id: idOf(number),
+  job: jobName('job1'),
+  node: nodeName('n0'),
+  success: true,
+  group: stamp(7n),
+  attempt: 1,
+  scheduledAtMs: wallMs(1),
+  startedAtNs: wallNs(2_000_000n),
+  finishedAtNs: wallNs(3_000_000n),
+  output: bytes(output),
+  processors,
+  answerTo: localRef<ProcessorEvent>('dispatcher'),
+});
+
+/** A processor that immediately appends a letter to the output, and records its calls. */
+class Appending implements Processor {
+  readonly calls: { readonly execution: ProcessedExecution; readonly config: Readonly<Record<string, string>> }[] = [];
+  readonly #letter: string;
+
+  constructor(letter: string) {
+    this.#letter = letter;
+  }
+
+  process(
+    execution: ProcessedExecution,
+    config: Readonly<Record<string, string>>,
+    done: (output: Uint8Array) => void,
+  ): void {
+    this.calls.push({ execution, config });
+    done(bytes(text(execution.output) + this.#letter));
+  }
+}
+
+const silent: Processor = { process: () => undefined };
+const throwing: Processor = {
+  process: () => {
+    throw new Error('broken');
+  },
+};
+
+function startActor(processors: Record<string, Processor>): ActorHarness<ProcessorCommand> {
+  const harness = new ActorHarness<ProcessorCommand>('processor');
+  harness.start(
+    processorActor,
+    { nodeName: nodeName('leader') },
+    { processors: () => new Map(Object.entries(processors)), flush: () => {} },
+  );
+  expect(harness.isReady).toBe(true);
+  return harness;
+}
+
+const answers = (harness: ActorHarness<ProcessorCommand>): [ExecutionId, string][] =>
+  harness.messages<ProcessorEvent>('dispatcher').map(({ id, output }) => [id, text(output)]);
+
+describe('the output of a run', () => {
+  it('the output is passed to the processors in the order of their names, and each one gets the result of the previous one', () => {
+    const harness = startActor({ a: new Appending('A'), b: new Appending('B'), Z: new Appending('Z') });
+    harness.deliver(command(1, { b: {}, a: {}, Z: {} }));
+    expect(answers(harness)).toEqual([[idOf(1), 'hi\nZAB']]);
+  });
+
+  it('processors get the output with their config from the job, and the name of this node', () => {
+    const log = new Appending('');
+    startActor({ log }).deliver(command(1, { log: { forward: 'true', reporting_node: 'forged' } }));
+    expect(log.calls).toEqual([
+      {
+        execution: {
+          executionId: idOf(1),
+          jobName: 'job1',
+          success: true,
+          output: bytes('hi\n'),
+          nodeName: 'n0',
+          group: 7n,
+          attempt: 1,
+          scheduledAtMs: 1,
+          startedAtNs: 2_000_000n,
+          finishedAtNs: 3_000_000n,
+        },
+        config: { forward: 'true', reporting_node: 'leader' },
+      },
+    ]);
+  });
+
+  it('processors that log the output get all of it, and processors that send it get only the end', () => {
+    const [log, email] = [new Appending(''), new Appending('')];
+    email.process = (execution, config, done) => {
+      email.calls.push({ execution, config });
+      done(execution.output);
+    };
+    const harness = startActor({ email, log });
+    harness.deliver(command(1, { email: {}, log: {} }, 'x'.repeat(2_000_000)));
+    expect([email, log].map(({ calls }) => calls[0]?.execution.output.length)).toEqual([limits.outputBytes, 2_000_000]);
+  });
+
+  it('the output is returned unchanged if there are no processors', () => {
+    const harness = startActor({});
+    harness.deliver(command(1, {}));
+    expect(answers(harness)).toEqual([[idOf(1), 'hi\n']]);
+  });
+});
+
+describe('a processor leaves the output unchanged', () => {
+  it('an unknown processor leaves the output unchanged', () => {
+    const harness = startActor({ b: new Appending('B') });
+    harness.deliver(command(1, { a: {}, b: {}, c: {} }));
+    expect(answers(harness)).toEqual([[idOf(1), 'hi\nB']]);
+    expect(harness.lines.map(({ fields }) => fields.processor)).toEqual(['a', 'c']);
+  });
+
+  it('a processor that throws leaves the output unchanged', () => {
+    const harness = startActor({ a: throwing, b: new Appending('B') });
+    harness.deliver(command(1, { a: {}, b: {} }));
+    expect(answers(harness)).toEqual([[idOf(1), 'hi\nB']]);
+  });
+
+  it('a processor that responds late, repeatedly or not at all leaves the output unchanged', () => {
+    let answer: (output: Uint8Array) => void = () => undefined;
+    const late: Processor = {
+      process: (_execution, _config, done) => {
+        answer = done;
+      },
+    };
+    const harness = startActor({ a: late, b: new Appending('B'), c: silent });
+    harness.deliver(command(1, { a: {}, b: {}, c: {} }));
+    expect(answers(harness)).toEqual([]);
+    harness.advance(limits.processorMs);
+    answer(bytes('too late'));
+    expect(answers(harness)).toEqual([]);
+    harness.advance(limits.processorMs);
+    answer(bytes('too late'));
+    expect(answers(harness)).toEqual([[idOf(1), 'hi\nB']]);
+  });
+});
+
+describe('many simultaneous outputs', () => {
+  it('many outputs are processed with limited concurrency, and each is returned exactly once', () => {
+    const pending: (() => void)[] = [];
+    const slow: Processor = {
+      process: (execution, _config, done) => {
+        pending.push(() => done(execution.output));
+      },
+    };
+    const harness = startActor({ slow });
+    const count = limits.maxOutputsInProcessing * 2 + 3;
+    for (let number = 0; number < count; number += 1) harness.deliver(command(number, { slow: {} }));
+    expect(pending).toHaveLength(limits.maxOutputsInProcessing);
+    for (let next = pending.shift(); next !== undefined; next = pending.shift()) next();
+    expect(answers(harness).map(([id]) => id)).toEqual(Array.from({ length: count }, (_, number) => idOf(number)));
+  });
+
+  it('outputs are stored without being processed if the queue is full', () => {
+    const harness = startActor({ silent, a: new Appending('A') });
+    const room = limits.maxOutputsInProcessing + limits.maxPendingOutputs;
+    for (let number = 0; number < room; number += 1) harness.deliver(command(number, { silent: {} }));
+    harness.deliver(command(room, { a: {} }));
+    expect(answers(harness)).toEqual([[idOf(room), 'hi\n']]);
+    expect(harness.counters.get('outputs_unprocessed')).toBe(1);
+  });
+
+  it('all waiting outputs are processed before the node stops', async () => {
+    const pending: (() => void)[] = [];
+    const slow: Processor = {
+      process: (execution, _config, done) => {
+        pending.push(() => done(execution.output));
+      },
+    };
+    const harness = startActor({ slow });
+    harness.deliver(command(1, { slow: {} }));
+    const stopped = harness.stop();
+    expect(answers(harness)).toEqual([]);
+    pending[0]?.();
+    await stopped;
+    expect(answers(harness)).toHaveLength(1);
+  });
+});
+
+describe('output processing recorded from Dkron', () => {
+  interface Line {
+    readonly case: number;
+    readonly step: number;
+    readonly body?: string;
+    readonly response?: string;
+  }
+  const lines = readFileSync(new URL('../../../fixtures/dkron-golden/processor.jsonl', import.meta.url), 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Line);
+  const cases = [...new Set(lines.map((line) => line.case))].map((number) => {
+    const steps = lines.filter((line) => line.case === number);
+    const job = JSON.parse(steps.find(({ step }) => step === 0)?.body ?? '') as {
+      readonly name: string;
+      readonly processors: ProcessorCommand['processors'];
+    };
+    const [recorded] = JSON.parse(steps.find(({ step }) => step === 3)?.response ?? '') as {
+      readonly id: string;
+      readonly output: string;
+    }[];
+    return { name: job.name, processors: job.processors, recorded };
+  });
+  let folder: string;
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), 'carillon-processor-'));
+  });
+  afterEach(() => rmSync(folder, { recursive: true }));
+
+  it.each(cases)('$name', async ({ processors, recorded }) => {
+    const printed: string[] = [];
+    const write = (block: Uint8Array): void => {
+      printed.push(text(block));
+    };
+    const harness = new ActorHarness<ProcessorCommand>('processor');
+    harness.start(
+      processorActor,
+      { nodeName: nodeName('n0') },
+      {
+        processors: (log) => createProcessors({ ...sendingOptions(log), stdout: write, stderr: write }),
+        flush: () => {},
+      },
+    );
+    const recordedFolder = '/tmp/golden-files';
+    const here = JSON.parse(JSON.stringify(processors).replaceAll(recordedFolder, folder)) as typeof processors;
+    harness.deliver(command(1, here));
+    await harness.until(() => answers(harness).length === 1);
+    const expected = (recorded?.output ?? '').replace(recordedFolder, folder).replace(recorded?.id ?? '', idOf(1));
+    expect(answers(harness)).toEqual([[idOf(1), expected]]);
+    expect(printed).toHaveLength('log' in processors ? 1 : 0);
+    expect(existsSync(join(folder, `${idOf(1)}.log`))).toBe('files' in processors);
+  });
+});

@@ -1,0 +1,111 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.ts';
+import { definition } from '../../../../actors/scheduler/actor.ts';
+import type { SchedulerCommand } from '../../../../actors/scheduler/protocol.ts';
+import { limits } from '../../../../src/common/limits.ts';
+import { instantOfMs, jobName, logIndex, nodeName, term, wallMs } from '../../../../src/common/units.ts';
+import { cronExtensions } from '../../../../src/schedule/cron-extensions.ts';
+import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { testZones } from '../../../support/state/schedules.ts';
+import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
+
+type Due = Extract<DispatcherCommand, { type: 'due' }>;
+
+/** The scheduler with a real state machine. `test/interaction/scheduler` describes its rules. */
+class Scheduler {
+  readonly actor = new ActorHarness<SchedulerCommand>('scheduler');
+  readonly state = new StateHarness();
+
+  constructor(hasRules = true) {
+    if (hasRules) this.state.adoptRules();
+    const store = { open: () => this.state.store };
+    this.actor.start(definition, {}, { store, zones: testZones, localZone: 'UTC', extensions: cronExtensions });
+    this.actor.peerStarted('state');
+    this.actor.peerStarted('log');
+  }
+
+  lead(): void {
+    this.actor.deliver({ type: 'following', appliedIndex: this.state.reader.appliedIndex() });
+    this.actor.deliver({ type: 'dueWanted', term: term(1), isHeld: false });
+    const place = { readableFrom: logIndex(1), barrier: logIndex(0) };
+    this.actor.deliver({ type: 'leadership', term: term(1), leader: nodeName('n0'), isLeader: true, ...place });
+  }
+
+  takeDue(): string[] {
+    return this.actor
+      .takeMessages<Due>()
+      .filter(({ type }) => type === 'due')
+      .flatMap(({ launches }) =>
+        launches.map(({ name, scheduledAtMs }) => `${name}+${(scheduledAtMs - this.state.nowMs) / 1000}`),
+      );
+  }
+}
+
+let scheduler: Scheduler;
+beforeEach(() => {
+  scheduler = new Scheduler();
+});
+
+describe('the scheduler', () => {
+  it('subscribes to other actors each time they start', () => {
+    expect(scheduler.actor.messages('state')).toMatchObject([{ type: 'watchState' }]);
+    expect(scheduler.actor.messages('log')).toMatchObject([{ type: 'watchLeadership' }]);
+    scheduler.actor.peerStarted('state');
+    expect(scheduler.actor.messages('state')).toHaveLength(2);
+    expect(scheduler.actor.isReady).toBe(true);
+  });
+
+  it.each([true, false])(
+    'sends the intervals between missed due times only if all servers support it: %s',
+    (hasRules) => {
+      scheduler = new Scheduler(hasRules);
+      const catchup = { policy: 'skip', window: '60s', cap: 1 } as const;
+      scheduler.state.setJob('missed', { schedule: '0,5,20 * * * * *', catchup });
+      scheduler.actor.advance(75_000);
+      scheduler.lead();
+      const missed = scheduler.actor
+        .takeMessages<Due>()
+        .flatMap((message) => (message.type === 'due' ? message.missed : []));
+      expect(missed).toMatchObject([{ name: 'missed', count: 3 }]);
+      expect(missed[0]?.gapsMs).toEqual(hasRules ? [5_000, 15_000] : undefined);
+    },
+  );
+
+  describe('with more jobs than it reads in one turn', () => {
+    const count = limits.jobsPerSchedulerTurn + 50;
+    beforeEach(() => {
+      for (let index = 0; index < count; index += 1) scheduler.state.setJob(`job-${index}`, { schedule: '@every 1h' });
+      scheduler.state.setJob('overdue', { schedule: '@every 10s' }, instantOfMs(wallMs(T0 + 10_000)));
+      scheduler.state.nowMs = wallMs(scheduler.state.nowMs + 12_000);
+      scheduler.actor.advance(12_000);
+    });
+
+    it('sends overdue launches before it has read all jobs', () => {
+      scheduler.lead();
+      expect(scheduler.takeDue()).toEqual(['overdue+-2']);
+      expect(scheduler.actor.gauges.get('scheduler_jobs')).toBeUndefined();
+      scheduler.actor.advance(1);
+      expect(scheduler.actor.gauges.get('scheduler_jobs')).toBe(count + 1);
+    });
+
+    it('applies job changes before it has read all jobs', () => {
+      scheduler.lead();
+      scheduler.takeDue();
+      const { changes, reader } = scheduler.state;
+      const [known, after] = [changes.length, reader.appliedIndex()];
+      scheduler.state.apply({ type: 'deleteJob', name: jobName('overdue') });
+      scheduler.state.apply({ type: 'deleteJob', name: jobName('job-99') });
+      scheduler.state.setJob('job-0', { schedule: '@every 5s' });
+      scheduler.actor.deliver({
+        type: 'changed',
+        after,
+        appliedIndex: reader.appliedIndex(),
+        changes: changes.slice(known),
+      });
+      scheduler.actor.advance(1);
+      expect(scheduler.actor.gauges.get('scheduler_jobs')).toBe(count - 1);
+      scheduler.actor.advance(4_999);
+      expect(scheduler.takeDue()).toEqual(['job-0+5']);
+    });
+  });
+});

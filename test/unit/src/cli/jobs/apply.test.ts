@@ -1,0 +1,608 @@
+import { symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { plainRules } from '../../../../../src/cli/jobs/apply/command.ts';
+import { makePlan } from '../../../../../src/cli/jobs/apply/plan.ts';
+import type { Terminal } from '../../../../../src/cli/program/types.ts';
+import { jobName, nodeName } from '../../../../../src/common/units.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+import { cli, noTerminal } from '../../../../support/cli/cli.ts';
+import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
+
+let api: HttpApi;
+let folder: TemporaryFolder;
+beforeEach(async () => {
+  api = await HttpApi.start();
+  folder = new TemporaryFolder();
+});
+afterEach(() => {
+  api.close();
+  folder.remove();
+});
+
+const job = (name: string, fields: object = {}): object => ({
+  name,
+  schedule: '@every 1h',
+  executor: 'shell',
+  executor_config: { command: 'true' },
+  ...fields,
+});
+const run = (command: 'apply' | 'diff', ...args: string[]) =>
+  api.cli(['jobs', command, '-f', '.', ...args], noTerminal, folder.path);
+const writes = (): string[] => api.requests.filter((request) => !request.startsWith('GET'));
+
+describe('carillon jobs apply', () => {
+  it('creates new jobs, updates changed ones, and prints the differences', async () => {
+    api.create(job('same') as Record<string, unknown>);
+    api.create(job('old', { executor_config: { command: 'date', shell: 'true' } }) as Record<string, unknown>);
+    folder.write('a.json', [job('same'), job('old', { retries: 2 })]);
+    folder.write(
+      'deep/er/b.yaml',
+      'name: new\nschedule: "@manually"\nexecutor: shell\nexecutor_config: {command: date}\n',
+    );
+    const { exitCode, out, error } = await run('apply', '--yes');
+    expect([exitCode, error]).toEqual([0, '']);
+    expect(out).toBe(
+      [
+        '~ old',
+        '    executor_config.command: "date" → "true"',
+        '    executor_config.shell: "true" → not set',
+        '    retries: 0 → 2',
+        '+ new',
+        '1 to create, 1 to change, 0 to delete, 1 unchanged',
+        'Applied',
+        '',
+      ].join('\n'),
+    );
+    expect(writes()).toEqual(['POST /v1/jobs', 'POST /v1/jobs']);
+    expect((await run('apply', '--yes')).out).toBe('0 to create, 0 to change, 0 to delete, 3 unchanged\n');
+  });
+
+  it('finds no difference in a job that was restored without `concurrency`', async () => {
+    api.harness.state.setJob('a', { concurrency: '' });
+    await api.cli(['jobs', 'export', '.'], noTerminal, folder.path);
+    expect((await run('diff')).out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
+  });
+
+  it('lists the changed lines of a script', async () => {
+    const script = (command: string): object => job('sync', { executor_config: { shell: 'true', command } });
+    api.create(script('cd /srv\n./import\n./verify') as Record<string, unknown>);
+    folder.write('a.json', [script('cd /srv\n./verify')]);
+    const lines = ['~ sync', '    executor_config.command:', '        cd /srv', '      - ./import', '        ./verify'];
+    expect((await run('diff')).out).toContain(`${lines.join('\n')}\n`);
+  });
+
+  it('never prints secrets, and keeps a secret that is masked in the file', async () => {
+    const nats = (password: string): object =>
+      job('a', { executor: 'nats', executor_config: { url: 'nats://u:pw@h', subject: 's', password } });
+    api.create(nats('one') as Record<string, unknown>);
+    const shown = await api.cli(['jobs', 'get', 'a']);
+    expect([shown.out.includes('one'), shown.out.includes('***')]).toEqual([false, true]);
+    expect((await api.cli(['jobs', 'get', 'a', '--secrets'])).out).toContain('password: one');
+    folder.write('a.yaml', shown.out);
+    expect((await run('diff')).out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
+    folder.write('a.yaml', shown.out.replace('password: "***"', 'password: two'));
+    expect((await run('apply', '--yes')).out).toContain('    executor_config.password: "***" → "***"\n');
+    expect((await api.cli(['jobs', 'list', '--json', '--secrets'])).out).toContain('"password":"two"');
+  });
+
+  it('prints a note that lists jobs with an unknown executor or processor', async () => {
+    folder.write('a.json', [job('a', { executor: 'docker' }), job('b', { processors: { pigeon: {} } }), job('c')]);
+    for (const command of [run('diff'), run('apply', '--yes')]) {
+      expect(await command).toMatchObject({
+        exitCode: 0,
+        error:
+          'Note: Carillon has no built-in executor docker. These jobs fail on nodes without a plugin for it: a\n' +
+          'Note: Carillon has no processor pigeon. These jobs run without it: b\n',
+      });
+    }
+  });
+
+  it('shows each changed setting under the key that job files use, such as retry.interval', async () => {
+    api.create(
+      job('a', { retry: { interval: '5s', max_interval: '1m' }, retention: { count: 5 } }) as Record<string, unknown>,
+    );
+    folder.write(
+      'a.yaml',
+      [
+        'name: a',
+        'schedule: "@every 1h"',
+        'executor: shell',
+        'executor_config: {command: "true"}',
+        'retry: {interval: 10s, backoff: 2}',
+        'retention: {count: 5, age: 72h}',
+        'catchup: {policy: once}',
+      ].join('\n'),
+    );
+    expect((await run('diff')).out.split('\n').filter((line) => line.startsWith('    '))).toEqual([
+      '    catchup.cap: not set → 100',
+      '    catchup.policy: not set → "once"',
+      '    catchup.window: not set → "60s"',
+      '    retention.age: not set → "72h"',
+      '    retry.backoff: 1 → 2',
+      '    retry.interval: "5s" → "10s"',
+      '    retry.max_interval: "1m" → "1h"',
+    ]);
+  });
+
+  it('shows how many runs per day a changed job will have, and warns if there are at least 10 times as many as before, even for jobs from standard input', async () => {
+    api.create(job('report', { schedule: '0 0 6 * * *' }) as Record<string, unknown>);
+    const changed = JSON.stringify(job('report', { schedule: '* * 6 * * *' }));
+    folder.write('a.json', changed);
+    const effects = '    schedule: "0 0 6 * * *" → "* * 6 * * *"\n    1 → 3,600 runs a day\n';
+    expect(await run('diff')).toMatchObject({ exitCode: 0, out: expect.stringContaining(effects) });
+    expect(await api.cli(['jobs', 'apply', '-f', '-'], noTerminal, folder.path, changed)).toMatchObject({
+      exitCode: 0,
+      out: expect.stringContaining('Applied'),
+      error: expect.stringContaining('Warning: 1 job will run at least 10 times as often as before: report\n'),
+    });
+    expect(api.harness.state.job('report' as never).schedule).toBe('* * 6 * * *');
+  });
+
+  it('reads single jobs, lists, YAML documents, {jobs: …} and symlinks, and ignores other files', async () => {
+    folder.write('one.yml', 'name: one\nschedule: "@manually"\n');
+    folder.write(
+      'more.yaml',
+      '- {name: two, schedule: "@manually"}\n---\n---\njobs:\n  - {name: three, schedule: "@manually"}\n',
+    );
+    folder.write('dump.json', { jobs: [{ ...job('four'), id: 'x', success_count: 7, status: 'failed' }] });
+    folder.write('.git/five.yaml', 'name: five');
+    folder.write('README.md', '# six');
+    folder.write('target.txt', 'name: seven\nschedule: "@manually"\n');
+    symlinkSync(path.join(folder.path, 'target.txt'), path.join(folder.path, 'link.yaml'));
+    symlinkSync(folder.path, path.join(folder.path, 'loop'));
+    expect((await run('apply', '--yes')).error).not.toContain('Error');
+    expect(api.names()).toEqual(['four', 'one', 'seven', 'three', 'two']);
+    expect(api.harness.state.job('four' as never).successCount).toBe(0);
+    const one = await api.cli(['jobs', 'diff', '-f', 'one.yml'], noTerminal, folder.path);
+    expect(one.out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
+  });
+
+  it('converts YAML numbers and booleans to strings in fields that require strings', async () => {
+    folder.write(
+      'a.yaml',
+      [
+        'shared: &shell {shell: true, cwd: /}',
+        'ours: &ours {owner: 007}',
+        'jobs:',
+        '- Name: a',
+        '  <<: [*ours]',
+        '  displayname: 2024',
+        '  schedule: "@manually"',
+        '  retries: 3',
+        '  disabled: false',
+        '  executor: shell',
+        '  executor_config:',
+        '    <<: *shell',
+        '    command: 0x10',
+        '    timeout: 0',
+        '  processors: {log: {forward: false}}',
+        '  tags: {count: 010}',
+        '  metadata: {}',
+        '  params: [{name: version, default: 1.10, choices: [1.9, 1.10], required: true}]',
+      ].join('\n'),
+    );
+    expect((await run('apply', '--yes')).error).not.toContain('Error');
+    const { out } = await api.cli(['jobs', 'get', 'a', '--json']);
+    expect(JSON.parse(out)).toMatchObject({
+      displayname: '2024',
+      owner: '007',
+      retries: 3,
+      executor_config: { cwd: '/', command: '0x10', shell: 'true', timeout: '0' },
+      processors: { log: { forward: 'false' } },
+      tags: { count: '010' },
+      metadata: null,
+      params: [{ name: 'version', default: '1.10', choices: ['1.9', '1.10'], required: true }],
+    });
+    expect((await run('diff')).out).toContain('1 unchanged');
+    folder.write('a.yaml', 'name: b\nexecutor: shell\nafter: {jobs: [a], within: 3600}\n');
+    expect((await run('diff')).error).toContain(
+      'after.within must be a duration such as 90s or 1h30m, from 1s to 720h',
+    );
+  });
+
+  it("warns about secrets that don't exist and pools without a size", async () => {
+    const uses = { env_secrets: { PW: 'prod-db' }, pool: 'disks' };
+    folder.write('a.json', [job('a', uses)]);
+    expect((await run('apply', '--yes')).error).toBe(
+      [
+        'Warning: job a: the pool disks has no size, so it limits nothing. To set a size: carillon pools set disks 5',
+        'Warning: job a: the secret prod-db does not exist, so every run will fail. To create it: carillon secrets set prod-db',
+        '',
+      ].join('\n'),
+    );
+    await api.cli(['pools', 'set', 'disks', '5']);
+    await api.cli(['secrets', 'set', 'prod-db'], undefined, undefined, 'correct horse');
+    expect((await run('diff')).error).toBe('');
+  });
+
+  it('warns about jobs that run on all nodes, and about email without a mail server', async () => {
+    api.harness.members = ['n1', 'n2'].map((name) => ({
+      ...{ name: nodeName(name), address: '10.0.0.1', port: 8946, status: 'alive' as const },
+      tags: { region: 'global' },
+    }));
+    api.harness.hasMailServer = false;
+    folder.write('a.json', [job('a', { notify: { on: ['output'], to: ['mail:ann@b.c'] } })]);
+    expect((await run('apply', '--dry-run')).error).toBe(
+      [
+        'Warning: job a: the job has no tags, so it runs on all 2 nodes. To run it on one of them, add the tag region=global:1',
+        'Warning: job a: ann@b.c will receive no email, because the servers have no mail server: set mail-host on each server',
+        '',
+      ].join('\n'),
+    );
+    await api.cli(['members', '--untagged-jobs', 'one']);
+    api.harness.hasMailServer = true;
+    expect((await run('apply', '--dry-run')).error).toBe('');
+  });
+
+  it('writes parents before children, and can turn parents into children without creating a cycle', async () => {
+    folder.write('a.json', [job('c', { parent_job: 'b' }), job('b', { parent_job: 'a' }), job('a')]);
+    expect((await run('apply', '--yes')).error).toBe('');
+    folder.write('a.json', [job('a', { parent_job: 'b' }), job('b', { parent_job: 'c' }), job('c')]);
+    expect((await run('apply', '--yes')).error).toBe('');
+    expect((await run('diff')).out).toContain('3 unchanged');
+    folder.write('b.json', [
+      job('0', { after: { jobs: ['1', 'a'] } }),
+      job('1', { after: { jobs: ['c', 'b'], when: 'any' } }),
+    ]);
+    expect((await run('apply', '--yes')).error).toBe('');
+    expect((await run('diff')).out).toContain('5 unchanged');
+    folder.write('a.json', [job('a', { after: { jobs: ['c', '0'] } }), job('b', { parent_job: 'c' }), job('c')]);
+    expect((await run('diff')).error).toContain('job "a": its parents form a cycle: a → 0 → a\n');
+  });
+
+  it('only prints the differences with --dry-run, like `carillon jobs diff`', async () => {
+    folder.write('a.json', job('a'));
+    const shown = '+ a\n1 to create, 0 to change, 0 to delete, 0 unchanged\n';
+    expect((await run('diff')).out).toBe(shown);
+    expect((await run('apply', '--dry-run')).out).toBe(shown);
+    expect(JSON.parse((await run('diff', '--json')).out)).toEqual({
+      applied: false,
+      created: ['a'],
+      changed: [],
+      pruned: [],
+      unchanged: 0,
+      refused: [],
+    });
+    expect(writes()).toEqual([]);
+  });
+
+  it('prints each change as JSON with --json', async () => {
+    api.create(job('a') as Record<string, unknown>);
+    folder.write('a.json', job('a', { owner: 'me' }));
+    expect(JSON.parse((await run('apply', '--json', '--yes')).out)).toMatchObject({
+      applied: true,
+      changed: [{ name: 'a', changes: [{ key: 'owner', before: null, after: '"me"' }] }],
+    });
+  });
+});
+
+describe('carillon jobs apply --prune', () => {
+  beforeEach(() => {
+    api.create(job('p', { metadata: { team: 'a' } }) as Record<string, unknown>);
+    api.create(job('q', { parent_job: 'p', metadata: { team: 'a' } }) as Record<string, unknown>);
+    api.create(job('r', { parent_job: 'q', metadata: { team: 'a', zone: 'x' } }) as Record<string, unknown>);
+    api.create(job('other', { metadata: { team: 'b' } }) as Record<string, unknown>);
+    folder.write('a.json', job('kept', { metadata: { team: 'a' } }));
+  });
+
+  it('--prune deletes jobs that are not in any file, children before parents', async () => {
+    const { out } = await run('apply', '--yes', '--prune');
+    expect(out).toMatch(/^(- r\n- q\n- other\n- p|- r\n- q\n- p\n- other)\n\+ kept\n/);
+    expect(out).toContain('1 to create, 0 to change, 4 to delete, 0 unchanged\nApplied\n');
+    expect(api.names()).toEqual(['kept']);
+  });
+
+  it('--prune with --selector only deletes jobs that have all of the given metadata', async () => {
+    expect((await run('apply', '--yes', '--prune', '--selector', 'team=a', '--selector', 'zone=x')).error).toMatch(
+      /^Note: 1 jobs in the files don't match/,
+    );
+    expect(api.names()).toEqual(['kept', 'other', 'p', 'q']);
+    expect((await run('apply', '--yes', '--prune', '--selector', 'team=a')).error).toBe('');
+    expect(api.names()).toEqual(['kept', 'other']);
+  });
+
+  it('--prune refuses to delete a job if it is the parent of a job in the files', async () => {
+    const { exitCode, error } = await run('apply', '--yes', '--prune', '--selector', 'zone=y');
+    expect([exitCode, error]).toEqual([0, expect.stringContaining('Note')]);
+    folder.write('b.json', job('r', { parent_job: 'q' }));
+    const refused = await run('apply', '--yes', '--prune');
+    expect([refused.exitCode, refused.error]).toEqual([
+      3,
+      'Error: b.json: job "r": its parent "q" would be deleted by --prune: keep the parent in the files, or give the job another parent\n',
+    ]);
+    expect(api.names()).toHaveLength(5);
+  });
+
+  it('--prune deletes nothing if the folder contains no jobs', async () => {
+    folder.delete('a.json');
+    const { exitCode, error } = await run('apply', '--yes', '--prune');
+    expect([exitCode, error]).toEqual([1, expect.stringMatching(/^Error: \. contains no jobs/)]);
+    expect(api.names()).toHaveLength(4);
+  });
+
+  it('refuses --selector without --prune', async () => {
+    expect((await run('apply', '--yes', '--selector', 'a=b')).error).toMatch(/^Error: --selector /);
+  });
+});
+
+describe('carillon jobs apply with an invalid file', () => {
+  it.each([
+    ['a.yaml', 'name: [', /^Error: a\.yaml: line 1: /],
+    ['a.yaml', 'name: a\nname: b\n', /^Error: a\.yaml: line 2: Map keys must be unique/],
+    ['a.json', '{\n"name": x}', /^Error: a\.json: line 2: invalid character 'x' .*double quotes/],
+    ['a.json', '[1]', /^Error: a\.json: entry 1 is not a job/],
+    ['a.yaml', 'just text', /^Error: a\.yaml: entry 1 is not a job/],
+    ['a.yaml', 'name: a\nretrys: 2', /^Error: a\.yaml: job "a": unknown key "retrys": did you mean retry\?/],
+    ['a.yaml', 'schedule: "@manually"', /^Error: a\.yaml: a job is missing its name/],
+    [
+      'a.yaml',
+      '- {name: a, schedule: "@manually"}\n- {name: a, schedule: "@manually"}',
+      /^Error: a\.yaml: job "a" is defined twice/,
+    ],
+  ])('reports the error and changes nothing: %s %j', async (name, text, message) => {
+    folder.write(name, text);
+    const { exitCode, error } = await run('apply', '--yes');
+    expect(error).toMatch(message);
+    expect(exitCode).toBe(1);
+    expect(writes()).toEqual([]);
+  });
+
+  it.each([
+    [job('A'), "name contains illegal character 'A'"],
+    [job('a', { schedule: 'now and then' }), "can't parse job schedule: "],
+    [job('a', { retries: 'two' }), 'retries must be a whole number such as 2, but is "two"'],
+    [job('a', { parent_job: 'ghost' }), 'its parent "ghost" exists neither in the files nor on the server'],
+  ])('rejects the file %j before any change is sent', async (wrong, message) => {
+    folder.write('a.json', [wrong, job('fine')]);
+    const { exitCode, error } = await run('apply', '--yes');
+    expect(error).toContain(message);
+    expect(exitCode).toBe(3);
+    expect(api.names()).toEqual([]);
+  });
+
+  it('rejects a schedule of AWS EventBridge unless the job already has it', async () => {
+    const schedule = '0 9 ? * 2-6 *';
+    folder.write('a.json', job('a', { schedule }));
+    const { exitCode, error } = await run('apply', '--yes');
+    expect([exitCode, error]).toEqual([3, expect.stringContaining('did you mean "0 0 9 * * MON-FRI"?')]);
+    api.create(job('a', { schedule }) as Record<string, unknown>);
+    folder.write('a.json', job('a', { schedule, retries: 1 }));
+    expect((await run('apply', '--yes')).exitCode).toBe(0);
+  });
+
+  it('accepts values with an unusual type but only one possible meaning', async () => {
+    const report = {
+      after: 'a',
+      schedule: '',
+      notify: { on: 'failure', to: 'mail:a@b.c' },
+      params: ['day'],
+      executor: 'shell',
+      executor_config: { shell: true, command: 'true' },
+    };
+    folder.write('a.json', [job('a', { schedule: '@every 1d' }), job('b', report)]);
+    expect((await run('apply', '--yes')).error).not.toContain('Error');
+    const [parent, child] = ['a', 'b'].map((name) => api.harness.state.job(jobName(name)));
+    expect(parent?.schedule).toBe('@every 24h');
+    expect(child).toMatchObject({ parentJob: 'a', notify: { on: ['failure'] }, params: [{ name: 'day' }] });
+    expect((await run('diff')).out).toContain('2 unchanged');
+  });
+
+  it('reports cycles of parents, and jobs that are defined in two files', async () => {
+    folder.write('a.json', [job('a', { parent_job: 'b' }), job('b', { parent_job: 'a' })]);
+    expect((await run('diff')).error).toMatch(/job "a": its parents form a cycle: a → b → a\n.*job "b": its parents/);
+    folder.write('a.json', job('a'));
+    folder.write('b.json', job('a'));
+    expect((await run('diff')).error).toMatch(/^Error: b\.json: job "a" is defined also in a\.json\n/);
+  });
+
+  it('prints the first 20 problems, and how many more there are', async () => {
+    folder.write(
+      'a.json',
+      Array.from({ length: 30 }, (_, index) => job(`A${index}`)),
+    );
+    const { error } = await run('apply', '--yes');
+    expect(error.match(/^Error: /gm)).toHaveLength(21);
+    expect(error).toContain('and 10 more; nothing was changed');
+  });
+
+  it("reports a path that doesn't exist", async () => {
+    const { exitCode, error } = await cli(['jobs', 'apply', '-f', '/nowhere', '--yes']);
+    expect([exitCode, error]).toEqual([1, expect.stringMatching(/^Error: --file: \/nowhere can't be read/)]);
+    expect((await cli(['jobs', 'apply', '--yes'])).error).toMatch(/^Error: give the file or folder with the jobs/);
+  });
+});
+
+describe('the confirmation prompt of carillon jobs apply', () => {
+  const asked: string[] = [];
+  const answering = (answer: string): Terminal => ({
+    ...noTerminal,
+    isOutputTty: true,
+    isErrorTty: true,
+    ask: async (question) => {
+      asked.push(question);
+      return answer;
+    },
+  });
+  const apply = (terminal: Terminal, ...args: string[]) =>
+    api.cli(['jobs', 'apply', '-f', '.', ...args], terminal, folder.path);
+  beforeEach(() => {
+    asked.splice(0);
+    folder.write('a.json', job('a'));
+  });
+
+  it('changes are only applied if the user answers yes', async () => {
+    expect((await apply(answering(''))).exitCode).toBe(0);
+    expect(api.names()).toEqual([]);
+    const { error } = await apply(answering('yes'));
+    expect(api.names()).toEqual(['a']);
+    expect(error).toMatch(/^\rApplying \[\.{30}\] 0% 0\/1\rApplying \[#{30}\] 100% 1\/1\r\S+K$/);
+    expect(asked).toEqual(['Apply these changes? [y/N] ', 'Apply these changes? [y/N] ']);
+  });
+
+  it('the list of changes before the confirmation starts with deletions, and is shortened if it is long', async () => {
+    folder.write(
+      'a.json',
+      Array.from({ length: 100 }, (_, index) => job(`a-${index}`)),
+    );
+    api.create(job('extra') as Record<string, unknown>);
+    const { out } = await apply(answering('n'), '--prune');
+    expect(out.split('\n')[0]).toContain('- extra');
+    expect(out).toContain('… and 41 more lines; --dry-run shows all');
+    expect((await apply(answering('n'), '--dry-run')).out.split('\n')).toHaveLength(102);
+  });
+
+  it('no confirmation is requested with --yes, or if there are no changes', async () => {
+    await apply(answering('no'), '--yes');
+    await apply(answering('no'));
+    expect([api.names(), asked]).toEqual([['a'], []]);
+  });
+
+  it('without --yes, the command fails if there is no terminal for the confirmation, before any request is sent', async () => {
+    const { exitCode, error } = await apply(noTerminal);
+    expect([exitCode, error]).toEqual([
+      1,
+      expect.stringMatching(/^Error: can't ask for confirmation without a terminal: use --yes/),
+    ]);
+    expect(api.requests).toEqual([]);
+  });
+});
+
+describe('carillon jobs apply after a failed request', () => {
+  const many = Array.from({ length: 60 }, (_, index) => job(`job-${String(index).padStart(2, '0')}`));
+
+  it('reports how many changes were made before the connection was lost, and makes the remaining changes when the command is repeated', async () => {
+    folder.write('a.json', many);
+    api.create(job('extra') as Record<string, unknown>);
+    let left = 30;
+    api.intercept = ({ request }) => {
+      if (request.method === 'POST') left -= 1;
+      return left < 0;
+    };
+    const { exitCode, error } = await run('apply', '--yes', '--prune');
+    expect(exitCode).toBe(4);
+    expect(error).toMatch(
+      /^Error: can't connect to .*; \d+ of 61 changes were made. Repeat the command to make the rest\n/,
+    );
+    expect(api.names().length).toBeLessThan(61);
+
+    await api.reopen();
+    expect((await run('apply', '--yes', '--prune')).exitCode).toBe(0);
+    expect(api.names()).toEqual(many.map((entry) => (entry as { name: string }).name));
+    expect((await run('diff', '--prune')).out).toBe('0 to create, 0 to change, 0 to delete, 60 unchanged\n');
+  });
+
+  it('stops if the server rejects all changes', async () => {
+    folder.write('a.json', many);
+    api.harness.services.pause.isPaused = true;
+    const { exitCode, error } = await run('apply', '--yes');
+    expect(exitCode).toBe(3);
+    expect(error).toBe(
+      'Error: New job submissions are currently paused; 0 of 60 changes were made. Repeat the command to make the rest\n',
+    );
+    expect(writes().length).toBeLessThan(60);
+  });
+
+  it('continues after a rejected job, but skips its children and deletes nothing', async () => {
+    folder.write('a.json', [job('bad'), job('child', { parent_job: 'bad' }), job('good')]);
+    api.create(job('extra') as Record<string, unknown>);
+    const served = api.harness.api.handle.bind(api.harness.api);
+    api.harness.api.handle = (exchange) => {
+      const isBad = Buffer.from(exchange.request.body).toString().includes('"name":"bad"');
+      if (isBad)
+        exchange.answer({ status: 400, headers: [['Carillon-Error', 'job_invalid; no.']], body: 'Not this one.' });
+      else served(exchange);
+    };
+    const { exitCode, out, error } = await run('apply', '--yes', '--prune', '--json');
+    expect(exitCode).toBe(3);
+    expect(error.split('\n')).toEqual([
+      'Error: job bad: Not this one.',
+      'Error: job child: its parent bad was rejected',
+      'Error: no jobs were deleted, because some changes were rejected. Correct the errors above, and repeat the command',
+      '',
+    ]);
+    expect(JSON.parse(out).refused).toEqual([
+      { name: 'bad', message: 'Not this one.' },
+      { name: 'child', message: 'its parent bad was rejected' },
+    ]);
+    expect(api.names()).toEqual(['extra', 'good']);
+  });
+});
+
+describe('carillon jobs apply -f -', () => {
+  const pipe = (input: string, ...args: string[]) =>
+    api.cli(['jobs', 'apply', '-f', '-', ...args], noTerminal, folder.path, input);
+
+  it.each([
+    ['a single job', 'name: a\nschedule: "@manually"\ndisplayname: 30\n', ['a']],
+    ['a list', '- {name: a, schedule: "@manually"}\n- {name: b, schedule: "@manually"}\n', ['a', 'b']],
+    ['documents', 'name: a\nschedule: "@manually"\n---\n- {name: b, schedule: "@manually"}\n', ['a', 'b']],
+    ['JSON', JSON.stringify(job('a')), ['a']],
+    ['a JSON list', JSON.stringify([job('a'), job('b')]), ['a', 'b']],
+    [
+      'the response of GET /v1/jobs',
+      `\ufeff${JSON.stringify({ jobs: [job('a', { id: 'a', status: 'failed' })] })}`,
+      ['a'],
+    ],
+    ['YAML that starts like JSON', '{name: a, schedule: "@manually"}', ['a']],
+  ])('accepts standard input with %s', async (_, input, names) => {
+    const { exitCode, out, error } = await pipe(input, '--yes');
+    expect([exitCode, error]).toEqual([0, expect.not.stringContaining('Error')]);
+    expect(out).toContain(`${names.length} to create, 0 to change, 0 to delete, 0 unchanged\nApplied\n`);
+    expect(api.names()).toEqual(names);
+  });
+
+  it('accepts the output of `carillon jobs get`', async () => {
+    api.create(job('a', { retries: 2, metadata: { team: 'x' } }) as Record<string, unknown>);
+    for (const format of [[], ['--json']]) {
+      const { out } = await api.cli(['jobs', 'get', 'a', ...format]);
+      expect((await pipe(out, '--dry-run')).out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
+    }
+  });
+
+  it.each([
+    ['', 'standard input contains no jobs: expected jobs in YAML or JSON'],
+    ['---\n', 'standard input contains no jobs: expected jobs in YAML or JSON'],
+    ['[]', 'standard input contains no jobs: expected jobs in YAML or JSON'],
+    ['moon', 'standard input: entry 1 is not a job: expected a map of keys and values'],
+    ['name: a\nschedule: [', 'standard input: line 2: '],
+    ['{"name": "a",\n"schedule" "x"}', 'standard input: line 2: '],
+    ['name: a\nmoon: 1', 'standard input: job "a": unknown key "moon"'],
+    ['[{"name":"a"},{"name":"a"}]', 'standard input: job "a" is defined twice'],
+  ])('refuses %j on standard input', async (input, message) => {
+    api.create({ name: 'kept' });
+    const { exitCode, error } = await pipe(input, '--yes', '--prune');
+    expect([exitCode, error.split('\n')[0]]).toEqual([1, expect.stringContaining(`Error: ${message}`)]);
+    expect(api.names()).toEqual(['kept']);
+  });
+
+  it('never asks for confirmation if the jobs come from standard input, and then deletes jobs only with --yes', async () => {
+    const asking: Terminal = { ...noTerminal, isErrorTty: true, ask: async () => 'y' };
+    const { exitCode, error } = await api.cli(['jobs', 'apply', '-f', '-', '--prune'], asking, folder.path, 'name: a');
+    expect([exitCode, error]).toEqual([
+      1,
+      expect.stringMatching(/^Error: can't ask for confirmation, because standard input contains the jobs: use --yes/),
+    ]);
+    const shown = await api.cli(['jobs', 'diff', '-f', '-'], asking, folder.path, 'name: a\nschedule: "@manually"');
+    expect([shown.error, shown.out]).toEqual([
+      expect.stringMatching(/^Reading jobs from standard input; end with Ctrl-D\n/),
+      expect.stringContaining('+ a\n'),
+    ]);
+    expect(api.names()).toEqual([]);
+    const piped = await api.cli(
+      ['jobs', 'apply', '-f', '-'],
+      noTerminal,
+      folder.path,
+      'name: a\nschedule: "@manually"',
+    );
+    expect([piped.exitCode, api.names()]).toEqual([0, ['a']]);
+  });
+});
+
+it('plans changes in linear time if 100,000 jobs run after the same job', () => {
+  const children = Array.from({ length: 100_000 }, (_, at) => ({ name: `j${at}`, parent_job: 'first' }));
+  const files = { jobs: [], scopes: [], hasOtherFiles: false };
+  const stored = [{ name: 'first' }, ...children];
+  const { prunes } = makePlan({ files, stored, prune: new Map(), rules: plainRules() });
+  expect(prunes.map((names) => names.length)).toEqual([100_000, 1]);
+});

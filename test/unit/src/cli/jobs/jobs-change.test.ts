@@ -1,0 +1,71 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { settingsIn } from '../../../../../src/cli/jobs/change.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+
+let api: HttpApi;
+beforeEach(async () => {
+  api = await HttpApi.start();
+  for (const name of ['a', 'b', 'c'])
+    api.harness.state.setJob(name, { owner: 'billing', retries: name === 'c' ? 3 : 1 });
+});
+afterEach(() => api.close());
+
+const retries = () => ['a', 'b', 'c'].map((name) => api.harness.state.job(name).retries);
+
+it('carillon jobs change shows the differences, changes the jobs, and can be undone', async () => {
+  const args = ['jobs', 'change', '--owner', 'billing', '--set', 'retries=3'];
+  const differences = 'a, b\n    retries: 1 → 3\n2 to change, 1 unchanged\n';
+  expect(await api.cli([...args, '--dry-run'])).toMatchObject({ out: differences, exitCode: 0 });
+  expect(retries()).toEqual([1, 1, 3]);
+  const { out } = await api.cli([...args, '--yes']);
+  expect(out).toBe(`${differences}Changed 2 jobs\nTo undo: carillon jobs undo --bulk-change 1de66b1e\n`);
+  expect(retries()).toEqual([3, 3, 3]);
+  api.harness.uuid = '2aaaaaaa-5ac7-07e6-3630-439294d5d3a1';
+  expect((await api.cli(['jobs', 'undo', '--bulk-change', '1de66b1e'])).out).toMatch(/^Reverted 2 jobs\n/);
+  expect(retries()).toEqual([1, 1, 3]);
+});
+
+it('reports the jobs that cannot have the new settings', async () => {
+  const { out, error, exitCode } = await api.cli(['jobs', 'change', 'a', '--set', 'schedule=at noon', '--yes']);
+  expect(out).toContain("Can't change a\n    can't parse job schedule");
+  expect([error, exitCode]).toEqual(['Error: no job was changed\n', 3]);
+  const dryRun = await api.cli(['jobs', 'change', 'a', 'b', '--set', 'schedule=at noon', '--dry-run']);
+  expect([dryRun.error, dryRun.exitCode]).toEqual(["Error: 2 jobs can't have these settings\n", 3]);
+});
+
+it.each([
+  [['--set', 'retries=3'], 'give either names of jobs, or options that select jobs'],
+  [['a'], 'give at least one setting'],
+  [['a', '--set', 'retries=3'], "can't ask for confirmation without a terminal"],
+  [['a', '--yes', '--set', 'retrys=3'], 'unknown setting "retrys"'],
+  [['a', '--yes', '--set', 'retry.delay=3s'], 'retry has no setting "delay"'],
+  [['a', '--yes', '--set', 'retries=many'], 'retries'],
+  [['a', '--yes', '--set', 'tags=zone'], 'the value of tags must be JSON'],
+  [['a', '--yes', '--set', 'name=b'], "can't be changed"],
+  // The header with the message is truncated, so this is from the body.
+  [['a', '--yes', '--set', 'success_count=0'], 'pause_after_failures, priority'],
+  // The terminal must not interpret control characters.
+  [['a', '--yes', '--set', 'retries=\u001b[31m'], 'but is "\\u001b[31m"'],
+])('carillon jobs change refuses %j', async (args, message) => {
+  const { exitCode, error } = await api.cli(['jobs', 'change', ...args]);
+  expect(exitCode).not.toBe(0);
+  expect(error).toContain(message);
+  expect(retries()).toEqual([1, 1, 3]);
+});
+
+describe('settingsIn', () => {
+  it('converts values to the types of the settings', () => {
+    const set = [
+      'retries=3',
+      'owner=7',
+      'disabled=true',
+      'notify.on=failure, recovery',
+      'tags.kubernetes.io/zone=eu=1',
+    ];
+    expect(settingsIn([...set, 'tags.disk=ssd', 'processors.log.forward=true'], ['pool', 'tags.old'])).toEqual({
+      ...{ retries: 3, owner: '7', disabled: true, notify: { on: ['failure', 'recovery'] } },
+      tags: { 'kubernetes.io/zone': 'eu=1', disk: 'ssd', old: null },
+      ...{ processors: { log: { forward: 'true' } }, pool: null },
+    });
+  });
+});

@@ -1,0 +1,153 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
+import { nodeName } from '../../../../../src/common/units.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+
+let api: HttpApi;
+beforeEach(async () => {
+  api = await HttpApi.start();
+});
+afterEach(() => api.close());
+
+const memberOf = (name: string, address: string, status: ClusterMember['status'], tags: object): ClusterMember => ({
+  ...{ name: nodeName(name), address, port: 8946, status },
+  tags: { role: 'dkron', version: '1', dc: 'dc1', region: 'global', port: '6868', ...tags },
+});
+
+it('carillon members lists nodes with their role and the tags that distinguish them', async () => {
+  api.harness.leader = nodeName('n1');
+  api.harness.members = [
+    memberOf('n1', '10.0.0.1', 'alive', { server: 'true', expect: '3' }),
+    memberOf('n2', 'fd00::2', 'failed', { server: 'true', secrets_keys: '1a2b' }),
+    memberOf('worker', '10.0.0.3', 'alive', { rack: '7' }),
+  ];
+  const { exitCode, out } = await api.cli(['members']);
+  expect(exitCode).toBe(0);
+  expect(out).toBe(
+    [
+      'NAME    ADDRESS         STATUS  ROLE    TAGS',
+      'n1      10.0.0.1:8946   alive   leader  dc=dc1 region=global',
+      'n2      [fd00::2]:8946  failed  server  dc=dc1 region=global',
+      'worker  10.0.0.3:8946   alive   agent   dc=dc1 rack=7 region=global',
+      '',
+      'Jobs without tags run on all nodes',
+      'Schedules without a time zone use UTC',
+      '',
+    ].join('\n'),
+  );
+  const json = await api.cli(['members', '--json']);
+  expect(JSON.parse(json.out)).toMatchObject([{ Name: 'n1' }, { Status: 4 }, { Tags: { rack: '7' } }]);
+});
+
+it('settings that differ between the servers are shown by carillon members and carillon problems list', async () => {
+  expect(await api.cli(['problems', 'list'])).toMatchObject({ out: '', error: 'No problems\n' });
+  api.harness.members = [
+    memberOf('s1', '10.0.0.1', 'alive', { server: 'true', carillon_settings: 'mail-host:1a' }),
+    memberOf('s2', '10.0.0.2', 'alive', { server: 'true', carillon_settings: '' }),
+  ];
+  const difference = 'mail-host and the other mail-… settings: set on s1, but not on s2\n';
+  const members = await api.cli(['members']);
+  expect(members.out).toContain(difference);
+  expect(members.out).not.toContain('carillon_settings');
+  const problems = await api.cli(['problems', 'list']);
+  expect([problems.out, problems.error]).toEqual([expect.stringContaining(difference), '']);
+});
+
+it('carillon members lists nodes even if there is no leader', async () => {
+  api.harness.members = [memberOf('n1', '10.0.0.1', 'alive', { server: 'true' })];
+  api.harness.leader = null;
+  const { out } = await api.cli(['members']);
+  expect(out).toContain('n1    10.0.0.1:8946  alive   server');
+});
+
+it('carillon members --untagged-jobs changes where jobs without tags run', async () => {
+  const { exitCode, out } = await api.cli(['members', '--untagged-jobs', 'one']);
+  expect(exitCode).toBe(0);
+  expect(out).toContain('\nJobs without tags run on one node\n');
+  expect(api.harness.state.reader.untagged()).toBe('one');
+  const refused = await api.cli(['members', '--untagged-jobs', 'some']);
+  expect(refused.error).toContain('Error: --untagged-jobs: "some" must be "all" or "one"\n');
+  expect((await api.cli(['members'])).out).toContain('on one node');
+});
+
+it('carillon members --timezone changes the default time zone', async () => {
+  const { exitCode, out } = await api.cli(['members', '--timezone', 'Asia/Tokyo', '--untagged-jobs', 'one']);
+  expect(exitCode).toBe(0);
+  expect(out).toContain('\nJobs without tags run on one node\nSchedules without a time zone use Asia/Tokyo\n');
+  expect(api.harness.state.reader.timezone()).toMatchObject({ name: 'Asia/Tokyo', isChosen: true });
+  for (const [zone, problem] of [
+    ['Asia/Kyoto', 'unknown time zone Asia/Kyoto'],
+    ['', '"" is not a known time zone'],
+    ['Local', '"Local" is not a known time zone'],
+  ] as const) {
+    const refused = await api.cli(['members', '--timezone', zone]);
+    expect(refused.exitCode).not.toBe(0);
+    expect(refused.error).toContain(`timezone: ${problem}`);
+  }
+  expect((await api.cli(['members'])).out).toContain('use Asia/Tokyo');
+});
+
+describe('carillon members --remove', () => {
+  beforeEach(() => {
+    api.harness.members = [
+      memberOf('n0', '10.0.0.1', 'alive', { server: 'true' }),
+      memberOf('n1', '10.0.0.2', 'failed', { server: 'true' }),
+      memberOf('a1', '10.0.0.3', 'failed', {}),
+      memberOf('a2', '10.0.0.4', 'left', {}),
+      memberOf('a3', '10.0.0.5', 'alive', {}),
+    ];
+    const server = { votes: true, match: 1, silentMs: null };
+    api.harness.servers = { ...api.harness.servers, servers: [{ id: 'c0ffee', name: 'n1', ...server }] };
+  });
+  const namesOf = (): readonly string[] => api.harness.members.map(({ name }) => name);
+
+  it('removes agents that are offline', async () => {
+    for (const name of ['a1', 'a2']) {
+      const { exitCode, out, error } = await api.cli(['members', '--remove', name]);
+      expect(exitCode).toBe(0);
+      expect(error).toBe(`${name} was removed from the list. If it is started again, it rejoins the cluster\n`);
+      expect(out).not.toContain(name);
+    }
+  });
+
+  it.each([
+    ['a running node', 'a3', 'a3 is running, so it was not removed. To make it leave the cluster, use'],
+    ['a server that has a vote', 'n1', "first remove it from the servers with 'carillon raft remove-peer"],
+    ['an unknown node', 'a9', 'a9 does not exist'],
+  ])('does not remove %s, and explains what to do', async (_, name, message) => {
+    const before = namesOf();
+    const { exitCode, error } = await api.cli(['members', '--remove', name]);
+    expect(exitCode).not.toBe(0);
+    expect(error).toContain(message);
+    expect(namesOf()).toEqual(before);
+  });
+
+  it('is recommended if a user tries to drain a node that is offline', async () => {
+    expect((await api.cli(['drain', 'a1'])).error).toContain("'carillon members --remove a1'");
+  });
+});
+
+describe('a node that belongs to another cluster', () => {
+  const refusing = { node: nodeName('a1'), reason: 'other_cluster', clusterId: 'c0ffee' } as const;
+
+  it('carillon members shows why a node of another cluster receives no jobs, and the command that moves it to this cluster', async () => {
+    api.harness.refusing = [refusing];
+    expect((await api.cli(['members'])).out).toContain(
+      '\na1 receives no jobs, because it belongs to another cluster. If that cluster no longer exists, move the node to this one: carillon members --adopt a1\n',
+    );
+    api.harness.refusing = [{ ...refusing, reason: 'has_leader' }];
+    expect((await api.cli(['members'])).out).toContain('belongs to another cluster, which still has a leader\n');
+  });
+
+  it('carillon members --adopt moves a node from another cluster to this one', async () => {
+    const adopt = async (node = 'a1') => await api.cli(['members', '--adopt', node]);
+    api.harness.refusing = [refusing];
+    api.harness.takeOver = { taken: [nodeName('a1')], refused: [] };
+    const moved = await adopt();
+    expect([moved.exitCode, moved.error]).toEqual([0, 'a1 now runs jobs for this cluster\n']);
+    expect(api.harness.takenOver).toEqual(['c0ffee']);
+    api.harness.takeOver = { taken: [], refused: [{ node: nodeName('a1'), reason: 'has_leader' }] };
+    expect((await adopt()).error).toContain('a1 was not moved to this cluster: its old cluster still has a leader');
+    expect((await adopt('a2')).error).toContain('a2 is not a running node of another cluster');
+  });
+});

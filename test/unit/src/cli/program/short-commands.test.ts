@@ -1,0 +1,174 @@
+import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+import { cli, noTerminal } from '../../../../support/cli/cli.ts';
+import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
+
+let api: HttpApi;
+let folder: TemporaryFolder;
+beforeEach(async () => {
+  api = await HttpApi.start();
+  folder = new TemporaryFolder();
+});
+afterEach(() => {
+  api.close();
+  folder.remove();
+});
+
+const type = (line: string) => api.cli(line.split(' '), noTerminal, folder.path);
+
+/** Ends all runs when a client asks for the result of one. */
+function endRuns(): void {
+  api.intercept = ({ request }) => {
+    if (request.target.startsWith('/v1/runs/')) api.harness.runToEnd();
+    return false;
+  };
+}
+
+it('carillon run prints the output, and its exit code shows whether the run has succeeded', async () => {
+  api.create({ name: 'works', executor_config: { command: 'echo done' } });
+  api.create({ name: 'breaks', executor_config: { command: 'false' } });
+  endRuns();
+  expect(await type('run works')).toMatchObject({ exitCode: 0, out: 'done\n', error: '' });
+  expect(await type('run breaks')).toMatchObject({
+    exitCode: 5,
+    error: expect.stringMatching(/^Error: breaks: Failed/),
+  });
+  expect((await type('jobs run works')).out).toMatch(/^Started works\./);
+  expect((await type('run works --detach')).out).toMatch(/^Started works\./);
+  expect((await type('jobs run works --follow')).out).toBe('done\n');
+});
+
+it('carillon run also prints the output of retries', async () => {
+  api.create({ name: 'breaks', retries: 1, executor_config: { command: 'false' } });
+  endRuns();
+  const { exitCode, error } = await type('run breaks');
+  expect([exitCode, error]).toEqual([5, expect.stringContaining('Attempt 2 on n0:\n')]);
+});
+
+it.each(['run once', 'logs -f once'])(
+  'carillon %s succeeds if the job is ephemeral, and is therefore deleted after its success',
+  async (line) => {
+    api.create({ name: 'once', ephemeral: true, executor_config: { command: 'echo done' } });
+    if (line.startsWith('logs')) api.harness.state.run('once');
+    api.intercept = ({ request }) => {
+      if (request.target.includes('/output')) api.harness.runToEnd();
+      return false;
+    };
+    expect(await type(line)).toMatchObject({ exitCode: 0, error: '' });
+    expect(api.names()).toEqual([]);
+    expect(await type('logs -f once')).toMatchObject({ exitCode: 2 });
+  },
+);
+
+it.each(['run a --detach --follow', 'run a --wait --at 22:00', 'jobs run a --follow --json'])(
+  'carillon %s is refused',
+  async (line) => {
+    api.create({ name: 'a' });
+    expect(await type(line)).toMatchObject({ exitCode: 1, error: expect.stringContaining("can't be combined with") });
+    expect(api.requests.filter((request) => request.startsWith('POST'))).toEqual([]);
+  },
+);
+
+it('carillon pause JOB pauses only this job', async () => {
+  api.create({ name: 'billing' });
+  api.create({ name: 'billing-eu' });
+  expect((await type('pause billing --until 2h')).out).toMatch(/^Paused billing until /);
+  const [pause] = api.harness.state.reader.list('schedulePauses');
+  expect(pause?.selector).toMatchObject({ names: ['billing'], jobs: '' });
+  expect((await type('pause nothing --until 2h')).exitCode).toBe(2);
+  expect((await type('resume billing')).out).toBe('Resumed billing\n');
+});
+
+it('carillon jobs skip leaves out only the next run', async () => {
+  api.create({ name: 'a', schedule: '0 0 2 * * *' });
+  expect((await type('jobs skip a')).out).toBe('a will not run at 2026-11-22T02:00:00Z. To undo: carillon resume a\n');
+  const [pause] = api.harness.state.reader.list('schedulePauses');
+  expect(pause).toMatchObject({ onResume: 'skip', untilMs: Date.parse('2026-11-22T02:00:00.001Z') });
+  expect((await type('jobs skip a')).out).toContain('a will not run at 2026-11-22T02:00:00Z');
+  expect(api.harness.state.reader.list('schedulePauses')).toHaveLength(1);
+  expect((await type('resume a')).out).toBe('Resumed a\n');
+  api.create({ name: 'b', schedule: '@manually' });
+  expect((await type('jobs skip b')).exitCode).toBe(3);
+});
+
+it('carillon jobs export writes files that change only with their jobs, and overwrites no other file', async () => {
+  api.create({ name: 'a', executor_config: { command: 'echo 1' } });
+  api.create({ name: 'b', executor_config: { command: 'echo 2' } });
+  expect((await type('jobs export jobs')).out).toBe('Exported 2 jobs to jobs, 2 of them changed\n');
+  await type('jobs run a');
+  api.harness.runToEnd();
+  expect((await type('jobs export jobs')).out).toBe('Exported 2 jobs to jobs, 0 of them changed\n');
+  expect((await type('jobs diff jobs')).out).toBe('0 to create, 0 to change, 0 to delete, 2 unchanged\n');
+  await type('jobs delete b');
+  expect((await type('jobs export jobs')).error).toBe('These files belong to no job: b.yaml\n');
+  expect(readdirSync(join(folder.path, 'jobs'))).toEqual(['a.yaml', 'b.yaml']);
+  folder.write('jobs/a.yaml', 'my notes');
+  expect(await type('jobs export jobs')).toMatchObject({ exitCode: 1, error: expect.stringContaining('a.yaml') });
+  expect(readFileSync(join(folder.path, 'jobs/a.yaml'), 'utf8')).toBe('my notes');
+});
+
+it('carillon jobs export --secrets also protects files that other users could read before', async () => {
+  const headers = '["Authorization: Bearer hunter2"]';
+  api.create({ name: 'a', executor: 'http', executor_config: { method: 'GET', url: 'http://a/', headers } });
+  await type('jobs export jobs');
+  const file = join(folder.path, 'jobs/a.yaml');
+  chmodSync(file, 0o644);
+  await type('jobs export jobs --secrets');
+  expect(readFileSync(file, 'utf8')).toContain('hunter2');
+  expect(statSync(file).mode & 0o777).toBe(0o600);
+});
+
+it('carillon jobs export reports a folder that can not be created', async () => {
+  folder.write('jobs', '');
+  expect(await type('jobs export jobs')).toMatchObject({
+    exitCode: 1,
+    error: expect.stringMatching(/^Error: jobs can't be written: EEXIST/),
+  });
+});
+
+it('carillon runs counts the runs of a period, and lists those that need attention', async () => {
+  api.create({ name: 'works', executor_config: { command: 'echo done' } });
+  api.create({ name: 'breaks', executor_config: { command: 'false' } });
+  await type('jobs run works');
+  await type('jobs run breaks');
+  api.harness.runToEnd();
+  const { out } = await type('runs --since 1h --before 2026-11-22T00:00:00Z');
+  expect(out).toMatch(
+    /^1 succeeded, 1 failed\n\nJOB +DUE +STATUS +RUN +WHY\nbreaks +\S+ +failed +\S+ +exit status 1\n$/,
+  );
+  expect((await type('runs --since 1h --before 2026-11-22T00:00:00Z --all')).out).toMatch(/^works +/m);
+  expect((await type('runs --since 1h --status missed')).out).not.toContain('JOB');
+});
+
+it('carillon jobs check finds errors and warnings without a server', async () => {
+  folder.write('a.yaml', 'name: a\nafter: elsewhere\ncommand: echo 1\n');
+  api.close();
+  const good = await type('jobs check .');
+  expect(good).toMatchObject({ exitCode: 0, out: '1 job checked\n' });
+  expect(good.error).toBe('Note: these parent jobs must exist on the server: elsewhere\n');
+  folder.write('b.yaml', 'name: b\nschedule: "@dayly"\ncommand: echo 1\n');
+  expect(await type('jobs check .')).toMatchObject({ exitCode: 3, error: expect.stringContaining('b.yaml: job "b"') });
+  folder.write('b.yaml', 'name: b\nschedule: "@daily"\ncommand: echo $HOME\nexecutor_config: {shel: "true"}\n');
+  expect(await type('jobs check .')).toMatchObject({ exitCode: 0, error: expect.stringContaining('Warning: job b: ') });
+  expect(await type('jobs check . --strict')).toMatchObject({ exitCode: 3, out: '' });
+});
+
+it('carillon jobs diff --exit-code reports differences, and --strict changes nothing if there are warnings', async () => {
+  folder.write('a.yaml', 'name: a\nschedule: "@daily"\ncommand: echo 1\n');
+  expect(await type('jobs diff . --exit-code')).toMatchObject({ exitCode: 6, error: '' });
+  expect((await type('apply . --strict --yes')).exitCode).toBe(0);
+  expect((await type('jobs diff . --exit-code')).exitCode).toBe(0);
+  folder.write('a.yaml', 'name: a\nschedule: "@daily"\ncommand: echo 2\npool: nowhere\n');
+  const refused = await type('apply . --strict --yes');
+  expect(refused).toMatchObject({ exitCode: 3, error: expect.stringContaining('the pool nowhere has no size') });
+  expect((await type('jobs get a')).out).toContain('echo 1');
+});
+
+it('a token whose role has no effect causes a warning', async () => {
+  const { token } = JSON.parse((await type('tokens create ann --role viewer --expires never --json')).out);
+  const environment = { CARILLON_API: api.url, CARILLON_TOKEN: token };
+  const { error } = await cli(['jobs', 'list'], { environment });
+  expect(error).toMatch(/^No jobs found\nWarning: your token was ignored, /);
+});

@@ -1,0 +1,433 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { AnswerStream, Exchange } from '../../../../../actors/api/server/http.ts';
+import type { Terminal } from '../../../../../src/cli/program/types.ts';
+import { jobName, stamp, wallMs } from '../../../../../src/common/units.ts';
+import { runId } from '../../../../../src/state/runs/runs.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+import { noTerminal } from '../../../../support/cli/cli.ts';
+
+const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+let api: HttpApi;
+/** Responds to requests that follow an output. */
+let follow: (stream: AnswerStream, from: number, tries: number) => void;
+/** Responds to requests that stop an execution. */
+let stops: (id: string, waits: boolean) => readonly [status: number, body: string, error: string];
+
+beforeEach(async () => {
+  api = await HttpApi.start();
+  api.create({ name: 'a', executor_config: { command: 'echo one' } });
+  let tries = 0;
+  const served = api.harness.api.handle.bind(api.harness.api);
+  api.harness.api.handle = (exchange: Exchange) => {
+    const { target } = exchange.request;
+    const from = /\/output\?follow&from=(\d+)$/.exec(target);
+    const stop = /\/executions\/([^/]+)\/stop(\?wait)?$/.exec(target);
+    if (from !== null) {
+      tries += 1;
+      follow(exchange.stream({ status: 200, headers: [] }), Number(from[1]), tries);
+    } else if (stop !== null) {
+      const [status, body, error] = stops(stop[1] ?? '', stop[2] !== undefined);
+      exchange.answer({ status, headers: error === '' ? [] : [['Carillon-Error', error]], body });
+    } else served(exchange);
+  };
+});
+afterEach(() => api.close());
+
+const run = (): Promise<unknown> => api.cli(['jobs', 'run', 'a']);
+
+async function ids(): Promise<readonly string[]> {
+  const { out } = await api.cli(['executions', 'list', 'a', '--json']);
+  return JSON.parse(out).map(({ id }: { id: string }) => id);
+}
+
+/** Ends the output stream together with the execution. */
+function endWith(stream: AnswerStream, text: string): void {
+  stream.write(encode(text));
+  api.harness.runToEnd();
+  stream.end();
+}
+
+describe('carillon executions search', () => {
+  it('executions search finds a text in the outputs of all jobs', async () => {
+    api.create({ name: 'b', executor_config: { command: 'echo two' } });
+    await run();
+    await api.cli(['jobs', 'run', 'b']);
+    api.harness.runToEnd();
+    const { out, error } = await api.cli(['executions', 'search', 'ONE', '--since', '1h']);
+    expect(out).toMatch(/^JOB +ID +STARTED +STATUS +LINE +TEXT\na +\d+-n0 +2026-\S+ +succeeded +1 +one\n$/);
+    expect(error).toBe('1 match in 2 outputs\n');
+    expect((await api.cli(['executions', 'search', 'ONE', '--match-case'])).error).toBe('No matches in 2 outputs\n');
+  });
+
+  it('executions search rejects an invalid time', async () => {
+    const { exitCode, error } = await api.cli(['executions', 'search', 'one', '--since', 'yesterday']);
+    expect([exitCode, error]).toEqual([3, expect.stringContaining('from must be a time')]);
+  });
+});
+
+describe('carillon executions show', () => {
+  it('executions show prints what started a run, its result and its attempts', async () => {
+    await run();
+    api.harness.runToEnd();
+    const [{ id, run: runId }] = JSON.parse((await api.cli(['executions', 'list', '--json'])).out);
+    const { out } = await api.cli(['executions', 'show', runId]);
+    expect(out).toMatch(
+      /^a, 2026-\S+Z, manually\nSucceeded on n0 after \S+ ms\.\n\nATTEMPT +STATUS +STARTED +DURATION +ID +WHY\n/,
+    );
+    expect(out).toMatch(new RegExp(`\\n +1 +success +2026-\\S+ +\\S+ ms +${id} +-\\n$`));
+    expect((await api.cli(['executions', 'logs', 'a', runId])).out).toBe('one\n');
+  });
+
+  it('executions show reports that a run is not stored', async () => {
+    const { exitCode, error } = await api.cli(['executions', 'show', 'none']);
+    expect([exitCode, error]).toEqual([2, expect.stringContaining('The run does not exist, or is no longer stored')]);
+  });
+});
+
+describe('carillon executions list', () => {
+  it('executions list shows the executions of all jobs, newest first, and failed ones first with --failed', async () => {
+    api.create({ name: 'breaks', executor_config: { command: 'false' } });
+    await api.cli(['jobs', 'run', 'breaks']);
+    api.harness.runToEnd();
+    api.harness.state.nowMs = wallMs(api.harness.state.nowMs + 60_000);
+    await run();
+    api.harness.runToEnd();
+    const names = async (...flags: string[]): Promise<string[]> => {
+      const { out } = await api.cli(['executions', 'list', ...flags]);
+      return out
+        .split('\n')
+        .slice(1, -1)
+        .map((line) => line.split(' ')[0] ?? '');
+    };
+    expect(await names()).toEqual(['a', 'breaks']);
+    expect(await names('--failed')).toEqual(['breaks', 'a']);
+    const { out } = await api.cli(['executions', 'list', '--failed', '--json']);
+    expect(JSON.parse(out).map(({ job_name }: { job_name: string }) => job_name)).toEqual(['breaks', 'a']);
+  });
+
+  it('executions list shows the executions that ended in a period', async () => {
+    api.create({ name: 'breaks', executor_config: { command: 'false' } });
+    await api.cli(['jobs', 'run', 'breaks']);
+    api.harness.runToEnd();
+    api.harness.state.nowMs = wallMs(api.harness.state.nowMs + 3_600_000);
+    await run();
+    api.harness.runToEnd();
+    const jobsIn = async (...flags: string[]): Promise<string[]> => {
+      const { out } = await api.cli(['executions', 'list', '--json', ...flags]);
+      return JSON.parse(out).map(({ job_name }: { job_name: string }) => job_name);
+    };
+    expect(await jobsIn('--since', '30m')).toEqual(['a']);
+    expect(await jobsIn('--before', '30m')).toEqual(['breaks']);
+    expect(await jobsIn('--since', '2h', '--failed')).toEqual(['breaks', 'a']);
+    expect(await jobsIn('breaks', '--since', '2h')).toEqual(['breaks']);
+    const { exitCode, error } = await api.cli(['executions', 'list', 'a', '--before', '30m']);
+    expect([exitCode, error]).toEqual([0, 'No execution ended in this period\n']);
+  });
+
+  it('executions list shows the next attempt of a failed execution', async () => {
+    api.create({ name: 'breaks', executor_config: { command: 'false' }, retries: 2 });
+    await api.cli(['jobs', 'run', 'breaks']);
+    const [execution] = api.harness.state.running('breaks');
+    if (execution === undefined) throw new Error('the job is not running');
+    api.harness.state.finish(execution, 'failed');
+    expect((await api.cli(['executions', 'list'])).out).toMatch(/ failed, attempt 2 of 3 at \d\d:\d\d/);
+  });
+
+  it('executions list reports that no job has run yet', async () => {
+    expect(await api.cli(['executions', 'list'])).toMatchObject({
+      exitCode: 0,
+      out: '',
+      error: 'No job has run yet\n',
+    });
+  });
+});
+
+it('carillon executions logs prints the exact bytes of the output, even if they are not UTF-8', async () => {
+  await run();
+  const output = new Uint8Array([0x66, 0xfc, 0xff, 0x00, 0x0a]);
+  for (const record of api.harness.state.running('a')) api.harness.state.finish(record, 'success', output);
+  const { exitCode, bytes } = await api.cli(['executions', 'logs', 'a']);
+  expect([exitCode, [...bytes]]).toEqual([0, [...output]]);
+});
+
+describe('carillon executions logs for an output that was too long', () => {
+  const logs = async (processors: object) => {
+    api.create({ name: 'a', executor_config: { command: 'true' }, processors });
+    await run();
+    const { state } = api.harness;
+    for (const record of state.running('a'))
+      state.finish(record, 'success', 'the end\n', undefined, undefined, 9_744_000);
+    return await api.cli(['executions', 'logs', 'a']);
+  };
+
+  it('says how much is missing, and how to keep more', async () => {
+    const { out, error } = await logs({});
+    expect(out).toBe('the end\n');
+    expect(error).toMatch(
+      /^The first 9,744,000 bytes of the output are missing.* processor files, or set --output-limit/,
+    );
+  });
+
+  it('says where more of the output is', async () => {
+    const { error } = await logs({ files: { log_dir: '/srv/logs', forward: 'true' }, syslog: { forward: 'true' } });
+    const [id] = await ids();
+    expect(error).toContain(`Up to the last 4 MiB are in /srv/logs/${id}.log and in syslog on the server that was`);
+  });
+});
+
+describe('carillon executions logs -f', () => {
+  it('logs -f prints the output of the running execution, and exits when the execution ends', async () => {
+    await run();
+    follow = (stream) => endWith(stream, 'one\ntwo');
+    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    expect([exitCode, out, error]).toEqual([0, 'one\ntwo', '']);
+  });
+
+  it('logs -f exits with code 5 if the execution fails', async () => {
+    api.create({ name: 'a', executor_config: { command: 'false' } });
+    await run();
+    follow = (stream) => endWith(stream, '');
+    const [id] = await ids();
+    const { exitCode, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    expect([exitCode, error]).toEqual([5, `Error: execution ${id} failed\n`]);
+  });
+
+  it('logs -f waits for the next execution if none is running, and prints its output even if it ends immediately', async () => {
+    await run();
+    api.harness.runToEnd();
+    follow = (stream) => endWith(stream, 'next\n');
+    let lists = 0;
+    api.intercept = ({ request }) => {
+      if (!request.target.includes('/executions?')) return false;
+      lists += 1;
+      if (lists === 3) api.harness.send('POST', '/v1/jobs/a/run');
+      return false;
+    };
+    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    expect([exitCode, out]).toEqual([0, 'next\n']);
+    expect(error).toBe('a is not running; waiting for the next execution (Ctrl-C to exit)\n');
+  });
+
+  it('logs -f keeps waiting for the next execution even if the connection is lost for up to a minute', async () => {
+    follow = (stream) => endWith(stream, 'next\n');
+    let lists = 0;
+    let lost = 3;
+    const served = api.harness.api.handle.bind(api.harness.api);
+    api.harness.api.handle = (exchange: Exchange) => {
+      if (!exchange.request.target.includes('/executions?')) {
+        served(exchange);
+        return;
+      }
+      lists += 1;
+      if (lists === lost + 2) api.harness.send('POST', '/v1/jobs/a/run');
+      if (lists === 1 || lists > lost + 1) served(exchange);
+      else exchange.stream({ status: 200, headers: [] }).cut();
+    };
+    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    expect([exitCode, out]).toEqual([0, 'next\n']);
+    expect(error).toMatch(/^a is not running; .*\nConnection lost; reconnecting\n$/);
+    [lists, lost] = [0, Number.POSITIVE_INFINITY];
+    expect((await api.cli(['executions', 'logs', '-f', 'a'])).exitCode).toBe(4);
+    expect(lists).toBe(1 + 61);
+  });
+
+  it('logs -f continues at the same byte after a lost connection, even if the server had skipped some output before', async () => {
+    await run();
+    const asked: number[] = [];
+    follow = (stream, from, tries) => {
+      asked.push(from);
+      if (tries === 1) {
+        stream.write(encode('one\n[carillon: 1000 bytes were skipped]\n'));
+        setImmediate(() => stream.cut());
+      } else endWith(stream, 'two\n');
+    };
+    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    expect([exitCode, out]).toEqual([0, 'one\n[carillon: 1000 bytes were skipped]\ntwo\n']);
+    expect(error).toBe('Connection lost; reconnecting\n');
+    expect(asked).toEqual([0, 1004]);
+  });
+
+  it('logs -f reconnects if the connection is lost before the first byte', async () => {
+    await run();
+    follow = (stream, from, tries) => {
+      if (tries < 3) setImmediate(() => stream.cut());
+      else endWith(stream, `from ${from}\n`);
+    };
+    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    expect([exitCode, out]).toEqual([0, 'from 0\n']);
+    expect(error).toBe('Connection lost; reconnecting\n');
+  });
+
+  it('logs -f reconnects if the stream ends before the execution does', async () => {
+    await run();
+    follow = (stream, from, tries) => {
+      if (tries < 3) stream.end();
+      else endWith(stream, `from ${from}\n`);
+    };
+    expect(await api.cli(['executions', 'logs', '-f', 'a'])).toMatchObject({ exitCode: 0, out: 'from 0\n' });
+  });
+
+  it('logs -f exits with code 130 on Ctrl-C', async () => {
+    await run();
+    let interrupt: () => void = () => undefined;
+    const terminal: Terminal = {
+      ...noTerminal,
+      onInterrupt: (listener) => {
+        interrupt = listener;
+        return () => undefined;
+      },
+    };
+    follow = (stream) => {
+      stream.write(encode('one\n'));
+      setImmediate(() => interrupt());
+    };
+    const { exitCode, error } = await api.cli(['executions', 'logs', '-f', 'a'], terminal);
+    expect([exitCode, error]).toEqual([130, '']);
+  });
+
+  it('logs -f refuses --json, unknown jobs and unknown executions', async () => {
+    follow = (stream) => stream.end();
+    expect((await api.cli(['executions', 'logs', '-f', 'a', '--json'])).exitCode).toBe(1);
+    expect((await api.cli(['executions', 'logs', '-f', 'nobody'])).exitCode).toBe(2);
+    expect((await api.cli(['executions', 'logs', '-f', 'a', '1-x'])).exitCode).toBe(2);
+  });
+});
+
+describe('carillon executions stop', () => {
+  beforeEach(() => {
+    stops = (id, waits) => [waits ? 200 : 202, JSON.stringify({ id }), ''];
+  });
+
+  it('executions stop ends the only running execution, or the given one', async () => {
+    await run();
+    const [id = ''] = await ids();
+    expect(await api.cli(['executions', 'stop', 'a'])).toMatchObject({ exitCode: 0, out: `Stopping ${id}\n` });
+    const waited = await api.cli(['executions', 'stop', 'a', id, '--wait']);
+    expect([waited.exitCode, waited.out]).toEqual([0, `${id} was stopped\n`]);
+    expect((await api.cli(['executions', 'stop', 'a', id, '--json'])).out).toBe(`{"id":"${id}"}\n`);
+    expect(api.requests.filter((request) => request.includes('/stop'))).toHaveLength(3);
+  });
+
+  it('carillon executions stop requires --all if several executions are running', async () => {
+    await run();
+    await run();
+    const [newer, older] = await ids();
+    const unclear = await api.cli(['executions', 'stop', 'a']);
+    expect([unclear.exitCode, unclear.out]).toEqual([1, '']);
+    expect(unclear.error).toContain(`use --all to stop all of them\n  ${newer}\n  ${older}\n`);
+    stops = (id) => (id === older ? [409, '', 'execution_ended; x'] : [202, '{}', '']);
+    const all = await api.cli(['executions', 'stop', 'a', '--all']);
+    expect([all.exitCode, all.out]).toEqual([0, `Stopping ${newer}\n${older} had already ended\n`]);
+  });
+
+  it('executions stop ends a run that waits if no execution is running', async () => {
+    api.create({ name: 'a', executor_config: { command: 'echo one' }, concurrency: 'queue' });
+    api.harness.state.launch('a', 10);
+    api.harness.state.launch('a', 20);
+    const [running] = api.harness.state.running('a');
+    const [waiting] = api.harness.state.reader.waitingWork(jobName('a'));
+    expect((await api.cli(['executions', 'stop', 'a'])).out).toBe(`Stopping ${running?.stamp}-n0\n`);
+    if (running !== undefined) api.harness.state.finish(running, 'success');
+    expect((await api.cli(['executions', 'stop', 'a'])).out).toBe(`Stopping ${runId(waiting?.group ?? stamp(0n))}\n`);
+  });
+
+  it('executions stop reports if no execution is running', async () => {
+    const none = await api.cli(['executions', 'stop', 'a']);
+    expect([none.exitCode, none.error]).toEqual([2, 'Error: job a has no running executions\n']);
+    stops = () => [409, '', 'execution_ended; the execution has ended'];
+    const [ended] = [await api.cli(['executions', 'stop', 'a', '1-n0'])];
+    expect([ended.exitCode, ended.error]).toEqual([3, expect.stringContaining('the execution has ended')]);
+    expect((await api.cli(['executions', 'stop', 'nobody'])).exitCode).toBe(2);
+    expect((await api.cli(['executions', 'stop', 'a', '1-n0', '--all'])).exitCode).toBe(1);
+  });
+});
+
+describe('carillon jobs run --wait', () => {
+  it('jobs run --wait reports the result of the run that it has started, even if the job runs again in the meantime', async () => {
+    api.create({ name: 'a', executor_config: { command: 'false' } });
+    api.intercept = ({ request }) => {
+      if (request.target.includes('?wait')) {
+        setImmediate(() => {
+          api.harness.runToEnd();
+          api.create({ name: 'a', executor_config: { command: 'true' } });
+          api.harness.send('POST', '/v1/jobs/a/run');
+          api.harness.runToEnd();
+        });
+      }
+      return false;
+    };
+    expect((await api.cli(['jobs', 'run', 'a', '--wait'])).exitCode).toBe(5);
+  });
+
+  it.each([
+    ['has ended in the meantime', 100, () => api.harness.runToEnd()],
+    ['is still running', 1, () => api.harness.state.assignAll()],
+  ])('jobs run --wait fails if the job did not run, even if an earlier run %s', async (_, count, goOn) => {
+    const { state } = api.harness;
+    api.create({ name: 'a', max_executions: 1, retention: { count } });
+    await run();
+    api.harness.runToEnd();
+    state.nowMs = wallMs(state.nowMs + 3_600_000);
+    await run();
+    api.intercept = ({ request }) => {
+      if (request.target.includes('?wait')) {
+        setImmediate(() => {
+          api.harness.send('POST', '/v1/jobs/a/toggle');
+          goOn();
+          api.harness.endWaits();
+        });
+      }
+      return false;
+    };
+    const { exitCode, error } = await api.cli(['jobs', 'run', 'a', '--wait']);
+    expect([exitCode, error]).toEqual([5, expect.stringContaining('a did not run')]);
+  });
+
+  /**
+   * When a client waits for a run, its attempts end with these outcomes. `meanwhile` is called before each list of
+   * executions is returned.
+   */
+  const endWaited = (outcomes: readonly ('success' | 'failed')[], meanwhile: () => void = () => undefined): void => {
+    const { state } = api.harness;
+    api.intercept = ({ request }) => {
+      if (request.target.includes('/executions?')) meanwhile();
+      if (!request.target.includes('?wait')) return false;
+      setImmediate(() => {
+        for (const outcome of outcomes) {
+          for (const record of state.running('a')) state.finish(record, outcome);
+          state.assignAll();
+        }
+        api.harness.runToEnd();
+      });
+      return false;
+    };
+  };
+
+  it.each([
+    [['failed', 'success'], 0],
+    [['failed', 'failed', 'success'], 0],
+    [['failed', 'failed', 'failed'], 5],
+  ] as const)(
+    'jobs run --wait reports the result after all retries, even if only the last attempt is still stored: %j',
+    async (outcomes, code) => {
+      api.create({ name: 'a', retries: 2, retention: { count: 1 } });
+      endWaited(outcomes);
+      expect((await api.cli(['jobs', 'run', 'a', '--wait'])).exitCode).toBe(code);
+      expect(await ids()).toHaveLength(1);
+    },
+  );
+
+  it.each([
+    ['success', 0, ''],
+    ['failed', 5, 'a failed'],
+  ] as const)(
+    'jobs run --wait reports the result even if its executions were deleted to store newer ones: %s',
+    async (outcome, code, said) => {
+      api.create({ name: 'a', retention: { count: 1 } });
+      endWaited([outcome], () => api.harness.send('POST', '/v1/jobs/a/run'));
+      const { exitCode, error } = await api.cli(['jobs', 'run', 'a', '--wait']);
+      expect([exitCode, error]).toEqual([code, expect.stringContaining(said)]);
+    },
+  );
+});

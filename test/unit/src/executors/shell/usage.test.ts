@@ -1,0 +1,80 @@
+import { afterAll, describe, expect, it } from 'vitest';
+import { limits } from '../../../../../src/common/limits.ts';
+import type { ProcessRow } from '../../../../../src/executors/shell/process-table.ts';
+import { UsageWatch } from '../../../../../src/executors/shell/usage-watch.ts';
+import { modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
+import { sampleOf } from '../../../../support/sample.ts';
+
+const megabyte = 1 << 20;
+
+/** Uses memory and CPU time, and then waits, so that slow machines also have time to measure the usage. */
+const worker = (waitMs: number): string =>
+  `'${process.execPath}' -e 'const kept = Buffer.alloc(${80 * megabyte}, 1);
+    while (process.cpuUsage().user < 400000);
+    setTimeout(() => kept.length, ${waitMs})'`;
+
+describe.each(sampleOf(modes))('the resource usage of a shell job in %s mode', (mode) => {
+  const jobs = new ShellJobs({ mode });
+  afterAll(() => new Promise<void>((done) => jobs.executor.close(done)));
+
+  it('the resource usage of a job is the sum of the usage of all its processes', async () => {
+    const command = `(${worker(4_000)} & ${worker(4_000)} & wait) & wait`;
+    const { success, measured = {} } = await jobs.start({ command, shell: 'true' }).ended;
+    expect(success).toBe(true);
+    expect(measured.cpuMs).toBeGreaterThanOrEqual(800);
+    expect(measured.cpuMs).toBeLessThan(10_000);
+    expect(measured.memoryBytes).toBeGreaterThan(160 * megabyte);
+    expect(measured.memoryBytes).toBeLessThan(600 * megabyte);
+  });
+});
+
+it('the processor time of a short job includes only its own processes', async () => {
+  const jobs = new ShellJobs({ mode: 'pool' });
+  await jobs.start({ command: worker(0), shell: 'true' }).ended;
+  const { measured } = await jobs.start({ command: 'true' }).ended;
+  expect(measured?.cpuMs).toBeLessThan(100);
+  expect(measured?.memoryBytes).toBeUndefined();
+  await new Promise<void>((done) => jobs.executor.close(done));
+});
+
+describe('the measurement of running jobs', () => {
+  const row = (pid: number, parentPid: number, groupId: number, residentBytes: number): ProcessRow => ({
+    ...{ pid, parentPid, groupId, sessionId: 1, startTicks: 1 },
+    ...{ residentBytes, cpuMs: 1_000 },
+  });
+  const rows = [row(10, 1, 10, 1), row(11, 10, 11, 2), row(12, 1, 10, 4), row(20, 1, 20, 8), row(30, 1, 30, 16)];
+
+  it('measuring assigns processes to jobs by their group and parents, and is repeated at increasing intervals', () => {
+    const held = new Map<() => void, number>();
+    const timers = {
+      after: (delayMs: number, fire: () => void) => {
+        held.set(fire, delayMs);
+        return () => held.delete(fire);
+      },
+    };
+    let [nowMs, looks] = [0, 0];
+    const table = {
+      rows: () => {
+        looks += 1;
+        return rows;
+      },
+    };
+    const watch = new UsageWatch({ table, timers, peakBytes: () => 5, nowMs: () => nowMs });
+    const [first, second] = [watch.add(10), watch.add(20)];
+    const delays: number[] = [];
+    for (let turn = 0; turn < 10; turn += 1) {
+      for (const [fire, delayMs] of [...held]) {
+        held.delete(fire);
+        delays.push(delayMs);
+        nowMs += delayMs;
+        fire();
+      }
+    }
+    expect(delays.slice(0, 4)).toEqual([90, 90, 180, 360]);
+    expect(delays.at(-1)).toBe(limits.maxUsageIntervalMs);
+    expect(looks).toBe(10);
+    expect(first()).toEqual({ cpuMs: 3_000, memoryBytes: 7 });
+    expect(second()).toEqual({ cpuMs: 1_000, memoryBytes: 8 });
+    expect(held.size).toBe(0);
+  });
+});

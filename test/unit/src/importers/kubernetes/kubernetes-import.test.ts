@@ -1,0 +1,227 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+import { cli, noTerminal } from '../../../../support/cli/cli.ts';
+import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
+
+/** A CronJob with all settings that have a counterpart. */
+const nightly = `
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: backup
+  namespace: shop
+  labels: { team: storage, tier: "1" }
+spec:
+  schedule: "30 2 * * 1-5"
+  timeZone: Europe/Berlin
+  concurrencyPolicy: Forbid
+  startingDeadlineSeconds: 600
+  successfulJobsHistoryLimit: 10
+  failedJobsHistoryLimit: 5
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      activeDeadlineSeconds: 3600
+      template:
+        spec:
+          restartPolicy: OnFailure
+          containers:
+            - name: backup
+              image: postgres:17
+              command: [sh, -c, "pg_dump shop > /backups/shop.sql"]
+              env:
+                - name: PGPASSWORD
+                  valueFrom: { secretKeyRef: { name: database, key: password } }
+              volumeMounts: [{ name: scripts, mountPath: /scripts }]
+          volumes:
+            - name: scripts
+              configMap: { name: scripts, defaultMode: 0755 }
+`;
+
+/** Returns a CronJob with few settings. `more`: further lines of its `spec`. */
+const simple = (name: string, more = '', job = '') => `
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: ${name} }
+spec:
+  schedule: "*/5 * * * *"
+${more.replace(/^/gm, '  ')}
+  jobTemplate:
+    spec:
+${job.replace(/^/gm, '      ')}
+      template:
+        spec: { restartPolicy: Never, containers: [{ name: main, image: busybox, command: [date] }] }
+`;
+
+type Job = Readonly<Record<string, unknown>> & { readonly executor_config: Readonly<Record<string, string>> };
+
+function jobsIn(output: string): readonly Job[] {
+  const documents = [...parseAllDocuments(output)].map((one) => one.toJS());
+  return documents.filter((one) => one !== null && !('update' in one));
+}
+
+async function imported(manifests: string, ...flags: readonly string[]) {
+  const result = await cli(['jobs', 'import', '-', ...flags], {}, 0, noTerminal, manifests);
+  return { ...result, jobs: jobsIn(result.out) };
+}
+
+describe('carillon jobs import, with Kubernetes CronJobs', () => {
+  it('converts all settings that have a counterpart', async () => {
+    const { jobs, error } = await imported(nightly);
+    expect(jobs).toEqual([
+      {
+        name: 'shop-backup',
+        schedule: '0 30 2 * * 1-5',
+        timezone: 'Europe/Berlin',
+        disabled: true,
+        concurrency: 'forbid',
+        catchup: { policy: 'once', window: '600s' },
+        retries: 2,
+        retry: { interval: '10s', backoff: 2, max_interval: '10m' },
+        retention: { count: 15 },
+        metadata: {
+          team: 'storage',
+          tier: '1',
+          imported_from: 'kubernetes',
+          imported_id: 'shop/backup',
+          imported_hash: expect.stringMatching(/^[0-9a-f]{8}$/),
+        },
+        executor: 'kubernetes',
+        executor_config: { namespace: 'shop', timeout: '3600s', template: expect.any(String) },
+      },
+    ]);
+    const [template] = parseAllDocuments(jobs[0]?.executor_config.template ?? '');
+    expect(template?.toJS()).toMatchObject({
+      spec: {
+        containers: [{ command: ['sh', '-c', 'pg_dump shop > /backups/shop.sql'] }],
+        // Kubernetes reads 0755 as an octal number.
+        volumes: [{ configMap: { defaultMode: 0o755 } }],
+      },
+    });
+    expect(error).toContain('activeDeadlineSeconds becomes the timeout of each attempt');
+  });
+
+  it('uses the defaults of Kubernetes: no deadline, six retries, and parallel runs', async () => {
+    const { jobs, error } = await imported(simple('a'));
+    expect(jobs).toMatchObject([
+      { name: 'a', timezone: 'UTC', catchup: { policy: 'once', window: '720h' }, retries: 6 },
+    ]);
+    expect(jobs[0]).not.toHaveProperty('concurrency');
+    expect(jobs[0]).not.toHaveProperty('retention');
+    expect(error).toMatch(/contain no namespace, so default is used/);
+    expect(error).toMatch(/without timeZone run in the time zone of the kube-controller-manager/);
+  });
+
+  it('uses the namespace, time zone and cluster that the user specifies', async () => {
+    const flags = ['--namespace', 'shop', '--timezone', 'Europe/Paris', '--kubernetes-cluster', 'eu'];
+    expect((await imported(simple('a', 'suspend: true'), ...flags)).jobs).toMatchObject([
+      {
+        name: 'shop-a',
+        timezone: 'Europe/Paris',
+        metadata: { imported_from: 'kubernetes:eu', imported_id: 'shop/a', imported_disabled: 'true' },
+        executor_config: { namespace: 'shop', cluster: 'eu' },
+      },
+    ]);
+  });
+
+  it('converts short schedules and schedules with a time zone', async () => {
+    const schedules = ['@daily', '@every 1h30m', 'CRON_TZ=Asia/Tokyo 0 9 * * *', '0 0 1 JAN ?'];
+    const manifests = schedules.map((text, at) => simple(`a${at}`).replace('*/5 * * * *', text));
+    const { jobs } = await imported(manifests.join('---'));
+    expect(jobs.map(({ schedule, timezone }) => [schedule, timezone])).toEqual([
+      ['0 0 0 * * *', 'UTC'],
+      ['@every 1h30m', 'UTC'],
+      ['0 0 9 * * *', 'Asia/Tokyo'],
+      ['0 0 0 1 JAN ?', 'UTC'],
+    ]);
+  });
+
+  it('reads lists as printed by kubectl, in YAML and JSON, and ignores other objects', async () => {
+    const items = [...parseAllDocuments(`${nightly}---${simple('a')}`)].map((one) => one.toJS());
+    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: [...items, { kind: 'Secret' }] });
+    const yaml = `apiVersion: v1\nitems:\n- ${simple('b').trim().replaceAll('\n', '\n  ')}\nkind: List\n`;
+    expect((await imported(list)).jobs.map(({ name }) => name)).toEqual(['shop-backup', 'a']);
+    expect((await imported(`\uFEFF${yaml.replaceAll('\n', '\r\n')}`)).jobs.map(({ name }) => name)).toEqual(['b']);
+  });
+
+  it('names settings that have no counterpart, once for all CronJobs', async () => {
+    const job = 'ttlSecondsAfterFinished: 60\npodFailurePolicy: { rules: [] }';
+    const { jobs, error } = await imported(`${simple('a', '', job)}---${simple('b', '', job)}`);
+    expect(jobs).toHaveLength(2);
+    expect(error).toContain('default/a, default/b: spec.jobTemplate.spec.podFailurePolicy is not imported');
+    expect(error).toContain('default/a, default/b: ttlSecondsAfterFinished is not imported, because');
+  });
+
+  it.each([
+    ['several pods', simple('a', '', 'parallelism: 2'), /it runs several pods for each run/],
+    ['an invalid schedule', simple('a').replace('*/5', '99'), /99/],
+    ['six fields', simple('a').replace('*/5', '0 */5'), /the schedule must have five fields/],
+    ['an unknown time zone', simple('a', 'timeZone: Mars/Base'), /Mars\/Base/],
+    ['no containers', simple('a').replace(/containers: .*\]/, 'containers: []'), /no containers/],
+    ['no name', simple('a').replace('name: a', 'labels: {}'), /no metadata\.name/],
+    ['no CronJobs', 'apiVersion: v1\nkind: Pod\n', /contains no jobs that can be imported/],
+    ['invalid YAML', `${simple('a')}\n  x: [`, /standard input: line \d+: /],
+    ['a Helm template', simple('{{ .Values.name }}'), /render the chart with 'helm template'/],
+    ['the table of kubectl', 'NAME   SCHEDULE    TIMEZONE\na      * * * * *   <none>\n', /add -o yaml/],
+  ])('refuses a manifest with %s, and prints the reason', async (_, manifest, reason) => {
+    const { exitCode, out, error } = await imported(manifest);
+    expect([exitCode, out, error]).toEqual([1, '', expect.stringMatching(reason)]);
+  });
+
+  it('rejects --check, which compares times with those of cron', async () => {
+    expect(await imported(simple('a'), '--check')).toMatchObject({ exitCode: 1, out: '' });
+  });
+
+  it('imports the valid CronJobs of a folder, and lists the others', async () => {
+    const folder = new TemporaryFolder();
+    try {
+      folder.write('base/a.yaml', simple('a'));
+      folder.write('base/values.yaml', 'replicas: 3\n');
+      folder.write('chart/b.yml', simple('{{ .Release.Name }}'));
+      folder.write('c.json', '');
+      const result = await cli(['jobs', 'import', '.'], { workingDirectory: folder.path });
+      expect(jobsIn(result.out).map(({ name }) => name)).toEqual(['a']);
+      expect(result.error).toMatch(/NOT IMPORTED, chart\/b\.yml \(is a template of a Helm chart/);
+      expect(result.out).toMatch(/^# NOT IMPORTED, chart\/b\.yml$/m);
+    } finally {
+      folder.remove();
+    }
+  });
+});
+
+describe('jobs of CronJobs that are imported again', () => {
+  let api: HttpApi;
+  beforeEach(async () => {
+    api = await HttpApi.start();
+  });
+  afterEach(() => api.close());
+
+  const apply = async (manifests: string, ...flags: readonly string[]) =>
+    api.cli(['jobs', 'apply', '-f', '-', '--yes', ...flags], undefined, undefined, (await imported(manifests)).out);
+  const jobNamed = (name: string) => api.harness.state.reader.job(name);
+
+  it('stay enabled after the switch, and keep their names', async () => {
+    await apply(nightly);
+    await api.cli(['jobs', 'enable', 'shop-backup']);
+    const changed = nightly.replace('postgres:17', 'postgres:18');
+    const { error } = await apply(changed);
+    expect(error).toMatch(/will stay enabled: shop-backup/);
+    expect(jobNamed('shop-backup')?.disabled).toBe(false);
+    expect(jobNamed('shop-backup')?.executorConfig?.template).toContain('postgres:18');
+  });
+
+  it('are never deleted by --prune, because manifests may contain only some of the CronJobs', async () => {
+    await apply(`${nightly}---${simple('a')}`);
+    await apply(simple('a'), '--prune');
+    expect(api.names()).toEqual(['a', 'shop-backup']);
+  });
+
+  it("don't replace other jobs with the same name", async () => {
+    api.create({ name: 'a', executor_config: { command: 'true' } });
+    await apply(simple('a'));
+    expect(api.names()).toEqual(['a', 'a-2']);
+    await apply(simple('a'));
+    expect(api.names()).toEqual(['a', 'a-2']);
+  });
+});

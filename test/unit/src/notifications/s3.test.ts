@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { createReadUrl, outputUrl, signRequest } from '../../../../src/notifications/s3.ts';
+
+/* The examples in the documentation of Amazon S3 for Signature Version 4. */
+const keys = {
+  region: 'us-east-1',
+  accessKey: 'AKIAIOSFODNN7EXAMPLE',
+  secretKey: 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY',
+};
+const atMs = Date.UTC(2013, 4, 24);
+const nothing = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
+const written = '44ce7dd67c959e0d3524ffac1771dfbba87d2b6b4b4e99e42034a8b803f8b072';
+
+it.each([
+  [
+    ...(['GET', 'test.txt', { range: 'bytes=0-9' }, nothing] as const),
+    'f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41',
+  ],
+  [
+    ...(['PUT', 'test%24file.text'] as const),
+    { date: 'Fri, 24 May 2013 00:00:00 GMT', 'x-amz-storage-class': 'REDUCED_REDUNDANCY' },
+    written,
+    '98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd',
+  ],
+  [
+    ...(['GET', '?max-keys=2&prefix=J', {}, nothing] as const),
+    '34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7',
+  ],
+  [
+    ...(['GET', '?lifecycle', {}, nothing] as const),
+    'fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543',
+  ],
+] as const)('signs %s /%s', (method, path, headers, bodyHash, signature) => {
+  const url = new URL(`https://examplebucket.s3.amazonaws.com/${path}`);
+  const { authorization } = signRequest({ method, url, headers, bodyHash }, keys, atMs);
+  expect(authorization).toContain(`Signature=${signature}`);
+});
+
+it('creates a URL that is valid for a day', () => {
+  const url = createReadUrl(new URL('https://examplebucket.s3.amazonaws.com/test.txt'), keys, atMs, 86_400);
+  expect(url).toContain('X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404');
+});
+
+it('the name of an object can contain any characters', () => {
+  const account = { ...keys, endpoint: 'http://s3:9000/', bucket: 'logs', prefix: '/jobs/eu/' };
+  expect(outputUrl(account, 'a b*ü', '17-x/1').href).toBe('http://s3:9000/logs/jobs/eu/a%20b%2A%C3%BC/17-x%2F1.log');
+});

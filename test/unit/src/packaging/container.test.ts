@@ -1,0 +1,103 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import path from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterEach, describe, expect, it } from 'vitest';
+import { environmentNames } from '../../../../src/config/flag-table.ts';
+import { newAuthority, serverPair } from '../../../support/cluster/certificates.ts';
+import { TemporaryFolder } from '../../../support/temporary-folder.ts';
+
+const root = path.resolve(import.meta.dirname, '../../../..');
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ family }) => family === 'IPv6'));
+
+let folder: TemporaryFolder | null = null;
+afterEach(() => folder?.remove());
+
+/** Starts process 1 of the container. A test program replaces Carillon. */
+function startContainer(program: string) {
+  folder = new TemporaryFolder();
+  folder.write('dist/bundle/actors/main.js', program);
+  folder.write('bin/carillon.cjs', readFileSync(path.join(root, 'bin/carillon.cjs')));
+  return spawn('sh', [path.join(root, 'bin/container.sh'), 'one', 'two words'], { cwd: folder.path, stdio: 'pipe' });
+}
+
+describe('process 1 of the container', () => {
+  it('passes arguments and standard input to the node, and exits with its exit code', async () => {
+    const container = startContainer(`
+      const input = require('node:fs').readFileSync(0, 'utf8');
+      console.log(JSON.stringify([...process.argv.slice(2), input]));
+      process.exitCode = 78;
+    `);
+    container.stdin.end('jobs');
+    const [output, [code]] = await Promise.all([text(container.stdout), once(container, 'close')]);
+    expect([JSON.parse(output), code]).toEqual([['one', 'two words', 'jobs'], 78]);
+  });
+
+  it('forwards signals to the node, and waits for the node to end', async () => {
+    const container = startContainer(`
+      process.on('SIGUSR1', () => console.log('metrics'));
+      process.on('SIGTERM', () => setTimeout(() => process.exit(3), 50));
+      setInterval(() => undefined, 1_000);
+      console.log('ready');
+    `);
+    await once(container.stdout, 'data');
+    container.kill('SIGUSR1');
+    expect(String((await once(container.stdout, 'data'))[0])).toBe('metrics\n');
+    container.kill('SIGTERM');
+    expect(await once(container, 'close')).toEqual([3, null]);
+  });
+});
+
+describe('the container image', () => {
+  const dockerfile = readFileSync(path.join(root, 'Dockerfile'), 'utf8');
+
+  it('only copies files that .dockerignore includes', () => {
+    const included = readFileSync(path.join(root, '.dockerignore'), 'utf8').split('\n');
+    // `COPY --from` copies files from another stage instead of the repository.
+    const copies = [...dockerfile.matchAll(/^COPY (?!--from)(.+) \S+$/gm)];
+    const copied = copies.flatMap(([, sources = '']) => sources.split(' '));
+    expect(copied).toContain('bin/container.sh');
+    expect(copied.filter((source) => !included.includes(`!${source}`))).toEqual([]);
+  });
+
+  it("sets no variable that overrides a user's settings", () => {
+    const variables = [...dockerfile.matchAll(/\b((?:CARILLON|DKRON)_\w+)=/g)].map((match) => match[1]);
+    // The default address can't be reached from outside the container, so the image sets another one. Users can
+    // override it with either of the two variables, because this is the one with the lower precedence.
+    expect(variables).toEqual([environmentNames('http-addr').at(-1)]);
+  });
+
+  it("checks the node's health at the address that its variables configure", async () => {
+    const asked: (string | undefined)[] = [];
+    const server = createServer(({ url }, answer) => {
+      asked.push(url);
+      answer.end();
+    }).listen(0);
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    const [, check = '[]'] = /HEALTHCHECK.*\n +CMD (.*)/.exec(dockerfile) ?? [];
+    const [, ...args] = JSON.parse(check) as string[];
+    const exitCodeWith = async (env: NodeJS.ProcessEnv): Promise<unknown> =>
+      (await once(spawn(process.execPath, args, { env }), 'exit'))[0];
+    const nowhere = '127.0.0.1:1';
+    expect(await exitCodeWith({ CARILLON_HTTP_ADDR: `:${port}`, DKRON_HTTP_ADDR: nowhere })).toBe(0);
+    expect(await exitCodeWith({ DKRON_HTTP_ADDR: `${hasIpv6 ? '[::]' : '0.0.0.0'}:${port}` })).toBe(0);
+    expect(await exitCodeWith({ CARILLON_HTTP_ADDR: nowhere, DKRON_HTTP_ADDR: `:${port}` })).toBe(1);
+    expect(asked).toEqual(['/health', '/health']);
+    server.close();
+
+    const { certificate: cert, key } = serverPair(newAuthority(), 'n0');
+    const https = createTlsServer({ cert, key }, (_, answer) => void answer.end()).listen(0);
+    await once(https, 'listening');
+    const address = `:${(https.address() as AddressInfo).port}`;
+    expect(await exitCodeWith({ DKRON_HTTP_ADDR: address, CARILLON_CERT_FILE: '/tls.pem' })).toBe(0);
+    expect(await exitCodeWith({ DKRON_HTTP_ADDR: address })).toBe(1);
+    https.close();
+  });
+});

@@ -1,0 +1,22 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { wallMs } from '../../../../src/common/units.ts';
+import { LogSink } from '../../../../src/runtime/threads/node.ts';
+import { TemporaryFolder } from '../../../support/temporary-folder.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
+
+it.each([
+  ['the node that writes it', null, 'n1'],
+  ['the node that it is about', { node: 'n2' }, 'n2'],
+])('a log line names %s, once', async (_, fields, node) => {
+  const folder = new TemporaryFolder();
+  const destination = join(folder.path, 'log');
+  const sink = new LogSink('n1', { level: 'info', destination });
+  sink.write({ level: 'error', at: wallMs(5), actor: 'notifier', message: 'a run failed', fields });
+  const written = (): string => readFileSync(destination, 'utf8');
+  await waitUntil(() => written().endsWith('\n'), { what: 'the line' });
+  expect(written()).toBe(`{"level":50,"node":"${node}","time":5,"actor":"notifier","msg":"a run failed"}\n`);
+  sink.close();
+  folder.remove();
+});

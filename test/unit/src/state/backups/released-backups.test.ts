@@ -1,0 +1,30 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { cronExtensions } from '../../../../../src/schedule/cron-extensions.ts';
+import { IntlZones } from '../../../../../src/schedule/time-zones.ts';
+import { ScheduleRules } from '../../../../../src/state/jobs/definition/schedule-rules.ts';
+import { StoredOutcomes } from '../../../../../src/state/runs/history/outcomes.ts';
+import { restoreBytes } from '../../../../support/state/backups.ts';
+import { StateHarness } from '../../../../support/state/state-harness.ts';
+
+/** Written by `test/support/released-data/record.mjs`. */
+const recordings = new URL('../../../../fixtures/released-data/', import.meta.url);
+const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
+
+it('after a backup of release d773806 is restored, the results of its runs are known', () => {
+  const harness = new StateHarness();
+  harness.nowMs = wallMs(Date.parse('2026-12-24T00:00:00Z'));
+  harness.adoptRules();
+  restoreBytes(harness, readFileSync(new URL('d773806/backup', recordings)), (command) => harness.apply(command));
+  const resultsOf = (name: string) => {
+    const outcomes = new StoredOutcomes(harness.reader, jobName(name), rules);
+    return [...new Set(harness.executions(name).map(({ scheduledAtMs }) => outcomes.of(scheduledAtMs)?.kind))];
+  };
+  expect(['full', 'fails', 'lost', 'tick'].map(resultsOf)).toEqual([
+    ['succeeded'],
+    ['failed'],
+    ['lost'],
+    ['succeeded'],
+  ]);
+});

@@ -1,0 +1,54 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { ApiStateReader } from '../../../../../actors/api/ports.ts';
+import { instantOfNs, jobName, wallMs } from '../../../../../src/common/units.ts';
+import { minuteOf } from '../../../../../src/state/runs/history/minute-stats.ts';
+import { lmdbStores } from '../../../../../src/store/lmdb-store.ts';
+import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
+
+it('a job shows the end of its latest run, even if the clock was ahead during earlier runs', () => {
+  const state = new StateHarness();
+  const reader = new ApiStateReader(state.store, () => state.nowMs);
+  const run = (atMs: number, outcome: 'success' | 'failed'): void => {
+    state.nowMs = wallMs(atMs);
+    state.run('a');
+    for (const record of state.running('a')) state.finish(record, outcome);
+  };
+  const endAt = (atMs: number) => instantOfNs((BigInt(atMs + 5) * 1_000_000n) as Parameters<typeof instantOfNs>[0]);
+  state.setJob('a');
+  const day = 24 * 3_600_000;
+  run(T0 + day, 'success');
+  run(T0 + day + 1_000, 'failed');
+  run(T0 + 1_000, 'success');
+  // The time of the last failure is in the future. It is replaced by the end of the next run, which is this success.
+  const ends = { lastSuccess: endAt(T0 + 1_000), lastError: endAt(T0 + 1_000) };
+  expect(reader.job(jobName('a'))).toMatchObject(ends);
+  expect(reader.listedJob(jobName('a'))).toMatchObject(ends);
+  run(T0 + 2_000, 'failed');
+  expect(reader.job(jobName('a'))).toMatchObject({ ...ends, lastError: endAt(T0 + 2_000) });
+});
+
+it('reads no statistics for a period that ends before it begins', () => {
+  const state = new StateHarness();
+  state.setJob('a');
+  state.run('a');
+  for (const record of state.running('a')) state.finish(record, 'success');
+  const minute = minuteOf(state.nowMs);
+  expect(state.reader.minutesBetween(null, minute, minute + 1)).toHaveLength(1);
+  const { visits } = state.store;
+  for (const job of [null, jobName('a')]) expect(state.reader.minutesBetween(job, minute + 1, minute)).toEqual([]);
+  expect(state.store.visits).toBe(visits);
+});
+
+it('a job name that is too long for a key of the store is treated as unknown', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'carillon-long-names-'));
+  const store = lmdbStores(directory).open('state', 'write');
+  const reader = new ApiStateReader(store, () => wallMs(T0));
+  const name = 'x'.repeat(5_000);
+  expect(reader.get('pools', name)).toBeUndefined();
+  expect(reader.listedJob(jobName(name))).toBeUndefined();
+  await new Promise<void>((resolve) => store.close(resolve));
+  rmSync(directory, { recursive: true });
+});

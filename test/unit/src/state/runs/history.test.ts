@@ -1,0 +1,137 @@
+import { describe, expect, it } from 'vitest';
+import { limits } from '../../../../../src/common/limits.ts';
+import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
+import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
+
+/** Runs a job `count` times, once per second. Each run ends and has an output. */
+function fill(harness: StateHarness, name: string, count: number): void {
+  for (let index = 1; index <= count; index += 1) {
+    harness.nowMs = wallMs(harness.nowMs + 1_000);
+    harness.launch(name, 0);
+    const record = harness.running(name).at(-1);
+    if (record === undefined) throw new Error('no execution is running');
+    harness.finish(record, 'success', 'out');
+  }
+}
+
+/** Deletes old executions in the same way as the leader. If `endedBeforeMs` is null, only their number is limited. */
+const prune = (harness: StateHarness, names: readonly string[], endedBeforeMs: number | null = null): CommandResult =>
+  harness.apply({
+    type: 'prune',
+    items: names.map((name) => ({
+      job: jobName(name),
+      endedBeforeMs: endedBeforeMs === null ? null : wallMs(endedBeforeMs),
+    })),
+  });
+
+const kept = (harness: StateHarness, name: string): number => harness.executions(name).length;
+
+/** Returns the number of stored executions that have an output. */
+const outputs = (harness: StateHarness, name: string): number =>
+  harness.executions(name).filter((record) => harness.reader.output(record).length > 0).length;
+
+describe('execution history', () => {
+  it('retains the number of executions set in the job, which may be lower or higher than the default', () => {
+    const harness = new StateHarness();
+    harness.setJob('few', { retention: { count: 3, age: null } });
+    harness.setJob('many', { retention: { count: limits.executionsPerJob + 20, age: null } });
+    fill(harness, 'few', 10);
+    fill(harness, 'many', limits.executionsPerJob + 30);
+    expect([kept(harness, 'few'), kept(harness, 'many')]).toEqual([3, limits.executionsPerJob + 20]);
+    expect(harness.job('few')).toMatchObject({ executionsKept: 3, executionsRunning: 0, successCount: 10 });
+  });
+
+  it('removes old executions in groups of a tenth of the retention count', () => {
+    const harness = new StateHarness();
+    harness.adoptRules();
+    harness.setJob('few', { retention: { count: 3, age: null } });
+    harness.setJob('many');
+    fill(harness, 'few', 4);
+    fill(harness, 'many', 109);
+    expect([kept(harness, 'few'), kept(harness, 'many')]).toEqual([3, 109]);
+    expect(harness.changesOf('executionEnded').some(({ hasSurplus }) => hasSurplus)).toBe(false);
+    const [eleventh] = harness.executions('many').slice(10);
+    fill(harness, 'many', 1);
+    expect(harness.executions('many')[0]).toEqual(eleventh);
+    expect([kept(harness, 'many'), outputs(harness, 'many'), harness.job('many').executionsKept]).toEqual([
+      100, 100, 100,
+    ]);
+  });
+
+  it('is trimmed when the retention count is lowered or removed', () => {
+    const harness = new StateHarness();
+    harness.setJob('a', { retention: { count: 200, age: null } });
+    fill(harness, 'a', 150);
+    harness.setJob('a', { retention: { count: 120, age: null } });
+    expect(kept(harness, 'a')).toBe(120);
+    harness.setJob('a');
+    expect([kept(harness, 'a'), outputs(harness, 'a')]).toEqual([100, 100]);
+    expect(harness.job('a')).toMatchObject({ executionsKept: 100, successCount: 150 });
+    expect(harness.changesOf('jobSet').map(({ schedule }) => schedule.hasSurplus)).toEqual([false, false, false]);
+  });
+
+  it('is trimmed by a limited number of executions per command', () => {
+    const harness = new StateHarness();
+    const count = 2 * limits.executionsPerPrune + 100;
+    harness.setJob('a', { retention: { count, age: null } });
+    harness.runOnMany('a', count);
+    harness.setJob('a', { retention: { count: 1, age: null } });
+    expect(kept(harness, 'a')).toBe(count - limits.executionsPerPrune);
+    expect(harness.changesOf('jobSet').at(-1)?.schedule.hasSurplus).toBe(true);
+    prune(harness, ['a']);
+    expect(kept(harness, 'a')).toBe(count - 2 * limits.executionsPerPrune);
+    prune(harness, ['a']);
+    expect([kept(harness, 'a'), harness.job('a').executionsKept]).toEqual([1, 1]);
+    prune(harness, ['a']);
+    expect(kept(harness, 'a')).toBe(1);
+  });
+
+  it('retains running executions regardless of their age and number', () => {
+    const harness = new StateHarness();
+    harness.setJob('a', { retention: { count: 2, age: '10s' } });
+    for (let index = 0; index < 5; index += 1) harness.launch('a', index * 1_000 + 1_000);
+    prune(harness, ['a'], T0 + 1_000_000);
+    expect(harness.running('a')).toHaveLength(5);
+    const [, second] = harness.running('a');
+    if (second === undefined) throw new Error('five executions should be running');
+    harness.finish(second, 'failed');
+    expect(harness.changesOf('executionEnded').at(-1)?.hasSurplus).toBe(true);
+    prune(harness, ['a']);
+    expect(harness.executions('a').map(({ outcome }) => outcome)).toEqual(Array(4).fill('running'));
+    expect(harness.job('a')).toMatchObject({ executionsKept: 4, executionsRunning: 4, errorCount: 1 });
+  });
+
+  it('drops executions and their outputs by end time, not by start time', () => {
+    const harness = new StateHarness();
+    harness.setJob('a', { retention: { count: 100, age: '1m' } });
+    harness.launch('a', 1);
+    const [slow] = harness.running('a');
+    fill(harness, 'a', 10);
+    if (slow === undefined) throw new Error('an execution should be running');
+    harness.finish(
+      { ...slow, startedAtNs: harness.executions('a').at(-1)?.startedAtNs ?? slow.startedAtNs },
+      'success',
+    );
+    prune(harness, ['a'], T0 + 5_000);
+    // The runs of the first 4 seconds ended before the limit. The slow run is the oldest, but it ended in the tenth
+    // second.
+    expect(kept(harness, 'a')).toBe(7);
+    expect(harness.executions('a')[0]?.stamp).toBe(slow.stamp);
+    expect(outputs(harness, 'a')).toBe(6);
+    expect(harness.job('a')).toMatchObject({ executionsKept: 7, successCount: 11, status: 'success' });
+  });
+
+  it('is trimmed for several jobs with one command, by a limited number of executions', () => {
+    const harness = new StateHarness();
+    const count = limits.executionsPerPrune - 100;
+    for (const name of ['a', 'b']) {
+      harness.setJob(name, { retention: { count: limits.maxRetentionCount, age: '10s' } });
+      harness.runOnMany(name, count);
+    }
+    prune(harness, ['gone', 'a', 'b'], harness.nowMs + 1_000_000);
+    expect([kept(harness, 'a'), kept(harness, 'b')]).toEqual([0, count - 100]);
+    prune(harness, ['gone', 'a', 'b'], harness.nowMs + 1_000_000);
+    expect(kept(harness, 'b')).toBe(0);
+  });
+});

@@ -1,0 +1,126 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { configKeys, executorNames, processorNames } from '../../../../../src/state/jobs/executors.ts';
+import { JobSecrets, secretKeys, type WithSecrets } from '../../../../../src/state/secrets/job-secrets.ts';
+
+const secrets = new JobSecrets({ executors: { mine: ['pin'] }, processors: {} });
+
+const job = (executor: string, config: Readonly<Record<string, string>>): WithSecrets => ({
+  executor,
+  executorConfig: config,
+  processors: null,
+  notify: null,
+});
+
+const shown: readonly (readonly [executor: string, key: string, value: string, shown: string])[] = [
+  ['shell', 'command', 'curl -u ann:pw https://ann:pw@host', 'curl -u ann:pw https://ann:pw@host'],
+  ['shell', 'env', 'TOKEN=x', 'TOKEN=x'],
+  ['http', 'url', 'https://ann:pw@host:81/a?b=c&token=t1&d=e#f', 'https://***@host:81/a?b=c&token=***&d=e#f'],
+  ['http', 'url', 'https://host/@me?at=a@b', 'https://host/@me?at=a@b'],
+  ['http', 'headers', '["Accept: a/b", "Authorization: Bearer 1\\"2"]', '["Accept: a/b", "Authorization: ***"]'],
+  ['http', 'headers', 'Authorization: Bearer 12', '***'],
+  ['http', 'url', `https://host/?token=\${secret.a-b}&key=k`, `https://host/?token=\${secret.a-b}&key=***`],
+  ['http', 'headers', `["Authorization: Bearer \${secret.a}"]`, `["Authorization: Bearer \${secret.a}"]`],
+  ['http', 'body', '{"password":"x"}', '{"password":"x"}'],
+  ['kafka', 'saslPassword', 'pw', '***'],
+  ['kafka', 'saslPassword.file', '/run/pw', '/run/pw'],
+  ['kafka', 'key', 'k', 'k'],
+  ['nats', 'url', 'nats://a:b@one:4222,nats://token@two', 'nats://***@one:4222,nats://***@two'],
+  ['nats', 'password', '', ''],
+  ['rabbitmq', 'url', 'amqp://ann:p/w@host/v', 'amqp://***@host/v'],
+  ['grpc', 'headers', '["x-api-key: 12"]', '["x-api-key: ***"]'],
+  ['mine', 'pin', '1234', '***'],
+  ['mine', 'apiKey', '1234', '***'],
+  ['mine', 'dsn', 'postgres://u:p@h/d', '***'],
+  ['mine', 'target', 'ftp://u:p@h/d', 'ftp://***@h/d'],
+  ['mine', 'note', 'mail ann@host', 'mail ann@host'],
+];
+
+describe('job secrets', () => {
+  it.each(shown)('%s: %s %s is displayed as %s', (executor, key, value, expected) => {
+    const stored = job(executor, { [key]: value });
+    const hidden = secrets.hide(stored);
+    expect(hidden.executorConfig?.[key]).toBe(expected);
+    expect(secrets.keep(hidden, stored)).toMatchObject({ ok: true, job: { executorConfig: { [key]: value } } });
+  });
+
+  it("secrets of processors are masked and restored by processor name, including a webhook's path and query", () => {
+    const stored = {
+      ...job('shell', {}),
+      processors: { webhook: { url: 'https://hooks.example/a/b?c', forward: 'true' }, log: null, own: { secret: 's' } },
+    };
+    const hidden = secrets.hide(stored);
+    expect(hidden.processors).toEqual({
+      webhook: { url: 'https://hooks.example/***', forward: 'true' },
+      log: null,
+      own: { secret: '***' },
+    });
+    expect(secrets.keep(hidden, stored)).toEqual({ ok: true, job: stored });
+    expect(secrets.keep(hidden, undefined)).toEqual({ ok: false, key: 'processors.webhook.url' });
+  });
+
+  it('secrets in the webhook addresses of `notify` are masked, and restored even if the list has changed', () => {
+    const slack = 'slack:https://hooks.example/';
+    const to = ['mail:a@b', `${slack}T1/x`, `not_run:${slack}T2/y`, 'slack:#ops'];
+    const stored = { ...job('shell', {}), notify: { on: ['failure'], to } };
+    const hidden = secrets.hide(stored);
+    expect(hidden.notify.to).toEqual([to[0], `${slack}***`, `not_run:${slack}***`, to[3]]);
+    expect(secrets.keep(hidden, stored)).toEqual({ ok: true, job: stored });
+    const more = {
+      ...hidden,
+      notify: { ...hidden.notify, to: ['webhook:https://new/1', ...hidden.notify.to.slice(1)] },
+    };
+    expect(secrets.keep(more, stored)).toMatchObject({
+      job: { notify: { to: ['webhook:https://new/1', to[1], to[2], to[3]] } },
+    });
+    expect(secrets.keep(hidden, undefined)).toEqual({ ok: false, key: 'notify.to' });
+  });
+
+  it('can be replaced individually while masked ones keep their values', () => {
+    const stored = job('http', { url: 'https://a:b@one/', headers: '["Authorization: x","Cookie: y"]' });
+    const sent = job('http', { url: 'https://***@two/', headers: '["Cookie: ***", "Authorization: new"]' });
+    expect(secrets.keep(sent, stored)).toMatchObject({
+      job: { executorConfig: { url: 'https://a:b@two/', headers: '["Cookie: y", "Authorization: new"]' } },
+    });
+  });
+
+  it('cannot be restored if the executor has changed, and the error names their key', () => {
+    const sent = job('kafka', { saslPassword: '***' });
+    expect(secrets.keep(sent, job('nats', { saslPassword: 'x' }))).toEqual({
+      ok: false,
+      key: 'executor_config.saslPassword',
+    });
+    expect(secrets.keep(job('shell', { command: 'echo ***' }), undefined).ok).toBe(true);
+  });
+
+  it('are declared for every built-in executor and processor, and only for config keys that exist', () => {
+    expect(Object.keys(secretKeys.executors).sort()).toEqual([...executorNames].sort());
+    expect(Object.keys(secretKeys.processors).sort()).toEqual([...processorNames].sort());
+    const unread = Object.entries(secretKeys.executors).flatMap(([name, row]) =>
+      Object.keys(row).filter((key) => configKeys.get(name)?.includes(key) !== true),
+    );
+    expect(unread).toEqual([]);
+  });
+
+  it('are unchanged after a masked job is sent back, for any value', () => {
+    const piece = fc.constantFrom('//', ':', '@', '/', '?', '&', '=', ',', 'a', 'token', '1', '#', '"', '\\', ' ', '[');
+    const value = fc.oneof(
+      fc.array(piece, { maxLength: 14 }).map((pieces) => pieces.join('')),
+      fc
+        .array(fc.tuple(fc.constantFrom('Cookie: ', 'Accept:', 'token:', ''), fc.string()))
+        .map((headers) => JSON.stringify(headers.map((header) => header.join('')))),
+    );
+    const places = Object.entries(secretKeys.executors).flatMap(([name, row]) =>
+      Object.keys(row).map((key) => [name, key] as const),
+    );
+    const any = fc.oneof(fc.constantFrom(...places), fc.constant(['mine', 'target'] as const));
+    fc.assert(
+      fc.property(any, value, ([executor, key], text) => {
+        fc.pre(!text.includes('***'));
+        const stored = job(executor, { [key]: text });
+        expect(secrets.keep(secrets.hide(stored), stored)).toMatchObject({ ok: true, job: stored });
+      }),
+      { numRuns: 500 },
+    );
+  });
+});

@@ -1,0 +1,284 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import {
+  changes,
+  copyOf,
+  draftOf,
+  kindOf,
+  merged,
+  readPairs,
+  settings,
+  withEvents,
+  withValue,
+  writePairs,
+} from '../../../../src/web/pages/jobs/edit/draft.ts';
+import {
+  completeCron,
+  inWordsOfForm,
+  mainFieldsOf,
+  readRows,
+  sectionsFor,
+  valuesIn,
+  writeRows,
+} from '../../../../src/web/pages/jobs/edit/fields.ts';
+import { gapsIn } from '../../../../src/web/pages/jobs/edit/gaps.ts';
+import { fieldOf, isErrorOf, plainSentence } from '../../../../src/web/pages/jobs/edit/server-errors.ts';
+import { ApiHarness, header, textOf } from '../../../support/api/api-harness.ts';
+
+const job = {
+  id: 'a',
+  name: 'a',
+  displayname: '',
+  schedule: '0 0 3 * * *',
+  success_count: 7,
+  tags: { role: 'web' },
+  metadata: null,
+  retries: 0,
+  concurrency: 'allow',
+  processors: { log: {} },
+  executor: 'shell',
+  executor_config: { command: 'date' },
+  next: '2026-11-21T12:30:00Z',
+};
+
+describe('a job in the job form', () => {
+  const draft = draftOf(job);
+
+  it('the job form stores only settings that differ from their defaults', () => {
+    expect(Object.keys(draft)).toEqual(['name', 'schedule', 'tags', 'processors', 'executor', 'executor_config']);
+  });
+
+  it('a group of settings is removed together with its last value', () => {
+    const changed = withValue(withValue(draft, 'retry.interval', '5s'), 'tags', {});
+    expect([changed.retry, changed.tags]).toEqual([{ interval: '5s' }, undefined]);
+    expect(withValue(changed, 'retry.interval', '').retry).toBeUndefined();
+    expect(withValue(draft, 'processors.files', {}).processors).toEqual({ log: {}, files: {} });
+    expect(withValue(draft, 'processors.log', undefined).processors).toBeUndefined();
+  });
+
+  it("the copy of an imported job doesn't refer to the crontab line of the original", () => {
+    const imported = {
+      crontab: 'web1:root',
+      crontab_line: '1a2b3c4d',
+      imported_from: 'kubernetes',
+      imported_id: 'shop/a',
+    };
+    expect(copyOf({ ...draft, metadata: { ...imported, team: 'shop' } })).toEqual({
+      ...draft,
+      name: 'a-copy',
+      metadata: { team: 'shop' },
+    });
+    expect(copyOf({ ...draft, metadata: imported })).toEqual({ ...draft, name: 'a-copy' });
+  });
+
+  it('the changes of a job are listed setting by setting', () => {
+    const after = withValue(withValue(withValue(draft, 'retries', 3), 'executor_config.command', 'true'), 'tags', {});
+    expect(changes(draft, after)).toEqual([
+      { path: 'executor_config.command', before: 'date', after: 'true' },
+      { path: 'retries', before: undefined, after: '3' },
+      { path: 'tags.role', before: 'web', after: undefined },
+    ]);
+    expect(changes(draft, draft)).toEqual([]);
+    expect(settings(draft)).toContainEqual(['processors.log', '{}']);
+  });
+
+  it('changes by two users are merged, and if both changed the same setting, the value in the form is kept', () => {
+    const base = {
+      name: 'a',
+      schedule: '@daily',
+      executor: 'shell',
+      executor_config: { command: 'a', cwd: '/' },
+      owner: 'x',
+    };
+    const mine = { ...base, schedule: '@hourly', executor_config: { command: 'b', cwd: '/' } };
+    const theirs = { name: 'a', parent_job: 'p', executor: 'shell', executor_config: { command: 'c' }, retries: 2 };
+    expect(merged(base, mine, theirs)).toEqual({
+      name: 'a',
+      schedule: '@hourly',
+      executor: 'shell',
+      executor_config: { command: 'b' },
+      retries: 2,
+    });
+    expect(merged(base, mine, { ...base, executor: 'http', executor_config: { url: 'u' } })).toEqual(mine);
+    expect(merged(base, base, theirs)).toEqual(theirs);
+  });
+
+  it('the form converts key=value pairs to a map, and back', () => {
+    expect(readPairs(' role=gpu:1,, k = a=b\nalone ')).toEqual({ role: 'gpu:1', k: 'a=b', alone: '' });
+    expect(writePairs({ role: 'gpu', k: 'a=b' })).toBe('role=gpu, k=a=b');
+    expect(readPairs('a="1, 2", b="c')).toEqual({ a: '1, 2', b: '"c' });
+  });
+
+  it('any map of strings can be restored from its key=value text', () => {
+    const text = fc.string({ unit: fc.constantFrom('a', '=', ',', '"', '\\', '\n', ' ', 'é') });
+    const key = text.filter((one) => one !== '');
+    fc.assert(
+      fc.property(fc.dictionary(key, text), (map) => {
+        expect(readPairs(writePairs(map))).toEqual({ ...map });
+      }),
+    );
+  });
+
+  it.each([
+    ['cron', { schedule: '@daily' }],
+    ['every', { schedule: '@every 1h' }],
+    ['once', { schedule: '@at 2030-01-01T00:00:00Z' }],
+    ['manual', { schedule: '@manually' }],
+    ['parent', { schedule: '@daily', parent_job: 'a' }],
+  ])('has the schedule type %s', (kind, timing) => {
+    expect(kindOf(timing)).toBe(kind);
+  });
+});
+
+describe('the job form', () => {
+  it('shows the image and the command of a Kubernetes job, or its pod template', () => {
+    const pathsFor = (config: object) =>
+      mainFieldsOf({ executor: 'kubernetes', executor_config: config })?.map(({ path }) => path);
+    expect(pathsFor({ command: 'date' })).toEqual(['executor_config.image', 'executor_config.command']);
+    expect(pathsFor({ template: 'spec: {}' })).toEqual(['executor_config.template']);
+    const missing = (config: object) =>
+      gapsIn({ name: 'a', schedule: '@daily', executor: 'kubernetes', executor_config: config }, 'cron');
+    expect(missing({})).toEqual([{ path: 'executor_config.image', message: 'Enter an image' }]);
+    expect([missing({ image: 'a' }), missing({ template: 'spec: {}' })]).toEqual([[], []]);
+  });
+
+  it.each([
+    [
+      'environment',
+      'A=1,B=2=3,C=',
+      [
+        ['A', '1'],
+        ['B', '2=3'],
+        ['C', ''],
+      ],
+    ],
+    [
+      'headers',
+      '["Accept: text/plain","X: a:b"]',
+      [
+        ['Accept', 'text/plain'],
+        ['X', 'a:b'],
+      ],
+    ],
+    ['environment', '***', null],
+    ['headers', 'Accept: x', null],
+  ] as const)('converts %s to rows and back: %s', (kind, text, rows) => {
+    expect(readRows(kind, text)).toEqual(rows);
+    if (rows !== null) expect(writeRows(kind, [...rows, ['', '']])).toBe(text);
+  });
+
+  it.each([
+    ['Shell', { executor_config: { shell: 'bash', cwd: '/srv', su: 'jobs' } }, 'With bash, in /srv, as jobs'],
+    ['Retries', { retries: 3, retry: { interval: '10m' } }, '3 retries, 10m apart'],
+    ['Limits', { concurrency: 'forbid' }, 'No overlapping runs'],
+    ['Parameters', { params: [{ name: 'since' }, { name: 'model' }] }, 'since, model'],
+    ['Environment', { executor_config: { env: 'A=1,B=2' }, env_secrets: { C: 'c' } }, '2 variables, 1 secret'],
+    ['Team', { owner: 'ann', metadata: { a: 'b' } }, 'ann, a=b'],
+  ])('summarises the section %s: %j', (title, draft, words) => {
+    const section = sectionsFor('shell').find((one) => one.title === title);
+    expect(section && valuesIn(section, draft)).toBe(words);
+  });
+
+  it.each([
+    ['30 4 * * *', '0 30 4 * * *'],
+    ['0 30 4 * * *', '0 30 4 * * *'],
+    ['@every 5m', '@every 5m'],
+  ])('completes the schedule %s', (typed, schedule) => {
+    expect(completeCron(typed)).toBe(schedule);
+  });
+});
+
+describe('validation of the job form by the server', () => {
+  const api = new ApiHarness();
+  api.state.setJob('first');
+  api.state.setJob('second', { parentJob: 'first' });
+
+  it.each([
+    ['name', { name: '' }],
+    ['name', { name: 'A' }],
+    ['schedule', { schedule: '61 * * * * *' }],
+    ['timezone', { timezone: 'Moon/Base' }],
+    ['concurrency', { concurrency: 'maybe' }],
+    ['retries', { retries: 'three' }],
+    ['starts_at', { starts_at: 'soon' }],
+    ['tags.role', { tags: { role: 1 } }],
+    ['env_secrets', { env_secrets: { 'A B': 'c' } }],
+    ['parent_job', { schedule: '', after: { jobs: [] } }],
+    ['retry.interval', { retry: { interval: '10 min' } }],
+    ['retention.age', { retention: { age: '1ms' } }],
+    ['catchup.policy', { catchup: { policy: 'x' } }],
+    ['max_executions', { max_executions: 0 }],
+    ['on_lost', { on_lost: 'x' }],
+    ['placement', { placement: 'x' }],
+    ['pool', { pool: 'X' }],
+    ['notify.on', { notify: { on: ['x'] } }],
+    ['notify.to', { notify: { to: ['x'] } }],
+    ['notify.to', { notify: {} }],
+    ['executor_config.timeout', { executor_config: { timeout: 'x' } }],
+    ['executor_config.mem_limit', { executor_config: { mem_limit: 'x' } }],
+    ['executor_config.cpus', { executor: 'container', executor_config: { image: 'a', cpus: 'x' } }],
+    ['executor_config.success_codes', { executor_config: { success_codes: 'x' } }],
+    ['executor_config.password', { executor: 'nats', executor_config: { password: '***' } }],
+    ['parent_job', { parent_job: 'none' }],
+    ['parent_job', { name: 'first', parent_job: 'second' }],
+    ['parent_job', { parent_job: 'new' }],
+  ])('reports an error at the field %s: %j', (path, wrong) => {
+    const body = JSON.stringify({ name: 'new', schedule: '@daily', executor: 'shell', ...wrong });
+    const answer = api.send('POST', '/v1/jobs?check', { body });
+    expect(answer.status).toBeGreaterThanOrEqual(400);
+    expect(fieldOf({ field: header(answer, 'Carillon-Error-Field') })).toBe(path);
+    expect(plainSentence(textOf(answer))).toMatch(/^(?!Job validation)[A-Z]/);
+  });
+
+  const shownFields = ['shell', 'container', 'kubernetes', 'http'].flatMap((executor) =>
+    [...sectionsFor(executor).flatMap(({ fields }) => fields), ...(mainFieldsOf({ executor }) ?? [])].map(
+      ({ path, kind }) => [executor, path, kind === 'flag' && !path.startsWith('executor_config.')] as const,
+    ),
+  );
+
+  it('reports a value of the wrong type at each field of the form', () => {
+    expect(shownFields.length).toBeGreaterThan(50);
+    for (const [executor, path, isFlag] of shownFields) {
+      const draft = withValue({ name: 'new', schedule: '@daily', executor }, path, isFlag ? 'x' : true);
+      const answer = api.send('POST', '/v1/jobs?check', { body: JSON.stringify(draft) });
+      expect([path, fieldOf({ field: header(answer, 'Carillon-Error-Field') })]).toEqual([path, path]);
+    }
+  });
+
+  it('shows an error about a part of a value at the field with this value', () => {
+    const errors = ['tags.role', 'params.kind', 'tags', null, 'tagged'];
+    expect(errors.map((error) => isErrorOf('tags', error))).toEqual([true, false, true, false, false]);
+    expect([isErrorOf('', null), isErrorOf('', 'tags')]).toEqual([true, false]);
+  });
+
+  it('error messages name fields by their labels in the form', () => {
+    const body = JSON.stringify({ name: 'new', schedule: '@daily', retry: { interval: '1h', max_interval: '5m' } });
+    const answer = textOf(api.send('POST', '/v1/jobs?check', { body }));
+    expect(inWordsOfForm(plainSentence(answer))).toBe(
+      '"Maximum interval" (5m) must not be shorter than "Retry interval".',
+    );
+    expect(inWordsOfForm('Least_loaded or notify.to')).toBe('Least_loaded or "Recipients"');
+  });
+
+  it('validating a job does not store it', () => {
+    const body = JSON.stringify({ name: 'new', schedule: '@daily', executor: 'shell' });
+    expect(api.send('POST', '/v1/jobs?check', { body }).status).toBe(200);
+    expect(api.send('GET', '/v1/jobs/new').status).toBe(404);
+  });
+});
+
+describe('adding the first recipient to a job', () => {
+  it('adding the first recipient selects failures and runs that did not start, unless events are already selected', () => {
+    const to = ['mail:ann@b.c'];
+    const on = ['failure', 'not_run'];
+    expect(withEvents({ notify: { to } }, {}, false)).toEqual({ notify: { to, on } });
+    expect(withEvents({ notify: { to, on: ['late'] } }, { notify: { on: ['late'] } }, false)).toEqual({
+      notify: { to, on: ['late'] },
+    });
+    // The owner of a new job is only notified of failures. Existing jobs don't change.
+    expect(withEvents({ owner_email: 'a@b.c' }, {}, true)).toEqual({ owner_email: 'a@b.c', notify: { on } });
+    expect(withEvents({ owner_email: 'a@b.c' }, {}, false)).toEqual({ owner_email: 'a@b.c' });
+    // The API's default remains in effect for jobs that already have recipients.
+    expect(withEvents({ notify: { to } }, { notify: { to: ['mail:bob@b.c'] } }, false)).toEqual({ notify: { to } });
+  });
+});

@@ -1,0 +1,276 @@
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
+import { linesBetween } from '../../../../src/web/format/changed-lines.ts';
+import { duration, fromNow, roughly } from '../../../../src/web/format/duration.ts';
+import { nextAttemptWords, repetitionWords } from '../../../../src/web/format/follow-up.ts';
+import { percent } from '../../../../src/web/format/formats.ts';
+import { jobState, nextRun, type Run } from '../../../../src/web/format/job-state.ts';
+import { lostWords, type Problem, problemSentence } from '../../../../src/web/format/problem.ts';
+import { scheduleWords, specWords } from '../../../../src/web/format/schedule.ts';
+import { nextMorning, timeOfDay } from '../../../../src/web/format/time-of-day.ts';
+import { startWords, triggerWords } from '../../../../src/web/format/trigger.ts';
+import { fateOf, scheduledDuringBackfill, waitingSentence } from '../../../../src/web/format/waiting.ts';
+import { currentAddressOf } from '../../../../src/web/layout/old-links.ts';
+import { type Cause, effectOf, othersOf } from '../../../../src/web/pages/problems/words.ts';
+
+const minute = 60_000;
+const hour = 60 * minute;
+
+it.each([
+  ['at night, on the same day', new Date(2027, 0, 16, 3, 10), new Date(2027, 0, 16, 8)],
+  ['in the evening, on the next day', new Date(2027, 0, 14, 22), new Date(2027, 0, 15, 8)],
+  ['on Friday afternoon, on Monday', new Date(2027, 0, 15, 16), new Date(2027, 0, 18, 8)],
+])('the morning until which a problem is acknowledged is 8:00: %s', (_, now, morning) => {
+  expect(nextMorning(now)).toEqual(morning);
+});
+
+describe('a time without seconds', () => {
+  afterEach(() => void vi.useRealTimers());
+
+  it.each([
+    ['only the time if it is today', 0, '09:05'],
+    ['the weekday if it is on another day of the same week', 1, 'Tue 09:05'],
+    ['the date if it is three weeks ago', 21, '30 Dec 09:05'],
+  ])('is shown with %s', (_, daysAgo, words) => {
+    vi.useFakeTimers({ now: new Date(2027, 0, 20, 14) });
+    expect(timeOfDay(new Date(2027, 0, 20 - daysAgo, 9, 5, 30).getTime())).toBe(words);
+  });
+});
+
+it.each([
+  ['', 'Schedule', 'Scheduled'],
+  ['by ann', 'By ann', 'Started by ann'],
+  ['after the pause', 'After the pause', 'Started after the pause'],
+  ['rerun of 13:05 by ben', 'Rerun of 09:05 by ben', 'Rerun of 09:05 by ben, started'],
+  ['backfill of Thu 13:05', 'Backfill of 09:05', 'Backfill of 09:05, started'],
+  ['manually', 'Manually', 'Started manually'],
+])('the trigger "%s" is shown as "%s", or as "%s" in a sentence', (trigger, words, start) => {
+  vi.useFakeTimers({ now: new Date(2027, 0, 20, 14) });
+  onTestFinished(() => void vi.useRealTimers());
+  // The API returns the due time in the time zone of the job.
+  const run = { trigger, scheduled_at: new Date(2027, 0, 20, 9, 5).toISOString() };
+  expect([triggerWords(run), startWords(run)]).toEqual([words, start]);
+});
+
+describe('a duration in the web UI', () => {
+  it.each([
+    [0, '0 ms', '0 ms'],
+    [640, '640 ms', '640 ms'],
+    [8_400, '8.4 s', '8.4 s'],
+    [31_000, '31 s', '31 s'],
+    [59_600, '1 min', '1 min'],
+    [11 * minute + 4_000, '11 min 4 s', '11 min'],
+    [59 * minute + 59_800, '1 h', '1 h'],
+    [2 * hour + 5 * minute, '2 h 5 min', '2 h 5 min'],
+    [14 * hour + 5 * minute, '14 h 5 min', '14 h'],
+    [24 * hour, '1 d', '1 day'],
+    [53 * hour, '2 d 5 h', '2 days'],
+  ])('of %i ms is shown as %s, or roughly as %s', (ms, exact, rough) => {
+    expect([duration(ms), formatDuration(ms), roughly(ms)]).toEqual([exact, exact, rough]);
+  });
+
+  it.each([
+    [4 * minute, 'in 4 min'],
+    [-32 * minute, '32 min ago'],
+    [-999, 'now'],
+    [3_600, 'in 4 s'],
+    [-5 * 24 * hour, '5 days ago'],
+  ])('of %i ms from now is shown as "%s"', (ms, words) => {
+    expect(fromNow(ms)).toBe(words);
+  });
+});
+
+it.each([
+  [0, '0%'],
+  [0.00456, '0.46%'],
+  [0.07, '7%'],
+  [1, '100%'],
+])('a share of %f is shown as %s', (share, words) => {
+  expect(percent(share)).toBe(words);
+});
+
+it.each([
+  ['', "aren't affected"],
+  ['allow', "aren't affected"],
+  ['forbid', 'are skipped'],
+  ['replace', 'stops the backfilled run'],
+  ['queue', 'waits until the backfilled run ends'],
+])('scheduled runs during a backfill, with concurrency "%s": the form says "%s"', (concurrency, words) => {
+  expect(scheduledDuringBackfill(concurrency)).toContain(words);
+});
+
+it.each([
+  [1, null],
+  [2, '1 other job has the same problem.'],
+  // The API only names 100 of these jobs.
+  [2_000, '1,999 other jobs have the same problem.'],
+])('if %i jobs have the same problem, the page of a run says: %s', (count, words) => {
+  expect(othersOf({ job_count: count })).toBe(words);
+});
+
+it('a job that has failed twice names both days, and the times at which it was due', () => {
+  vi.useFakeTimers({ now: new Date(2027, 0, 20, 14) });
+  onTestFinished(() => void vi.useRealTimers());
+  const failed = (since: Date, due: Date, at: Date): string => {
+    const times = { since: since.toISOString(), scheduled_at: due.toISOString(), at: at.toISOString() };
+    const latest = { job: 'a', state: 'failed', failures: 2, ...times } as Problem;
+    return effectOf({ state: 'failed', title: 'x', job_count: 1, latest } as Cause).words;
+  };
+  const [due, at] = [new Date(2027, 0, 20, 0, 49), new Date(2027, 0, 20, 0, 53)];
+  expect(failed(new Date(2027, 0, 19, 0, 50), due, at)).toBe('failed Tue 00:50 and today 00:49');
+  expect(failed(new Date(2027, 0, 20, 0, 19), due, at)).toBe('failed at 00:19 and 00:49');
+});
+
+it.each([
+  [
+    'missed',
+    'run by hand: no target nodes found to run job a',
+    'No node matches role=gpu',
+    'Missed a run: no node matches role=gpu',
+  ],
+  ['missed', 'run by hand: no target nodes found to run job a', '', 'Missed a run: no target nodes found to run job a'],
+  [
+    'never_runs',
+    'the node n1 starts no new jobs, because ann cordoned it',
+    'The node n1 starts no new jobs',
+    'The node n1 starts no new jobs',
+  ],
+  ['never_runs', 'it expired yesterday', 'No next run', 'It expired yesterday'],
+])('the page of a job describes a problem with state %s, error "%s" and title "%s"', (state, error, title, words) => {
+  expect(problemSentence({ job: 'a', state, error } as Problem, title)).toBe(words);
+});
+
+describe('the next run of a job', () => {
+  const job = { next: '2027-01-10T00:00:00Z', starts_at: null, expires_at: null };
+  const nowMs = Date.parse('2027-01-01T00:00:00Z');
+  it.each([
+    ['due', {}],
+    ['starts', { starts_at: job.next }],
+    ['due', { starts_at: '2026-12-31T00:00:00Z', expires_at: job.next }],
+    ['never', { expires_at: '2027-01-09T23:59:59Z' }],
+    ['never', { next: '0001-01-01T00:00:00Z' }],
+    ['paused', { paused_after_failures: 3 }],
+  ])('is %s with %j', (type, changed) => {
+    expect(nextRun({ ...job, ...changed }, nowMs).type).toBe(type);
+  });
+});
+
+describe('the description of a schedule', () => {
+  it.each([
+    ['@every 10m', 'Every 10 minutes'],
+    ['@every 1h', 'Every hour'],
+    ['@every 1h30m', 'Every 1 hour 30 minutes'],
+    ['@every 1.5h', 'Every 1.5h'],
+    ['@every 500ms', 'Every 500ms'],
+    ['@manually', 'Manually'],
+    ['@every 90m from 06:00 to 18:00', 'Every 90 minutes from 06:00 to 18:00'],
+    ['@daily; 0 30 1 * * 6', 'Daily at 00:00; Weekly on Sat at 01:30'],
+    ['@hourly', 'Hourly'],
+    ['0 15 * * * *', 'Hourly at minute 15'],
+    ['0 0 */6 * * *', 'Every 6 hours'],
+    ['0 0 18 L * *', 'Monthly on the last day at 18:00'],
+    ['0 0 4 * * *', 'Daily at 04:00'],
+    ['0 30 2,14 * * *', 'Daily at 02:30 and 14:30'],
+    ['0 30 2,8,14 * * *', 'Daily at 02:30, 08:30 and 14:30'],
+    ['0 30 1 * * MON-FRI', 'Weekdays at 01:30'],
+    ['0 0 9 * * MON every 2 weeks from 2027-01-04', 'At 09:00, only on Monday, every 2 weeks from 4 Jan 2027'],
+    ['0 0 9 * * * every 1 week from 2027-01-04', 'At 09:00, every week from 4 Jan 2027'],
+    ['H H * * * *', null],
+    ['~ 0 4 * * *', null],
+    ['not a schedule', null],
+  ])('for %s is: %s', (spec, words) => {
+    expect(specWords(spec)).toBe(words);
+  });
+
+  it('the schedule of a child job is described by the name of its parent', () => {
+    expect(scheduleWords({ schedule: '@hourly', parent_job: 'a' })).toBe('After a');
+    expect(scheduleWords({ schedule: 'H H * * * *', parent_job: '' })).toBe('H H * * * *');
+  });
+});
+
+describe('the state shown for a job', () => {
+  const run = (state: Run['state'], more: Partial<Run> = {}): Run => ({
+    id: '1-n',
+    state,
+    started_at: '2026-11-21T12:30:00Z',
+    ...more,
+  });
+  it.each([
+    ['running', 'success', true, [run('running')]],
+    ['disabled', 'failed', true, [run('failed')]],
+    ['lost', 'failed', false, [run('lost')]],
+    ['stopped', 'failed', false, [run('failed', { stop: 'request' })]],
+    ['failed', 'failed', false, [run('failed')]],
+    ['partly', 'partially_failed', false, [run('succeeded')]],
+    ['succeeded', 'success', false, [run('succeeded')]],
+    ['fresh', '', false, []],
+  ] as const)('is %s', (state, status, disabled, runs) => {
+    expect(jobState({ status, disabled, runs: [...runs] })).toBe(state);
+  });
+});
+
+it.each([
+  [undefined, 'Node n1 went down. Outcome unknown'],
+  ['success', 'Node n1 was unreachable. It later reported that the run succeeded'],
+  ['failed', 'Node n1 was unreachable. It later reported that the run failed'],
+] as const)('a lost run with the late result %s is described as "%s"', (lateEnd, words) => {
+  expect(lostWords('n1', lateEnd)).toBe(words);
+});
+
+describe("links to Dkron's web UI", () => {
+  it.each([
+    ['#/jobs', 'jobs'],
+    ['#/jobs?filter=%7B%22status%22%3A%22failed%22%7D', 'jobs'],
+    ['#/jobs/backup/show/executions', 'jobs/backup'],
+    ['#/jobs/backup', 'jobs/backup/edit'],
+    ['#/jobs/create', 'new'],
+    ['#/busy', 'runs'],
+    ['#/', 'jobs'],
+    ['#main', null],
+    ['', null],
+  ])('are redirected from %s to %s', (hash, address) => {
+    expect(currentAddressOf(hash)).toBe(address);
+  });
+});
+
+it.each([
+  [1, 1, 'Runs once'],
+  [1, 0, 'Skipped'],
+  [3, 0, 'Skipped, 3 due'],
+  [3, 1, 'Runs once, 3 due'],
+  [3, 2, 'Runs 2 times, 3 due'],
+  [3, 3, 'Runs 3 times'],
+  [100, 1, 'Runs once, 100 or more due'],
+])('a job due %i times without a leader, with %i runs to launch, is described as "%s"', (due, launches, words) => {
+  const at = '2027-01-10T00:00:00Z';
+  const held = { job_name: 'a', state: 'waiting', scheduled_at: at, due_at: at, attempt: 1, reason: '' } as const;
+  expect(fateOf({ ...held, due_times: due, launches })).toEqual([launches === 0 ? 'skipped' : 'waiting', words]);
+});
+
+describe('a run with a follow-up', () => {
+  beforeEach(() => void vi.useFakeTimers({ now: new Date(2027, 0, 20, 14) }));
+  afterEach(() => void vi.useRealTimers());
+  const at = new Date(2027, 0, 20, 14, 16).toISOString();
+
+  it('is described with its next attempt, also in the list of waiting runs', () => {
+    const words = 'Failed, attempt 2 of 3 at 14:16';
+    expect(nextAttemptWords({ attempt: 2, attempts: 3, at })).toBe(words);
+    const waiting = { job_name: 'a', state: 'waiting', scheduled_at: at, due_at: at, attempt: 2, reason: '' } as const;
+    expect(waitingSentence({ ...waiting, attempts: 3 })).toBe(words);
+  });
+
+  it.each([
+    ['succeeded', 'Rerun of 14:16 by ben succeeded at 14:16'],
+    ['running', 'Rerun of 14:16 by ben has been running since 14:16'],
+  ] as const)('is described with the run that has repeated it, which %s', (state, words) => {
+    const repetition = { trigger: 'rerun of 02:00 by ben', state, at, run: '', execution: '', text: '' };
+    expect(repetitionWords({ scheduled_at: at, repeated_by: repetition })).toBe(words);
+  });
+});
+
+it('the difference between two scripts shows only the changed lines, and those next to them', () => {
+  const script = ['set -e', 'cd /srv', 'make', 'make check', 'make install', 'date'];
+  const changed = script.map((line) => (line === 'make check' ? 'make test' : line));
+  const shown = linesBetween(script.join('\n'), changed.join('\n')).map(({ sign, text }) => sign + text);
+  expect(shown).toEqual([' cd /srv', ' make', '-make check', '+make test', ' make install', ' date']);
+});

@@ -1,0 +1,124 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync, readFileSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import fc from 'fast-check';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { row } from '../../../runner/results.mjs';
+import { guarantees, mutantFolder } from '../../../runner/test-files.mjs';
+import { repository } from '../../../support/repository/source-tree.ts';
+import { runSeed } from '../../../support/seed.ts';
+import { TemporaryFolder } from '../../../support/temporary-folder.ts';
+
+/** A small project with a copy of the runner. It has nothing to install or compile. */
+let project: TemporaryFolder;
+
+beforeEach(() => {
+  project = new TemporaryFolder();
+  cpSync(path.join(repository, 'test/runner'), path.join(project.path, 'test/runner'), { recursive: true });
+  symlinkSync(path.join(repository, 'node_modules'), path.join(project.path, 'node_modules'));
+  project.write('src/packaging/build/ensure.mjs', 'export async function ensure() {}');
+  project.write('vitest.config.mjs', "export default { cacheDir: 'cache', test: { globals: true } };");
+});
+afterEach(() => project.remove());
+
+function run(script: string, ...args: readonly string[]) {
+  const { status, stdout } = spawnSync(process.execPath, [`test/runner/${script}.mjs`, ...args], {
+    cwd: project.path,
+    env: { PATH: process.env.PATH, NO_COLOR: '1' },
+    encoding: 'utf8',
+  });
+  return { status, stdout, total: stdout.trimEnd().split('\n').at(-1) };
+}
+const npmTest = (...args: readonly string[]) => run('main', '--no-checks', ...args);
+
+/** Writes a test that fails in its first attempts. Returns a function that lists the seed of each attempt. */
+function writeTest(file: string, failures: number): () => string[] {
+  const log = path.join(project.path, `${file}.log`);
+  project.write(
+    file,
+    `import { appendFileSync, readFileSync } from 'node:fs';
+    it('works', () => {
+      appendFileSync(${JSON.stringify(log)}, process.env.TEST_SEED + ' ');
+      const attempt = readFileSync(${JSON.stringify(log)}, 'utf8').trim().split(' ').length;
+      if (attempt <= ${failures}) throw new Error('attempt ' + attempt);
+    });`,
+  );
+  return () => readFileSync(log, 'utf8').trim().split(' ');
+}
+
+const unhandled = `it('forgets a promise', async () => {
+  Promise.reject(new Error('forgotten'));
+  await new Promise((resolve) => setImmediate(resolve));
+});`;
+
+describe('npm test', { timeout: 120_000 }, () => {
+  it('fails if a unit test fails once and would then pass, and prints the seed that it has drawn', () => {
+    const seeds = writeTest('test/unit/a.test.ts', 1);
+    const { status, stdout, total } = npmTest();
+    expect([status, total]).toEqual([1, '0 passed, 1 failed']);
+    expect(seeds()).toEqual([/^seed (\d+),/.exec(stdout)?.[1]]);
+    expect(stdout).toContain(`npm test -- --seed ${seeds()[0]} `);
+  });
+
+  it('runs a file with real processes again with the given seed, and shows its first error', () => {
+    const seeds = writeTest('test/cluster/a.test.ts', 1);
+    const { status, stdout, total } = npmTest('--seed', '42');
+    expect([status, total, seeds()]).toEqual([0, '1 passed, 0 failed', ['42', '42']]);
+    expect(stdout).toContain('run again: test/cluster/a.test.ts. Its first error was:\n    works: attempt 1\n');
+  });
+
+  it('runs such a file again only once', () => {
+    writeTest('test/cluster/a.test.ts', 2);
+    expect(npmTest()).toMatchObject({ status: 1, total: '0 passed, 1 failed' });
+  });
+
+  it('fails after an unhandled error', () => {
+    project.write('test/unit/a.test.ts', unhandled);
+    expect(npmTest()).toMatchObject({ status: 1, total: '1 passed, 1 failed' });
+  });
+
+  it('fails after an unhandled error, even if another file is run again and passes', () => {
+    project.write('test/cluster/a.test.ts', unhandled);
+    writeTest('test/cluster/b.test.ts', 1);
+    const { status, stdout, total } = npmTest();
+    expect([status, total]).toEqual([1, '2 passed, 1 failed']);
+    expect(stdout).toContain('failed: unhandled error in test/cluster/a.test.ts\n    forgotten\n');
+  });
+
+  it('rejects a seed that is not a number', () => {
+    expect(npmTest('--seed', 'x')).toMatchObject({ status: 1, stdout: expect.stringContaining("digits, not 'x'") });
+  });
+
+  it('gives its seed to all properties', () => {
+    expect(fc.check(fc.property(fc.nat(), () => true)).seed).toBe(runSeed);
+  });
+});
+
+describe('the last part of .ci/run', { timeout: 240_000 }, () => {
+  beforeEach(() => {
+    // Only one guarantee remains, because each starts Vitest.
+    const lists = readFileSync(path.join(repository, 'test/runner/test-files.mjs'), 'utf8');
+    project.write('test/runner/test-files.mjs', `${lists}\nguarantees.length = 1;`);
+    writeTest(guarantees[0]!, 0);
+    project.write(`${mutantFolder}/undetected.patch`, '');
+    project.write('test/campaigns/sim-mutants.mjs', 'process.exitCode = 1;');
+    project.write('earlier', [row('test/unit/a.test.ts', { passed: 10 })]);
+  });
+
+  it('adds the guarantees and the rotation to the earlier results', () => {
+    const { status, stdout, total } = run('ci', 'earlier');
+    expect([status, total]).toEqual([1, '11 passed, 1 failed']);
+    expect(stdout).toContain('failed: mutant undetected\n');
+  });
+
+  it('only runs the guarantees if it is late, and names what it leaves out', () => {
+    const { status, stdout, total } = run('ci', '--spent-seconds', String(24 * 60), 'earlier');
+    expect([status, total]).toEqual([0, '11 passed, 0 failed']);
+    expect(stdout).toMatch(/^no time for 1 of 1 items .*: undetected$/m);
+  });
+
+  it('counts a stopped guarantee, a missing report and a wrong version of Node.js as failures', () => {
+    const result = run('ci', '--spent-seconds', String(29 * 60), '--node', '1', 'earlier', 'missing');
+    expect(result).toMatchObject({ status: 1, total: '10 passed, 3 failed' });
+  });
+});
