@@ -4,14 +4,13 @@
 FROM node:24-trixie-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
-COPY src/packaging/build/ensure.mjs src/packaging/build/api-types.mjs src/packaging/build/build-web.mjs src/packaging/build/bundle.mjs src/packaging/build/compile-code.mjs src/packaging/build/record-code.cjs src/packaging/build/version.mjs bin/
 COPY tsconfig.json tsconfig.build.json ./
 COPY bench bench
 COPY docs docs
 COPY src src
 COPY actors actors
-# Version and commit, as printed by `node src/packaging/build/version.mjs` in a clone. They can't be determined here, because the Git
-# history isn't copied.
+# Version and commit, as printed by `node src/packaging/build/version.mjs` in a clone. They can't be determined here,
+# because the Git history isn't copied.
 ARG CARILLON_BUILD
 RUN node src/packaging/build/ensure.mjs \
  && npm prune --omit=dev --no-audit --no-fund \

@@ -16,7 +16,7 @@ const longest = [
   ...['web/edit', 'web/jobs', 'web/run', 'web/login', 'web/job', 'web/problems', 'web/frame'],
   ...['cluster/recover', 'cluster/restart'],
   ...['cluster/guide', 'conformance/etcd'],
-  ...['unit/runtime/threads', 'cluster/install', 'cluster/cli', 'cluster/migration-page'],
+  ...['unit/src/runtime/threads', 'cluster/install', 'cluster/cli', 'cluster/migration-page'],
 ];
 
 // `npm test` has already chosen a seed, but `npx vitest` hasn't.
@@ -41,7 +41,7 @@ const projectOf = (file: string): string => {
   if (readFileSync(path.join(folder, file), 'utf8').includes('vi.mock(')) return 'mocked';
   if (file.startsWith('web/')) return 'web';
   if (/^(?:cluster|api|conformance)\//.test(file)) return 'nodes';
-  return /^unit\/(?:executor|http|runner|shell)\//.test(file) ? 'programs' : 'functions';
+  return /^unit\/(?:actors\/executor|src\/executors|src\/http|test\/runner)\//.test(file) ? 'programs' : 'functions';
 };
 /** In the order in which they start. */
 const projects: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {

@@ -18,7 +18,7 @@ exec "$node" "$0" "$@"
 
 // Runs Carillon in this process, so that signals and the exit code don't have to be passed on. This file is not an ES
 // module, because Node.js reads modules with its thread pool, whose size can't be changed after its first use. An agent
-// needs more threads than the default (`poolThreads` in src/common/limits.ts).
+// needs more threads than the default (the limit `poolThreads`).
 const { existsSync } = require('node:fs');
 const { join } = require('node:path');
 
@@ -37,7 +37,7 @@ const program = join(__dirname, '..', 'dist', 'bundle', 'actors', 'main.js');
  * may run with a different version of Node.js than that server.
  */
 async function prepare() {
-  const isClone = existsSync(join(__dirname, 'ensure.mjs'));
+  const isClone = existsSync(join(__dirname, '..', 'src', 'packaging', 'build', 'ensure.mjs'));
   if (!isClone || (existsSync(program) && !isAgent)) return;
   const { ensure } = await import('../src/packaging/build/ensure.mjs');
   await ensure();

@@ -10,7 +10,7 @@ const repository = fileURLToPath(new URL('../../..', import.meta.url));
 const compiled = (path: string): string => join(repository, 'dist', path);
 const loadedServer = compiled('bench/baselines/loaded-server-process.js');
 /** The module that bundles a node. It is a script without types, outside of the compiled sources. */
-const bundling = join(repository, 'bin', 'bundle.mjs');
+const bundling = join(repository, 'src/packaging/build/bundle.mjs');
 
 interface Bundling {
   readonly loadRolldown: () => Promise<typeof rolldown | null>;
@@ -50,7 +50,7 @@ export async function bundleLoadedServer(scope: Scope): Promise<string> {
 
 /** Runs the program once. At the end, V8's code cache is written to where later runs look for it. */
 async function keepCompiledCode(program: string): Promise<void> {
-  const recorder = join(repository, 'bin', 'record-code.cjs');
+  const recorder = join(repository, 'src/packaging/build/record-code.cjs');
   const child = fork(program, { execArgv: ['--require', recorder], stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
   const ended = once(child, 'exit');
   child.send([]);

@@ -1,8 +1,9 @@
-# Three servers and two agents on one machine: `docker compose -f src/packaging/docker-compose.yml up --build`.
+# Three servers and two agents on one machine. In the root of a clone:
+# `docker compose -f src/packaging/docker-compose.yml up --build`.
 # The API and the web interface of the first server are at http://localhost:8080. They ask for a token:
 # `docker compose -f src/packaging/docker-compose.yml exec server1 carillon tokens create me --role admin`.
-x-node: &node
-  build: ..
+x-node: &node # Not a relative path, because Compose would resolve it differently for the link to this file in docs.
+  build: ${PWD}
   environment:
     # Make your own with `carillon keygen`: whoever has it can run commands on every node.
     CARILLON_ENCRYPT: ${CARILLON_ENCRYPT:?set it to a key from `carillon keygen`}

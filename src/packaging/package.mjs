@@ -14,7 +14,7 @@ import { buildOf } from './build/version.mjs';
 import { compileLmdb, prebuiltGlibc } from './compile-lmdb.mjs';
 import { oldestGlibc } from './conda.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const packages = join(root, 'packages');
 /**
  * The version of Node.js in the packages. Update it with each security release. `docs/dependencies.md` says who
@@ -113,7 +113,13 @@ async function makeSystemPackages(context, arch) {
   const same = ['--sort=name', `--mtime=@${date}`, '--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX'];
   await run(work, env, 'tar', ...same, '--use-compress-program=gzip -n', '-cf', archive, name);
 
-  const layout = { ...context, settings: join(source, 'bin'), arch, glibc, files: join(work, `files-${arch}`) };
+  const layout = {
+    ...context,
+    settings: join(source, 'src', 'packaging'),
+    arch,
+    glibc,
+    files: join(work, `files-${arch}`),
+  };
   layOutFiles(layout, tree);
   if (isInstalled('dpkg-deb')) {
     say(`Debian package for ${arch}`);

@@ -1,13 +1,13 @@
 // Shared code of the test campaigns: it parses their options, and passes them to a test file.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { ensure } from '../../src/packaging/build/ensure.mjs';
 import { withBundledTest } from './bundled-test.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 
 export const anyNumber = /^\d+$/;
 export const oneOrMore = /^[1-9]\d*$/;

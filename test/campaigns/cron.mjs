@@ -6,7 +6,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -17,7 +17,7 @@ const { values } = parseArgs({
 });
 if (values.fleet) process.exit(moveFleet());
 const minutes = Number(values.minutes);
-const program = join(dirname(dirname(fileURLToPath(import.meta.url))), 'dist', 'bundle', 'actors', 'main.js');
+const program = join(fileURLToPath(new URL('../..', import.meta.url)), 'dist', 'bundle', 'actors', 'main.js');
 const minuteMs = 60_000;
 const LINES = 40;
 /** A run may start this long after its minute. */
@@ -33,7 +33,7 @@ const now = new Date(Date.now() + offsetSeconds * 1_000);
 
 /** Moves the crontabs of three hosts to Carillon and back. During the switch, the server fails. Returns the exit code. */
 function moveFleet() {
-  const root = dirname(dirname(fileURLToPath(import.meta.url)));
+  const root = fileURLToPath(new URL('../..', import.meta.url));
   const args = [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', 'test/cluster/fleet-switch.test.ts'];
   const env = { ...process.env, FLEET_HOSTS: '3' };
   return spawnSync(process.execPath, args, { cwd: root, stdio: 'inherit', env }).status ?? 1;

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { anyWord, oneOrMore, readOptions, runTests } from './campaign.mjs';
 
@@ -23,11 +23,11 @@ function build(release) {
   const folder = join(tmpdir(), `carillon-${release}`);
   const program = join(folder, 'dist/bundle/actors/main.js');
   if (existsSync(program)) return program;
-  const root = dirname(dirname(fileURLToPath(import.meta.url)));
+  const root = fileURLToPath(new URL('../..', import.meta.url));
   mkdirSync(folder, { recursive: true });
   const archive = execFileSync('git', ['archive', release], { cwd: root, maxBuffer: 1 << 30 });
   execFileSync('tar', ['-x'], { cwd: folder, input: archive });
-  execFileSync(process.execPath, ['src/packaging/build/ensure.mjs'], { cwd: folder, stdio: 'inherit' });
+  execFileSync('npm', ['run', 'build'], { cwd: folder, stdio: 'inherit' });
   return program;
 }
 

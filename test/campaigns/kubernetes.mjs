@@ -33,7 +33,7 @@ if (!existsSync(validator)) {
     process.stderr.write('kubernetes-validate could not be installed: the manifests are not checked\n');
   }
 }
-const tests = ['unit/kubernetes', 'cluster/kubernetes', 'cluster/kubernetes-chart'];
+const tests = ['unit/src/packaging/kubernetes', 'cluster/kubernetes', 'cluster/kubernetes-chart'];
 await runTests(
   tests.map((name) => `test/${name}.test.ts`),
   { KUBERNETES: '1', PATH: path },

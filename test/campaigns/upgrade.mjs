@@ -3,11 +3,11 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readOptions, runTestsOnce } from './campaign.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const { from } = readOptions('npm run upgrade -- [options]', {
   from: {
     default: 'd773806,c2391537',
@@ -27,7 +27,7 @@ for (const commit of from.split(',')) {
   const release = join(folder, commit.replaceAll('/', '-'));
   run(root, 'git', 'clone', '--quiet', '--no-checkout', root, release);
   run(release, 'git', 'checkout', '--quiet', '--detach', commit);
-  run(release, process.execPath, 'src/packaging/build/ensure.mjs');
+  run(release, 'npm', 'run', 'build');
   const program = join(release, 'dist/bundle/actors/main.js');
   const tests = ['test/unit/src/state/machine/earlier-rules.test.ts', 'test/cluster/upgrade.test.ts'];
   const status = await runTestsOnce(tests, { UPGRADE_FROM: program });

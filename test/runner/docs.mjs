@@ -1,11 +1,11 @@
 // `npm run docs`: updates the parts of documents that are generated from tables in the code. It uses the test that
 // detects outdated ones.
 import { spawnSync } from 'node:child_process';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ensure } from '../../src/packaging/build/ensure.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 
 await ensure();
 const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');

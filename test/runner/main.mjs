@@ -1,15 +1,14 @@
 // `npm test`, `npm run test:quick` and `npm run test:full`, which docs/testing.md describes. A failed check and an
 // unhandled error count as failed tests, so "0 failed" means that everything is correct.
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensure } from '../../src/packaging/build/ensure.mjs';
 import { runChecks } from './checks.mjs';
 import { failure, isGreen, slowestLines, summaryLines } from './results.mjs';
 import { runTests } from './run-vitest.mjs';
 import { chooseSeed } from './seed.mjs';
-import { root } from './test-files.mjs';
+import { testFiles } from './test-files.mjs';
 
 const options = {
   full: { type: 'boolean', default: false },
@@ -24,8 +23,12 @@ const { values: given, positionals } = parseArgs({ options, allowPositionals: tr
 /** The projects in `vitest.config.ts` whose tests start no nodes and browsers, and simulate no whole clusters. */
 const quickProjects = ['programs', 'mocked', 'functions'];
 
-/** The tests of an actor or of a folder in `src` are in a folder with the same name. */
-const testsOf = (name) => (existsSync(join(root, 'test', 'unit', name)) ? `test/unit/${name}/` : name);
+/** Returns the folders of unit tests with this name, in all layers. Anything else is a part of a path. */
+function testsOf(name) {
+  const inFolder = new RegExp(`^test/unit/(?:.*?/)?${name}/`);
+  const folders = /^[\w-]+$/.test(name) ? testFiles().flatMap((file) => inFolder.exec(file) ?? []) : [];
+  return folders.length > 0 ? [...new Set(folders)] : [name];
+}
 
 async function runAll() {
   await ensure();
@@ -35,7 +38,7 @@ async function runAll() {
   if (!given.full && positionals.length === 0) process.env.TESTS = 'sample';
   // These tests rarely wait, and each worker loads all modules again.
   if (given.quick) process.env.VITEST_MAX_WORKERS ??= String(Math.min(4, availableParallelism()));
-  const files = await runTests(positionals.map(testsOf), given.quick ? quickProjects : []);
+  const files = await runTests(positionals.flatMap(testsOf), given.quick ? quickProjects : []);
   if (files.length === 0) throw new Error('no test file was found');
   if (files.length > 1) console.log(slowestLines(files).join('\n'));
   return [...files, ...(await failedChecks)];

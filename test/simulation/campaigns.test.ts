@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { endProcesses, processesWith } from '../cluster/support/marked-processes.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
-const fileOf = (script: string) => fileURLToPath(new URL(`../../bin/${script}.mjs`, import.meta.url));
+const fileOf = (script: string) => fileURLToPath(new URL(`../campaigns/${script}.mjs`, import.meta.url));
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const run = (script: string, ...args: readonly string[]) =>
   spawnSync(process.execPath, [fileOf(script), ...args], { encoding: 'utf8' });

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 /** `dist`: the compiled sources, which contain the document. The types are written there as `api-types.d.ts`. */
 export async function writeApiTypes(dist) {
   const load = (...path) => import(pathToFileURL(join(dist, 'actors', 'api', ...path)).href);
-  const [{ openApiText }, { routes }] = await Promise.all([load('openapi', 'document.js'), load('routes.js')]);
+  const [{ openApiText }, { routes }] = await Promise.all([load('server', 'openapi-document.js'), load('routes.js')]);
   writeFileSync(join(dist, 'api-types.d.ts'), apiTypes(JSON.parse(openApiText(routes))));
 }
 

@@ -1,11 +1,11 @@
 // Builds the web interface from src/web, and compresses its files in advance.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { brotliCompress, gzip } from 'node:zlib';
 
-const source = join(dirname(dirname(fileURLToPath(import.meta.url))), 'src', 'web');
+const source = join(fileURLToPath(new URL('../../..', import.meta.url)), 'src', 'web');
 
 /** Returns false if Node.js is older than 20.19, which vite requires. The folder then remains empty. */
 export async function buildWeb(target) {

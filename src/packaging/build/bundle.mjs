@@ -14,7 +14,7 @@ const beginnings = [
   'actors/main',
   'actors/executor/stop-leased-jobs',
   'src/runtime/threads/thread-main',
-  'src/calendar-files/reader-thread',
+  'src/importers/calendars/reader-thread',
 ];
 const codeCache = 'src/platform/code-cache';
 /**
@@ -22,9 +22,9 @@ const codeCache = 'src/platform/code-cache';
  * script in their place that imports them.
  */
 const leftAsModules = [
-  { name: 'src/plugins/module-host', process: 'runModuleHost' },
-  { name: 'src/plugins/dkron/runner', process: 'runDkronHost' },
-  { name: 'actors/executor/clients/runner', process: 'runClientsHost' },
+  { name: 'src/executors/plugins/module-host', process: 'runModuleHost' },
+  { name: 'src/executors/plugins/dkron/runner', process: 'runDkronHost' },
+  { name: 'src/executors/brokers/runner', process: 'runClientsHost' },
 ];
 /**
  * The first line of the program. Without a listener for this signal, Node.js would open its debugger port, through
@@ -106,7 +106,7 @@ function beginningOf(name) {
   const toCodeCache = posix.relative(posix.dirname(name), codeCache);
   // Not `module.exports = require(…)`, because when a module imports this file, Node.js would then search all of the
   // required code for the names of exports.
-  const code = `const code = require('../../../bin/${posix.basename(name)}.code.js');\nmodule.exports = code;\n`;
+  const code = `const code = require('./${posix.basename(name)}.code.js');\nmodule.exports = code;\n`;
   return `${name === 'actors/main' ? noDebugger : ''}require('${toCodeCache}.js');\n${code}`;
 }
 

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 const oldestNode = 20;
 const major = Number(process.versions.node.split('.')[0]);
 const at = (...parts) => join(root, ...parts);
@@ -22,20 +22,7 @@ const web = at('dist', 'web');
 /** What the built web interface depends on. */
 const webInputs = ['src/packaging/build/build-web.mjs', 'src/web', 'docs', 'package-lock.json'];
 /** Inputs of the compiled code. `src/web` is excluded from `src`, because it is built separately. */
-const inputs = [
-  'src/packaging/build/api-types.mjs',
-  'src/packaging/build/bundle.mjs',
-  'src/packaging/build/compile-code.mjs',
-  'src/packaging/build/record-code.cjs',
-  'src/packaging/build/version.mjs',
-  'src',
-  'actors',
-  'bench',
-  'tsconfig.json',
-  'tsconfig.build.json',
-  'package.json',
-  'package-lock.json',
-];
+const inputs = ['src', 'actors', 'bench', 'tsconfig.json', 'tsconfig.build.json', 'package.json', 'package-lock.json'];
 /** If an installation takes longer, it has hung, and its lock is taken over. */
 const staleLockMs = 15 * 60_000;
 const lockPollMs = 100;
@@ -125,7 +112,7 @@ function lockedPackages(file) {
 
 /** A container image or package may contain the compiled code without its sources. */
 function isBuilt() {
-  if (!fs.existsSync(at('src'))) return fs.existsSync(at('dist', 'bundle', 'actors', 'main.js'));
+  if (!fs.existsSync(at('actors'))) return fs.existsSync(at('dist', 'bundle', 'actors', 'main.js'));
   return isCurrent(at('dist'), inputs) && isCurrent(web, webInputs);
 }
 

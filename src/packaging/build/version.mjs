@@ -3,10 +3,10 @@
 // version and commit.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 /**
  * Returns `version` and `commit`. For a build without access to the history, such as in a container, both can be set

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 
 /** The folder with the manifests and the Helm chart. */
-export const kubernetesFolder = path.resolve(import.meta.dirname, '../../../docs/kubernetes');
+export const kubernetesFolder = path.resolve(import.meta.dirname, '../../../src/packaging/kubernetes');
 
 /** Returns all manifests that the Helm chart renders with these values. `namespace`: that of the release. */
 export function renderChart(values: string, namespace = 'default'): string {

@@ -27,7 +27,7 @@ describe.skipIf(process.platform === 'win32')('the installation of a clone', () 
   const clone = new TemporaryFolder();
   const at = (name: string): string => path.join(clone.path, name);
   const ensure = path.resolve(import.meta.dirname, '../../../../src/packaging/build/ensure.mjs');
-  mkdirSync(at('bin'));
+  mkdirSync(at('src/packaging/build'), { recursive: true });
   copyFileSync(ensure, at('src/packaging/build/ensure.mjs'));
   clone.write('npm-cli.js', npm);
   clone.write('package-lock.json', { packages: { '': {}, 'node_modules/tool': { version: '1.0.0' } } });

@@ -34,7 +34,7 @@ const closeAll = (executors: Readonly<Record<ClientKind, Executor>>): Promise<un
 describe('executors that need optional packages', () => {
   it('run in a separate process, and can be stopped', async () => {
     const tower = await GrpcTower.start({ reflects: true });
-    const program = pathToFileURL(path.join(dist, 'bundle/actors/executor/clients/runner.js'));
+    const program = pathToFileURL(path.join(dist, 'bundle/src/executors/brokers/runner.js'));
     const executors = createClientExecutors(program);
     const url = `${tower.address}/bells.v1.Tower/Ring`;
     const { success, output } = await run(executors, 'grpc', { url, body: '{"bell_name":"tenor"}' }).ended;
@@ -53,7 +53,7 @@ describe('executors that need optional packages', () => {
       cpSync(path.join(dist, code), path.join(folder.path, code), { recursive: true });
     }
     folder.write('package.json', { type: 'module' });
-    const code = './actors/executor/clients/runner.js';
+    const code = './src/executors/brokers/runner.js';
     folder.write('host.js', `import('${code}').then((code) => code.runClientsHost());`);
     const executors = createClientExecutors(pathToFileURL(path.join(folder.path, 'host.js')));
     const error = async (kind: ClientKind): Promise<string> => (await run(executors, kind, {}).ended).error;

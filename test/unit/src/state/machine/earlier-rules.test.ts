@@ -188,8 +188,8 @@ class Random {
 
 describe.runIf(program !== '')('until the rules of this release are adopted', () => {
   it('all commands change the state in the same way as in an earlier release', { timeout: 900_000 }, async () => {
-    const earlier = await load<{ readonly StateHarness: typeof StateHarness }>('test/support/state/state-harness.ts');
-    const { commandLevel } = await load<{ readonly commandLevel: number }>('src/state/machine/command-levels.ts');
+    const earlier = await load<{ readonly StateHarness: typeof StateHarness }>('test/support/state-harness.ts');
+    const { commandLevel } = await load<{ readonly commandLevel: number }>('src/jobs/command-levels.ts');
     for (let seed = 1; seed <= sequences; seed += 1) {
       const both = [new earlier.StateHarness(), new StateHarness()] as const;
       const random = new Random(seed, both[0]);

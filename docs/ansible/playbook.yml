@@ -1,0 +1,1 @@
+../../src/packaging/ansible/playbook.yml

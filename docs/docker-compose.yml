@@ -1,0 +1,1 @@
+../src/packaging/docker-compose.yml

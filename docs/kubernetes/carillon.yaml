@@ -1,0 +1,1 @@
+../../src/packaging/kubernetes/carillon.yaml

@@ -1,0 +1,1 @@
+../../src/packaging/observability/alerts.yml
