@@ -24,9 +24,10 @@ import { type SecretKeySource, SecretKeys } from '../../src/security/secret-keys
 import { KeyPairFiles, keepServedCertificate } from '../../src/security/tls-files.ts';
 import { OWN_TOKEN_FILE } from '../../src/state/access/access.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
-import type { ExecutionRecord, JobRecord } from '../../src/state/jobs/records.ts';
-import type { ListedJob } from '../../src/state/machine/reads.ts';
+import type { ListedJob } from '../../src/state/jobs/listed-job.ts';
+import type { JobRecord } from '../../src/state/jobs/records.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
+import type { ExecutionRecord } from '../../src/state/runs/records.ts';
 import { type DeclaredSecrets, JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store } from '../../src/store/port.ts';

@@ -1,5 +1,5 @@
+import type { StringMap } from '../../src/common/string-map.ts';
 import type { NodeName } from '../../src/common/units.ts';
-import type { StringMap } from '../../src/state/jobs/records.ts';
 import { tagsWithName, type Worker, workerOf } from '../../src/state/nodes/targets.ts';
 import type { Member } from '../membership/protocol.ts';
 

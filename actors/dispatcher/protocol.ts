@@ -1,9 +1,12 @@
+import type { StringMap } from '../../src/common/string-map.ts';
 import type { ExecutionId, JobName, NodeName, Stamp, WallNs } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import type { Requester } from '../../src/state/access/access.ts';
-import type { RunInput, StringMap } from '../../src/state/jobs/records.ts';
-import type { MaintenanceCommand, MissedItem, Origin } from '../../src/state/machine/command-results.ts';
-import type { SeriesSoFar } from '../../src/state/reruns/run-series.ts';
+import type { Requester } from '../../src/state/access/records.ts';
+import type { Origin } from '../../src/state/machine/command-results.ts';
+import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
+import type { SeriesSoFar } from '../../src/state/reruns/records.ts';
+import type { MissedItem } from '../../src/state/runs/command-fields.ts';
+import type { RunInput } from '../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../src/state/schedules/schedule-changes.ts';
 import type { OutputPart } from '../executor/core/live-output.ts';
 import type { ExecutorEvent } from '../executor/protocol.ts';

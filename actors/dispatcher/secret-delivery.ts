@@ -2,7 +2,7 @@ import type { NodeName } from '../../src/common/units.ts';
 import { isLoopback } from '../../src/platform/loopback.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
 import type { ExecutionStart, StartSecrets } from '../../src/state/machine/changes.ts';
-import type { SecretRecord } from '../../src/state/secrets/stored-secrets.ts';
+import type { SecretRecord } from '../../src/state/secrets/records.ts';
 import { findReferencedSecrets } from '../../src/state/secrets/stored-secrets.ts';
 import type { Member } from '../membership/protocol.ts';
 

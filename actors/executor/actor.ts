@@ -1,5 +1,6 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
+import type { StringMap } from '../../src/common/string-map.ts';
 import {
   type Epoch,
   type ExecutionId,
@@ -22,7 +23,6 @@ import {
 } from '../../src/runtime/types.ts';
 import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../src/state/jobs/executors.ts';
 import { fillPlaceholders, type PlaceholderKind, type PlaceholderLookup } from '../../src/state/jobs/params.ts';
-import type { StringMap } from '../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
 import { type AppendFiles, isStoreDamage, StoreFull, type StorePort } from '../../src/store/port.ts';

@@ -13,13 +13,13 @@ import {
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../src/common/limits.ts';
+import type { StringMap } from '../../src/common/string-map.ts';
 import { findS3Account, outputUrl, unknownS3Account } from '../../src/notifications/s3.ts';
 import type { sendToS3 } from '../../src/notifications/s3-requests.ts';
 import type { S3Account } from '../../src/notifications/settings.ts';
 import type { Timers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { ExecutionEvents, ExecutionResult } from '../../src/state/jobs/executors.ts';
-import type { StringMap } from '../../src/state/jobs/records.ts';
 
 /** An output in a file, and where it is stored. */
 interface Upload {

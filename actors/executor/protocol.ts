@@ -1,7 +1,7 @@
 import type { Epoch, ExecutionId, MonoMs, Stamp, Term } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import type { StopReason } from '../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import type { StopReason } from '../../src/state/runs/records.ts';
 import type { LeaderClaim, RefusedAttach } from './core/leader-fence.ts';
 import type { WorkerEvent } from './core/types.ts';
 

@@ -1,7 +1,8 @@
 import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { type Context, localRef, type Ref } from '../../src/runtime/types.ts';
-import type { Command, CommandResult, Origin } from '../../src/state/machine/command-results.ts';
+import type { CommandResult, Origin } from '../../src/state/machine/command-results.ts';
+import type { Command } from '../../src/state/machine/commands.ts';
 import { encodeEntry, levelOf, rowOf } from '../../src/state/machine/log-entries.ts';
 import type { DispatcherCommand, ManualRun } from '../dispatcher/protocol.ts';
 import type { ProposalApplied } from '../state/protocol.ts';

@@ -2,10 +2,10 @@ import { assert } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type MonoMs } from '../../src/common/units.ts';
 import { type Context, localRef, type Ref, type ReplyToken } from '../../src/runtime/types.ts';
-import type { SnapshotQuestion, StateCommand } from '../state/protocol.ts';
+import type { StateCommand } from '../state/protocol.ts';
 import type { RaftEffect } from './core/io.ts';
 import type { Entry } from './core/types.ts';
-import type { AdoptionReply, LogCommand, LogEvent } from './protocol.ts';
+import type { AdoptionReply, LogCommand, LogEvent, SnapshotQuestion } from './protocol.ts';
 
 /** The next entries to send: from `from` up to and including `to`, with at most `maxBytes`, but at least one entry. */
 interface FeedRange {

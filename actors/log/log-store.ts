@@ -2,7 +2,7 @@ import { AssertionFailed } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type NodeName, term } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
-import type { UntaggedRule } from '../../src/state/jobs/records.ts';
+import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import { isStoreDamage, type Store, type StoreOrigin, type StorePort } from '../../src/store/port.ts';
 import type { BootstrapOffer } from './core/bootstrap.ts';
 import { RaftCore } from './core/raft.ts';

@@ -1,11 +1,10 @@
 import type { Server, VoterId } from '../../src/common/servers.ts';
 import { type LogIndex, monoMs, type NodeName } from '../../src/common/units.ts';
 import { type Context, localRef, type Ref } from '../../src/runtime/types.ts';
-import type { UntaggedRule } from '../../src/state/jobs/records.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
+import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import type { StoreWrite } from '../../src/store/port.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
-import type { SnapshotQuestion } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { ClusterBootstrap } from './bootstrap.ts';
 import { type BootstrapOffer, clusterIdOf, initialUntaggedRule, isInitiallyClosed } from './core/bootstrap.ts';
@@ -16,7 +15,7 @@ import type { RaftCore } from './core/raft.ts';
 import { nextLevelChange, nextMembershipChange } from './core/server-checks.ts';
 import type { RaftMessage } from './core/types.ts';
 import type { Proposal } from './proposals.ts';
-import type { LeadershipEvent, LogCommand, LogMessage } from './protocol.ts';
+import type { LeadershipEvent, LogCommand, LogMessage, SnapshotQuestion } from './protocol.ts';
 import type { LogIdentity } from './records.ts';
 import { Servers } from './servers.ts';
 

@@ -3,7 +3,6 @@ import type { Epoch, LogIndex, NodeName, Term } from '../../src/common/units.ts'
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { Purpose } from '../../src/state/machine/command-row.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
-import type { SnapshotQuestion } from '../state/protocol.ts';
 import type { LinkEvent } from '../transport/protocol.ts';
 import type { BootstrapOffer } from './core/bootstrap.ts';
 import type { ChangeRefusal } from './core/configuration.ts';
@@ -201,3 +200,22 @@ export interface LeadershipEvent {
   /** The ID of this server's cluster. Absent if it has no cluster yet. */
   readonly clusterId?: string;
 }
+
+/**
+ * Requests for a copy of the state. They are sent to the `state` actor of a server, or to a log in etcd, which stores
+ * snapshots itself.
+ */
+export type SnapshotQuestion =
+  | ({ readonly type: 'openSnapshot' } & Replies<SnapshotOpening>)
+  /** Requests the records whose keys follow `after`. */
+  | ({ readonly type: 'readSnapshot'; readonly id: string; readonly after: Uint8Array } & Replies<SnapshotPart>);
+
+export type SnapshotOpening =
+  | ({ readonly type: 'opened'; readonly id: string } & SnapshotPosition)
+  | { readonly type: 'unavailable' };
+
+/**
+ * `part`: the next records, or empty `records` if there are no more (for the format see `snapshots.ts`). `gone`: the
+ * snapshot was closed.
+ */
+export type SnapshotPart = { readonly type: 'part'; readonly records: Uint8Array } | { readonly type: 'gone' };

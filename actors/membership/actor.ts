@@ -1,6 +1,7 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
 import { limits } from '../../src/common/limits.ts';
 import { describeOldRelease, hasOldRelease } from '../../src/common/old-releases.ts';
+import type { StringMap } from '../../src/common/string-map.ts';
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
@@ -13,16 +14,15 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import { type ClusterKey, Keyring } from '../../src/security/keyring.ts';
-import type { StringMap } from '../../src/state/jobs/records.ts';
 import {
   crontabsTag,
   kubernetesTag,
   maxExecutionsTag,
   type OwnTag,
   onlyTag,
+  secretKeysTag,
   sharedSettingsTag,
 } from '../../src/state/nodes/targets.ts';
-import { secretKeysTag } from '../../src/state/secrets/stored-secrets.ts';
 import type { ExecutorCommand, RunningCount } from '../executor/protocol.ts';
 import type { LogCommand, RemovalReply } from '../log/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';

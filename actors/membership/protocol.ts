@@ -1,7 +1,7 @@
 import type { VoterId } from '../../src/common/servers.ts';
+import type { StringMap } from '../../src/common/string-map.ts';
 import type { Epoch, NodeName } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import type { StringMap } from '../../src/state/jobs/records.ts';
 import type { KeyQuestion } from './packets.ts';
 
 export type MemberStatus = 'none' | 'alive' | 'leaving' | 'left' | 'failed';

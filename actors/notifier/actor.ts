@@ -3,7 +3,8 @@ import { limits } from '../../src/common/limits.ts';
 import { type JobName, monoMs, type NodeName, type WallMs, wallMs, wallMsOf } from '../../src/common/units.ts';
 import { failureReasonOf } from '../../src/notifications/failure-reason.ts';
 import { type JobLabel, titleOf } from '../../src/notifications/message-texts.ts';
-import { type Run, type WebhookSource, wasStopped } from '../../src/notifications/notifications.ts';
+import type { Run } from '../../src/notifications/notification.ts';
+import { type WebhookSource, wasStopped } from '../../src/notifications/notifications.ts';
 import { Outbox, SendRefused } from '../../src/notifications/outbox.ts';
 import type { Senders } from '../../src/notifications/senders.ts';
 import { type NotificationSettings, reportsEveryRun } from '../../src/notifications/settings.ts';
@@ -13,22 +14,18 @@ import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { readVersion } from '../../src/state/jobs/job-changes.ts';
-import type {
-  ExecutionRecord,
-  JobRecord,
-  LaunchNote,
-  SubmittedJob,
-  UntaggedRule,
-} from '../../src/state/jobs/records.ts';
+import type { JobRecord, SubmittedJob } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../src/state/nodes/targets.ts';
 import { StoredOutcomes } from '../../src/state/runs/history/outcomes.ts';
 import { describeNoteReason } from '../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord, LaunchNote } from '../../src/state/runs/records.ts';
 import { hasSucceeded, resultOfNote } from '../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
+import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
@@ -36,9 +33,10 @@ import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';
 import { findAcknowledgements } from './acknowledgements.ts';
 import { Alarms } from './alarms.ts';
+import { type GeneralChannel, generalChannels } from './handed-messages.ts';
 import { Handover } from './handover.ts';
 import { channelsIn, Notifier } from './notifier.ts';
-import { type GeneralChannel, generalChannels, OtherServers } from './other-servers.ts';
+import { OtherServers } from './other-servers.ts';
 import type { NotifierCommand, TestReport } from './protocol.ts';
 import { SettledClock } from './settled-clock.ts';
 

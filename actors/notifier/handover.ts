@@ -1,8 +1,9 @@
 import { type JobName, type MonoMs, type WallMs, wallMs, wallMsOf, wallMsOfInstant } from '../../src/common/units.ts';
-import type { ExecutionRecord, JobRecord, LaunchNote } from '../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../src/state/jobs/records.ts';
 import { type Change, isFailedStatus } from '../../src/state/machine/changes.ts';
 import { isLateExecution } from '../../src/state/machine/reads.ts';
-import type { NotifiedMark } from '../../src/state/notifications/notified-mark.ts';
+import type { NotifiedMark } from '../../src/state/notifications/records.ts';
+import type { ExecutionRecord, LaunchNote } from '../../src/state/runs/records.ts';
 import { isFailedResult, isStoppedResult, type RunResult } from '../../src/state/runs/run-results.ts';
 import { groupRuns, isTrialRun, type StoredRun } from '../../src/state/runs/runs.ts';
 

@@ -16,6 +16,7 @@ import { parseGoDuration } from '../../src/encoding/go-text.ts';
 import { ownOutputOf } from '../../src/notifications/failure-reason.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
 import { isForPeople } from '../../src/notifications/named-webhooks.ts';
+import type { Notification, Run } from '../../src/notifications/notification.ts';
 import {
   createMails,
   createMessages,
@@ -23,10 +24,8 @@ import {
   fastNotification,
   lateNotification,
   missedNotification,
-  type Notification,
   notificationJson,
   queueOfWebhook,
-  type Run,
   runNotification,
   stoppedNotification,
   templateData,
@@ -42,25 +41,22 @@ import { originOf, type Senders } from '../../src/notifications/senders.ts';
 import type { NotificationSettings, Webhook } from '../../src/notifications/settings.ts';
 import { compileTemplate, TemplateError } from '../../src/notifications/template.ts';
 import { parseMemoryLimit } from '../../src/state/jobs/definition/shell-config.ts';
-import {
-  alarmEvents,
-  type ExecutionRecord,
-  hasNotificationFor,
-  isPausedByFailures,
-  type JobRecord,
-  type LaunchNote,
-  type NotifiedEvent,
-  type NotifyPolicy,
-  type ReportedEvent,
-  type UntaggedRule,
-} from '../../src/state/jobs/records.ts';
+import { isPausedByFailures, type JobRecord } from '../../src/state/jobs/records.ts';
 import { type Change, type DroppedEnd, isFailedStatus, isLateStart } from '../../src/state/machine/changes.ts';
 import { startNs } from '../../src/state/machine/reads.ts';
 import { maxNodesOf, neededTags } from '../../src/state/nodes/targets.ts';
-import type { NotifiedMark } from '../../src/state/notifications/notified-mark.ts';
+import {
+  alarmEvents,
+  hasNotificationFor,
+  type NotifiedEvent,
+  type NotifyPolicy,
+  type ReportedEvent,
+} from '../../src/state/notifications/notify-policy.ts';
 import { isMailbox, type Recipient, readAddresses, readRecipient } from '../../src/state/notifications/recipients.ts';
+import type { NotifiedMark } from '../../src/state/notifications/records.ts';
 import type { LateStartCause } from '../../src/state/runs/history/outcome-ranges.ts';
 import { isPausedReason, isRunStoppedReason } from '../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord, LaunchNote } from '../../src/state/runs/records.ts';
 import {
   hasSucceeded,
   isFailedResult,
@@ -71,10 +67,12 @@ import {
 } from '../../src/state/runs/run-results.ts';
 import { groupRuns, isTrialRun } from '../../src/state/runs/runs.ts';
 import { formatDuration } from '../../src/state/schedules/local-time.ts';
+import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import type { FindAcknowledgement } from './acknowledgements.ts';
 import { CombinedMessages } from './combined-messages.ts';
+import { type GeneralChannel, generalChannels, type HandedMessage } from './handed-messages.ts';
 import type { UnreportedNews } from './handover.ts';
-import { type GeneralChannel, generalChannels, type HandedMessage, type OtherServers } from './other-servers.ts';
+import type { OtherServers } from './other-servers.ts';
 import type { NotificationChannel } from './protocol.ts';
 
 interface DeliveryContext {

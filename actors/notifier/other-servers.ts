@@ -1,38 +1,14 @@
 import { limits } from '../../src/common/limits.ts';
 import type { NodeName } from '../../src/common/units.ts';
 import type { Mail } from '../../src/notifications/mail.ts';
-import type { Run } from '../../src/notifications/notifications.ts';
 import { SendLater, SendLimited, SendRefused } from '../../src/notifications/outbox.ts';
 import { type Senders, slackRequest } from '../../src/notifications/senders.ts';
 import { isLoopback } from '../../src/platform/loopback.ts';
 import type { Context, Ref } from '../../src/runtime/types.ts';
-import type { StringMap } from '../../src/state/jobs/records.ts';
 import { sharedSettingsTag } from '../../src/state/nodes/targets.ts';
 import type { Member } from '../membership/protocol.ts';
+import type { GeneralChannel, HandedMessage } from './handed-messages.ts';
 import type { NotifierCommand, TestReport } from './protocol.ts';
-
-/** The notifications about all jobs, by the setting that enables them. */
-export const generalChannels = {
-  'mail-host': 'mail',
-  'webhook-endpoint': 'webhook',
-  'pre-webhook-endpoint': 'preWebhook',
-  'cronitor-endpoint': 'cronitorEndpoint',
-} as const;
-export type GeneralChannel = keyof typeof generalChannels;
-
-/** A message that another server sends with its own settings and accounts. */
-export type HandedMessage =
-  | { readonly type: 'mail'; readonly to: string; readonly subject: string; readonly text: string }
-  | {
-      readonly type: 'http';
-      readonly method: 'GET' | 'POST';
-      readonly url: string;
-      readonly headers: StringMap;
-      readonly body: string;
-      readonly accepted: string;
-    }
-  /** The notification of one general channel about a run. Its content depends on the settings of the receiver. */
-  | { readonly type: 'run'; readonly channel: GeneralChannel; readonly ownerEmail: string; readonly run: Run };
 
 interface OtherServersOptions {
   readonly nodeName: NodeName;

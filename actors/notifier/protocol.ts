@@ -1,13 +1,13 @@
-import type { Run } from '../../src/notifications/notifications.ts';
+import type { Run } from '../../src/notifications/notification.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import type { Replies } from '../../src/runtime/types.ts';
 import type { Recipient } from '../../src/state/notifications/recipients.ts';
-import type { SentSummary } from '../../src/state/notifications/run-summaries.ts';
+import type { SentSummary } from '../../src/state/notifications/records.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
 import type { ProposalApplied, StateEvent } from '../state/protocol.ts';
-import type { HandedMessage } from './other-servers.ts';
+import type { HandedMessage } from './handed-messages.ts';
 
 /** Messages that `notifier` accepts. The notifier sends messages to external recipients, and to the notifiers of other servers. */
 export type NotifierCommand =

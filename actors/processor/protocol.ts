@@ -1,6 +1,6 @@
+import type { StringMap } from '../../src/common/string-map.ts';
 import type { ExecutionId, JobName, NodeName, Stamp, WallMs, WallNs } from '../../src/common/units.ts';
 import type { Ref } from '../../src/runtime/types.ts';
-import type { StringMap } from '../../src/state/jobs/records.ts';
 
 /** Messages that `processor` accepts. Each contains the output of a finished attempt. */
 export type ProcessorCommand = {

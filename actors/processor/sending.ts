@@ -3,12 +3,11 @@ import { parseGoBool } from '../../src/encoding/go-text.ts';
 import type { FluentServer } from '../../src/notifications/fluent.ts';
 import { formatGoTime, GoTime } from '../../src/notifications/go-time.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
+import type { Notification, Run } from '../../src/notifications/notification.ts';
 import {
   createMails,
   failureNotification,
   findSlackTeam,
-  type Notification,
-  type Run,
   runNotification,
   unknownTeam,
 } from '../../src/notifications/notifications.ts';

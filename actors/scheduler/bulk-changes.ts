@@ -2,11 +2,13 @@ import { limits } from '../../src/common/limits.ts';
 import { type Instant, type JobName, jobName, type MonoMs, monoMs, type WallMs } from '../../src/common/units.ts';
 import type { ScheduleSpec } from '../../src/schedule/schedule.ts';
 import { type BulkChange, needsBulkChange } from '../../src/state/jobs/bulk-changes.ts';
+import type { BulkChangeItem } from '../../src/state/jobs/command-fields.ts';
 import { bulkEditor, findSecretProblem, type PatchedJob } from '../../src/state/jobs/definition/job-patch.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
-import { type DeletedJobRecord, definitionChecksum, readVersion } from '../../src/state/jobs/job-changes.ts';
+import type { DeletedJobRecord } from '../../src/state/jobs/history-records.ts';
+import { definitionChecksum, readVersion } from '../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
-import type { BulkChangeItem, MaintenanceCommand } from '../../src/state/machine/command-results.ts';
+import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 
 /** Interval between two batches, so that they don't delay launches. */

@@ -3,9 +3,10 @@ import type { JobName, MonoMs, WallMs } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
 import type { ScheduleInterner } from '../../src/schedule/schedule.ts';
 import { isNameOfUtc } from '../../src/schedule/zone-table.ts';
-import type { DefaultTimezone, JobRecord } from '../../src/state/jobs/records.ts';
-import type { RewindItem } from '../../src/state/machine/command-results.ts';
+import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
+import type { DefaultTimezone } from '../../src/state/settings/records.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import { findCorrection, NextRunCorrections } from './core/next-run-corrections.ts';
 

@@ -1,6 +1,6 @@
 import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type WallMs, wallNsOf } from '../../src/common/units.ts';
-import type { MaintenanceCommand } from '../../src/state/machine/command-results.ts';
+import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { plannedPrefix } from '../../src/state/runs/planned-runs.ts';
 

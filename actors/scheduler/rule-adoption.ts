@@ -1,7 +1,7 @@
 import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type WallMs } from '../../src/common/units.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
-import type { MaintenanceCommand } from '../../src/state/machine/command-results.ts';
+import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, monoMs, type NodeName } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
-import type { Command } from '../../src/state/machine/command-results.ts';
+import type { Command } from '../../src/state/machine/commands.ts';
 import { hashedRanges, isHashedKey, singleKey } from '../../src/state/machine/keys.ts';
 import { encodeEntry } from '../../src/state/machine/log-entries.ts';
 import {
@@ -12,6 +12,8 @@ import {
   recordHashKey,
 } from '../../src/state/machine/record-hashes.ts';
 import {
+  decodeStateCheck,
+  encodeStateCheck,
   hashText,
   latestRecordHash,
   RecordSum,
@@ -20,7 +22,6 @@ import {
   type StateMark,
   sameHash,
 } from '../../src/state/machine/state-hash.ts';
-import { decodeStateCheck, encodeStateCheck } from '../../src/state/machine/state-records.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import type { StateCommand } from './protocol.ts';

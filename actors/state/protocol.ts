@@ -3,8 +3,7 @@ import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { EncodedChanges } from '../../src/state/machine/change-messages.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import type { CommandResult } from '../../src/state/machine/command-results.ts';
-import type { SnapshotPosition } from '../log/core/io.ts';
-import type { LeadershipEvent, LogEvent, LogRefusal } from '../log/protocol.ts';
+import type { LeadershipEvent, LogEvent, LogRefusal, SnapshotQuestion } from '../log/protocol.ts';
 
 /** Messages that the `state` actor accepts. */
 export type StateCommand = AppliedCommand | SnapshotCommand;
@@ -31,25 +30,6 @@ type SnapshotCommand =
    */
   | { readonly type: 'closeSnapshot'; readonly id: string }
   | SnapshotQuestion;
-
-/**
- * Requests for a copy of the state. They are sent to the `state` actor of a server, or to a log in etcd, which stores
- * snapshots itself.
- */
-export type SnapshotQuestion =
-  | ({ readonly type: 'openSnapshot' } & Replies<SnapshotOpening>)
-  /** Requests the records whose keys follow `after`. */
-  | ({ readonly type: 'readSnapshot'; readonly id: string; readonly after: Uint8Array } & Replies<SnapshotPart>);
-
-export type SnapshotOpening =
-  | ({ readonly type: 'opened'; readonly id: string } & SnapshotPosition)
-  | { readonly type: 'unavailable' };
-
-/**
- * `part`: the next records, or empty `records` if there are no more (for the format see `snapshots.ts`). `gone`: the
- * snapshot was closed.
- */
-export type SnapshotPart = { readonly type: 'part'; readonly records: Uint8Array } | { readonly type: 'gone' };
 
 /** Subscribes to changes of the state. The reply `following` contains the last entry that is in the store. */
 export type WatchState =

@@ -13,8 +13,8 @@ import {
   type StoreWrite,
 } from '../../src/store/port.ts';
 import type { SnapshotPosition } from '../log/core/io.ts';
-import type { AdoptionReply, LogCommand } from '../log/protocol.ts';
-import type { SnapshotOpening, SnapshotPart, SnapshotQuestion, StateCommand } from './protocol.ts';
+import type { AdoptionReply, LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../log/protocol.ts';
+import type { StateCommand } from './protocol.ts';
 
 /** Describes a snapshot that is being received. It is stored next to the records. */
 interface SnapshotManifest {

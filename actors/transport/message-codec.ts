@@ -22,9 +22,9 @@ import {
 } from '../../src/encoding/shapes.ts';
 import type { Envelope } from '../../src/runtime/envelope.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import type { RunInput } from '../../src/state/jobs/records.ts';
 import type { ExecutionStart, RetryPauses, StartSecrets } from '../../src/state/machine/changes.ts';
 import type { ParentRun } from '../../src/state/runs/chains/after.ts';
+import type { RunInput } from '../../src/state/runs/records.ts';
 import type { OutputPart } from '../executor/core/live-output.ts';
 import type { BootstrapOffer } from '../log/core/bootstrap.ts';
 import type { Entry, PreVoteRequest, RaftMessage, TimeoutNow } from '../log/core/types.ts';

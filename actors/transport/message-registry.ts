@@ -27,24 +27,32 @@ import {
   requestedJobs,
   schedulers,
 } from '../../src/importers/crontab/reported-lines.ts';
-import type { Run } from '../../src/notifications/notifications.ts';
-import type { Requester } from '../../src/state/access/access.ts';
-import { causes, startedBy } from '../../src/state/jobs/records.ts';
+import type { Run } from '../../src/notifications/notification.ts';
+import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
-import { seriesSoFar } from '../../src/state/reruns/run-series.ts';
+import { seriesSoFar } from '../../src/state/reruns/records.ts';
 import { measurements, resultDetails } from '../../src/state/runs/execution-result.ts';
+import { causes, startedBy } from '../../src/state/runs/records.ts';
 import type { ApiCommand, SharedSecretKeys } from '../api/protocol.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/protocol.ts';
 import type { BusyExecution, DispatcherCommand, RefusingNode } from '../dispatcher/protocol.ts';
 import type { TakeOverReport } from '../dispatcher/take-over.ts';
 import type { SeenState } from '../executor/core/seen-state.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
-import type { ClockReply, LogCommand, ReadIndexReply, RemovalReply, ServersReply } from '../log/protocol.ts';
+import type {
+  ClockReply,
+  LogCommand,
+  ReadIndexReply,
+  RemovalReply,
+  ServersReply,
+  SnapshotOpening,
+  SnapshotPart,
+} from '../log/protocol.ts';
 import type { LeaveReply, MembershipCommand, StayReply } from '../membership/protocol.ts';
-import type { HandedMessage } from '../notifier/other-servers.ts';
+import type { HandedMessage } from '../notifier/handed-messages.ts';
 import type { NotifierCommand, TestReport } from '../notifier/protocol.ts';
 import type { ProcessorCommand } from '../processor/protocol.ts';
-import type { SnapshotOpening, SnapshotPart, StateCommand } from '../state/protocol.ts';
+import type { StateCommand } from '../state/protocol.ts';
 import {
   executionStart,
   foundingOffer,

@@ -1,3 +1,4 @@
+import type { StringMap } from '../common/string-map.ts';
 import type { NodeName } from '../common/units.ts';
 import type { PluginTable } from '../executors/plugins/types.ts';
 import type { NotificationSettings } from '../notifications/settings.ts';
@@ -5,7 +6,7 @@ import type { LogLevel } from '../runtime/types.ts';
 import type { JoinToken } from '../security/join-token.ts';
 import type { SecretKeySource } from '../security/secret-keys.ts';
 import type { KeyPairPaths } from '../security/tls-files.ts';
-import type { StringMap, UntaggedRule } from '../state/jobs/records.ts';
+import type { UntaggedRule } from '../state/settings/records.ts';
 import type { Accounts } from './accounts.ts';
 import type { Address } from './addresses.ts';
 import type { LoginConfig } from './login.ts';

@@ -2,10 +2,11 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { limits } from '../common/limits.ts';
 import { isNodeName, NODE_NAME_FILE } from '../common/servers.ts';
+import type { StringMap } from '../common/string-map.ts';
 import { nodeName } from '../common/units.ts';
 import type { LogLevel } from '../runtime/types.ts';
-import { type StringMap, untaggedRules } from '../state/jobs/records.ts';
 import { isReservedTag } from '../state/nodes/targets.ts';
+import { untaggedRules } from '../state/settings/records.ts';
 import { AccountFiles, readNotifications } from './accounts.ts';
 import {
   type Address,

@@ -16,3 +16,8 @@ export const textOf = <Given extends object>(object: Given, key: KeyOf<Given>): 
   const value = memberOf(object, key);
   return typeof value === 'string' ? value : '';
 };
+
+export const numberOf = <Given extends object>(object: Given, key: KeyOf<Given>): number => {
+  const value = memberOf(object, key);
+  return typeof value === 'number' ? value : 0;
+};

@@ -1,5 +1,5 @@
-import type { Outcome } from '../state/jobs/records.ts';
 import { findFailureLine } from '../state/problems/failure-line.ts';
+import type { Outcome } from '../state/runs/records.ts';
 
 /** Maximum number of characters of the error, and of the output line, in a notification. */
 const SHOWN_CHARACTERS = 300;

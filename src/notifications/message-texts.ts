@@ -3,7 +3,7 @@ import type { JobRecord } from '../state/jobs/records.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
 import { maskPasswords } from '../state/secrets/masked-command.ts';
 import { ownOutputOf } from './failure-reason.ts';
-import type { JobList, Notification, Run } from './notifications.ts';
+import type { JobList, Notification, Run } from './notification.ts';
 import { dkronSubjectPrefix } from './settings.ts';
 
 /** How a message refers to a job and its times. */

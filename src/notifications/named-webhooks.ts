@@ -1,5 +1,5 @@
 import { toPlainText } from '../encoding/plain-text.ts';
-import type { NamedWebhook } from '../state/notifications/named-webhooks.ts';
+import type { NamedWebhook } from '../state/notifications/records.ts';
 import { HIDDEN } from '../state/secrets/job-secrets.ts';
 import type { HttpMessage } from './http.ts';
 import { headersOf } from './settings.ts';

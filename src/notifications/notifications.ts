@@ -1,12 +1,13 @@
 import { limits } from '../common/limits.ts';
-import { type JobName, jobName, type NodeName, type Stamp, stamp, type WallMs, wallNs } from '../common/units.ts';
+import { type JobName, jobName, type NodeName, stamp, type WallMs, wallNs } from '../common/units.ts';
 import { toPlainText } from '../encoding/plain-text.ts';
 import { isLoopback } from '../platform/loopback.ts';
-import type { ExecutionRecord, LaunchNote, ReportedEvent } from '../state/jobs/records.ts';
-import type { NamedWebhook } from '../state/notifications/named-webhooks.ts';
+import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { isMailbox, type Recipient, readAddresses } from '../state/notifications/recipients.ts';
+import type { NamedWebhook } from '../state/notifications/records.ts';
 import { explainSkip } from '../state/runs/explanations/skip-reasons.ts';
 import { describeNoteReason } from '../state/runs/note-reasons.ts';
+import type { LaunchNote } from '../state/runs/records.ts';
 import { resultOfNote } from '../state/runs/run-results.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
@@ -26,28 +27,12 @@ import {
   shownOutput,
 } from './message-texts.ts';
 import { fillWebhook, messageText, outputEnd } from './named-webhooks.ts';
+import type { Notification, Run } from './notification.ts';
 import { type Message, refuse, SendRefused } from './outbox.ts';
 import { type CauseIdentity, causeOfFailure, causeOfMissedRun } from './problem-causes.ts';
 import { originOf, type Senders } from './senders.ts';
 import type { MailAccount, NotificationSettings, SlackTeam } from './settings.ts';
 import { type TemplateData, TemplateError } from './template.ts';
-
-/** An execution with its output. */
-export interface Run
-  extends Pick<ExecutionRecord, 'job' | 'node' | 'attempt' | 'startedAtNs' | 'finishedAtNs' | 'outcome' | 'measured'>,
-    Partial<Pick<ExecutionRecord, 'stop' | 'stoppedBy' | 'cause' | 'startedBy' | 'scheduledAtMs'>> {
-  readonly id: string;
-  readonly group: Stamp;
-  readonly output: string;
-  /** Number of bytes that were dropped from the beginning of the output, because it was too long. Defaults to 0. */
-  readonly droppedBytes?: number;
-  /** Whether the run had a different command or environment than the job. */
-  readonly isTrial?: boolean;
-  /** Whether the execution was recorded as lost before its node reported that it has succeeded. */
-  readonly isCorrected?: boolean;
-  /** All stored executions of the same run, including this one. */
-  readonly launch: readonly Pick<ExecutionRecord, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
-}
 
 /** Converts a time for templates. As in Dkron, an unfinished execution has Go's zero time, which is in year 1. */
 const timeOf = (ns: bigint): GoTime => new GoTime(ns === 0n ? -62_135_596_800_000_000_000n : ns);
@@ -78,8 +63,6 @@ export function templateData(run: Run, reportingNode: NodeName): TemplateData {
   };
 }
 
-type TellTime = (phrase: (times: LocalTimes) => string) => string;
-
 const withReason = (what: string, reason: string): string => (reason === '' ? what : `${what}: ${reason}`);
 
 /** Says what started a run, such as `(by ann) `. Empty if it was the schedule. */
@@ -97,48 +80,6 @@ const atTimeOf =
     const atMs = Number((finishedAtNs === 0n ? startedAtNs : finishedAtNs) / 1_000_000n);
     return `${triggerOf(run, times)}at ${times.at(atMs)}`;
   };
-
-/** A notification about an event of a job, such as a failure. */
-export interface Notification {
-  readonly event: ReportedEvent;
-  readonly job: JobName;
-  /** A single line without the job's name, such as `failed on node1: exit status 3`. */
-  readonly summary: string;
-  /**
-   * Returns the summary for emails and chats, which also says when this happened. It passes phrases with times, such as
-   * `at 02:14`, to `tell`, which returns them with a space in front, or returns an empty text if no times are shown.
-   */
-  readonly headline: (tell: TellTime) => string;
-  /** An additional sentence at the end of emails. */
-  readonly hint?: string;
-  /** The output of the job. */
-  readonly output: string;
-  /** The execution that the event is about, or null if there is none. */
-  readonly run: Run | null;
-  /** Messages to people about the same cause are combined. Absent if the event itself is the cause. */
-  readonly cause?: CauseIdentity;
-  /** Messages to a recipient with the same value are delivered in order. Defaults to `job`. */
-  readonly orderedWith?: JobName;
-  /** The jobs that a combined message is about. */
-  readonly list?: JobList;
-}
-
-export interface JobList {
-  /** Replaces the name of the job, for example `12 jobs`. */
-  readonly title: string;
-  readonly jobs: readonly JobName[];
-  readonly lines: readonly string[];
-  /** What happened to each of these jobs, such as `backup failed on db1: disk full`. */
-  readonly headlines: readonly string[];
-  /** Number of jobs. The list may have fewer lines. */
-  readonly count: number;
-  /**
-   * The page of the web interface about all jobs, and those about each line, as paths that are relative to its URL. The
-   * path of a line can be empty. Default: the Problems page.
-   */
-  readonly page?: string;
-  readonly pages?: readonly string[];
-}
 
 export function failureNotification(run: Run): Notification {
   // If the run has only failed because it didn't start on all nodes, it has no failed execution.

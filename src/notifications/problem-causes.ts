@@ -1,8 +1,9 @@
 import { STATUS_CODES } from 'node:http';
 import { assertNever } from '../common/assert.ts';
+import type { StringMap } from '../common/string-map.ts';
 import type { JobName } from '../common/units.ts';
 import { crc32c } from '../encoding/crc32c.ts';
-import type { JobRecord, StringMap } from '../state/jobs/records.ts';
+import type { JobRecord } from '../state/jobs/records.ts';
 import { errorGroupKey, errorText } from '../state/problems/error-groups.ts';
 import { isFailureLine, ownRemark } from '../state/problems/failure-line.ts';
 import { STATUS_VALUE } from '../state/runs/chains/after.ts';

@@ -1,5 +1,5 @@
 import { jobName } from '../common/units.ts';
-import type { Notification } from './notifications.ts';
+import type { Notification } from './notification.ts';
 
 /** A message about the runs of a period. */
 export interface RunSummaryMessage {

@@ -1,4 +1,4 @@
-import type { NamedWebhook } from '../state/notifications/named-webhooks.ts';
+import type { NamedWebhook } from '../state/notifications/records.ts';
 
 /** The templates of a webhook for a certain service, and the labels of the values that the user has to enter. */
 export interface WebhookRecipe extends Omit<NamedWebhook, 'name'> {

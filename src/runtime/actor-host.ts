@@ -2,14 +2,14 @@ import { assert, assertNever } from '../common/assert.ts';
 import { limits } from '../common/limits.ts';
 import { type MonoMs, monoMs } from '../common/units.ts';
 import { ActorCell, type Alarm, type SystemItem } from './actor-cell.ts';
-import { type Batch, CARRIER, type Envelope, isCarry, makeRemoteGateway, type Notice } from './envelope.ts';
+import { type Batch, CARRIER, type Envelope, isCarry, type Notice } from './envelope.ts';
 import { messageTypeOf } from './inspection.ts';
 import { makeLogger } from './log.ts';
 import type { Platform } from './platform.ts';
 import { MAIN, type Placement, Router } from './router.ts';
 import type { PostBatch, ThreadLink } from './thread-link.ts';
 import { TimerHeap } from './timer-heap.ts';
-import type { ActorDefinition, AskOutcome, Context, Ref, Replies, ReplyToken } from './types.ts';
+import type { ActorDefinition, AskOutcome, Context, Ref, RemoteGateway, Replies, ReplyToken } from './types.ts';
 
 /** Notifies the actor host of what happened during the turns of an actor. */
 interface TurnListener {
@@ -554,3 +554,23 @@ export class ExternalCaller {
     this.#unanswered.clear();
   }
 }
+
+export const makeRemoteGateway = (host: ActorHost): RemoteGateway => ({
+  deliver(envelope) {
+    if (host.router.route(null, envelope) || envelope.askId === undefined) return;
+    const { to, from, fromNode, askId } = envelope;
+    host.router.route(fromNode, { to: from, from: to, fromNode: null, replyTo: askId, failed: 'rejected', body: null });
+  },
+  undeliverable(node, envelope, failed) {
+    const { to, from, askId, body } = envelope;
+    if (askId === undefined) host.router.deadLetters.add(from, `${to}@${node}`, body, 'no_route');
+    else host.router.route(null, { to: from, from: to, fromNode: node, replyTo: askId, failed, body: null });
+  },
+  nodeLost(node) {
+    // Messages from this node that have already arrived are delivered first. Actors must receive them before the notice
+    // that the connection was lost.
+    host.router.flush(true);
+    for (const link of host.router.links) link.reportNodeLost(node);
+    host.platform.requestPump();
+  },
+});

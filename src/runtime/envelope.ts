@@ -1,5 +1,3 @@
-import type { ActorHost } from './actor-host.ts';
-import type { RemoteGateway } from './types.ts';
 /**
  * A message with the addresses of its sender and receiver. It only contains plain data, because it is copied to other
  * threads and encoded for other nodes.
@@ -63,23 +61,3 @@ export interface Carry {
 
 export const isCarry = (body: unknown): body is Carry =>
   typeof body === 'object' && body !== null && 'type' in body && body.type === 'carry';
-
-export const makeRemoteGateway = (host: ActorHost): RemoteGateway => ({
-  deliver(envelope) {
-    if (host.router.route(null, envelope) || envelope.askId === undefined) return;
-    const { to, from, fromNode, askId } = envelope;
-    host.router.route(fromNode, { to: from, from: to, fromNode: null, replyTo: askId, failed: 'rejected', body: null });
-  },
-  undeliverable(node, envelope, failed) {
-    const { to, from, askId, body } = envelope;
-    if (askId === undefined) host.router.deadLetters.add(from, `${to}@${node}`, body, 'no_route');
-    else host.router.route(null, { to: from, from: to, fromNode: node, replyTo: askId, failed, body: null });
-  },
-  nodeLost(node) {
-    // Messages from this node that have already arrived are delivered first. Actors must receive them before the notice
-    // that the connection was lost.
-    host.router.flush(true);
-    for (const link of host.router.links) link.reportNodeLost(node);
-    host.platform.requestPump();
-  },
-});

@@ -1,5 +1,7 @@
 import type { MonoMs } from '../common/units.ts';
-import type { Missed } from './supervisor.ts';
+
+/** Which deadline the actor missed: to start, to stop, or to respond to a ping. */
+export type Missed = 'start' | 'stop' | 'answer';
 
 export type DeadLetterReason =
   /** There is no actor with this id. */

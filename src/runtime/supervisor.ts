@@ -1,7 +1,7 @@
 import { assert, assertNever } from '../common/assert.ts';
 import { limits } from '../common/limits.ts';
 import { type MonoMs, monoMs } from '../common/units.ts';
-import type { Inspect, InspectionEvent } from './inspection.ts';
+import type { Inspect, InspectionEvent, Missed } from './inspection.ts';
 import {
   type ChildSpec,
   checkTable,
@@ -19,9 +19,6 @@ import type { Random } from './types.ts';
  * reported yet.
  */
 type ChildPhase = 'down' | 'starting' | 'up' | 'stopping' | 'killed';
-
-/** Which deadline the actor missed: to start, to stop, or to respond to a ping. */
-export type Missed = 'start' | 'stop' | 'answer';
 
 interface Child {
   readonly spec: ChildSpec;

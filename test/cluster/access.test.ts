@@ -4,7 +4,7 @@ import { request } from 'node:http';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { limits } from '../../src/common/limits.ts';
-import { roles } from '../../src/state/access/access.ts';
+import { roles } from '../../src/state/access/records.ts';
 import type { DocumentedOperation, OpenApiDocument } from '../support/api/openapi.ts';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';

@@ -12,7 +12,8 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import type { AuditReads, AuditRecord } from '../../../src/state/access/access.ts';
+import type { AuditReads } from '../../../src/state/access/access.ts';
+import type { AuditRecord } from '../../../src/state/access/records.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 

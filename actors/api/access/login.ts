@@ -10,7 +10,7 @@ import {
   optional,
   text,
 } from '../../../src/encoding/json-schema.ts';
-import type { LoginGroup } from '../../../src/state/access/access.ts';
+import type { LoginGroup } from '../../../src/state/access/records.ts';
 import { escapeHtml, htmlAnswer, redirect } from '../server/answers.ts';
 import { mayAccessJob } from '../server/authentication.ts';
 import type { Call } from '../server/call.ts';

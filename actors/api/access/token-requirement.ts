@@ -3,10 +3,10 @@ import { type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts
 import type { LoginConfig } from '../../../src/config/login.ts';
 import { isLoopback } from '../../../src/platform/loopback.ts';
 import type { Context } from '../../../src/runtime/types.ts';
-import { type AccessReads, ownTokenName, type TokenRule } from '../../../src/state/access/access.ts';
+import { type AccessReads, ownTokenName } from '../../../src/state/access/access.ts';
+import type { TokenRule } from '../../../src/state/access/records.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
-import type { AccessView } from '../server/authentication.ts';
-import { hashOf, isOwnHost } from '../server/authentication.ts';
+import { type AccessView, hashOf, isOwnHost } from '../server/authentication.ts';
 import type { Consistency } from '../server/consistency.ts';
 import type { Writes } from '../server/writes.ts';
 

@@ -13,7 +13,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { type AccessToken, roles } from '../../../src/state/access/access.ts';
+import { type AccessToken, roles } from '../../../src/state/access/records.ts';
 import { type Caller, hashOf, mayAccessJob } from '../server/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';

@@ -12,7 +12,6 @@ import {
 import { decompressGzip, InputError, isGzip, utf8Of } from '../../../src/encoding/input-text.ts';
 import { text } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import type { BackedUpSettings } from '../../../src/state/access/access.ts';
 import {
   type BackupHeader,
   BackupInvalid,
@@ -22,11 +21,14 @@ import {
   FrameParser,
   isBackup,
 } from '../../../src/state/backups/backup.ts';
-import type { CalendarRecord } from '../../../src/state/calendars/calendars.ts';
+import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
+import type { BackedUpSettings } from '../../../src/state/backups/records.ts';
+import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { ExecutionRecord, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
-import type { ImportItem, ImportRefusal } from '../../../src/state/machine/command-results.ts';
+import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';
 import { local } from '../server/authentication.ts';
 import { answered, fileContent, writeCodes } from '../server/documentation.ts';

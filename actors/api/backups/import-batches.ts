@@ -1,6 +1,7 @@
 import { limits } from '../../../src/common/limits.ts';
 import type { Stamp } from '../../../src/common/units.ts';
-import type { ImportItem, ImportRefusal } from '../../../src/state/machine/command-results.ts';
+import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
+import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Failure } from '../server/outcomes.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';

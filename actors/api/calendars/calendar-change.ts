@@ -1,5 +1,5 @@
-import type { StringMap } from '../../../src/state/jobs/records.ts';
-import type { Command } from '../../../src/state/machine/command-results.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import type { Services } from '../server/services.ts';
 
 type CalendarServices = Pick<Services, 'rules' | 'nowMs'> & {

@@ -1,4 +1,5 @@
 import { limits } from '../../../src/common/limits.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   count,
   flag,
@@ -13,9 +14,8 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { calendarEndWarning, dayOfDate } from '../../../src/schedule/calendars.ts';
-import type { CalendarRecord } from '../../../src/state/calendars/calendars.ts';
+import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { StringMap } from '../../../src/state/jobs/records.ts';
 import { filePart } from '../backups/backup.ts';
 import { fileContent, writeCodes } from '../server/documentation.ts';
 import { describeError, headerText } from '../server/errors.ts';

@@ -1,7 +1,8 @@
 import { type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
 import type { LineRef } from '../../../src/importers/crontab/reported-lines.ts';
 import { crontabKey, lineKey, onceKey, staysDisabled } from '../../../src/state/crontabs/crontab-switches.ts';
-import { type JobChangeRecord, readVersion } from '../../../src/state/jobs/job-changes.ts';
+import type { JobChangeRecord } from '../../../src/state/jobs/history-records.ts';
+import { readVersion } from '../../../src/state/jobs/job-changes.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 

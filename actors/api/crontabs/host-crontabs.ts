@@ -1,5 +1,4 @@
-import type { JobName, NodeName, WallMs } from '../../../src/common/units.ts';
-import { wallMs } from '../../../src/common/units.ts';
+import { type JobName, type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type {
   KnownLine,
   LineRef,
@@ -8,7 +7,7 @@ import type {
   Scheduler,
 } from '../../../src/importers/crontab/reported-lines.ts';
 import type { Context, Logger, Ref } from '../../../src/runtime/types.ts';
-import type { Requester } from '../../../src/state/access/access.ts';
+import type { Requester } from '../../../src/state/access/records.ts';
 import {
   type CrontabSwitch,
   crontabKey,

@@ -13,7 +13,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import type { Role } from '../../../src/state/access/access.ts';
+import type { Role } from '../../../src/state/access/records.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import {
   type BulkChange,

@@ -1,7 +1,8 @@
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import { listOf } from '../../../src/encoding/json-schema.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
-import type { AuditReads, Requester } from '../../../src/state/access/access.ts';
+import type { AuditReads } from '../../../src/state/access/access.ts';
+import type { Requester } from '../../../src/state/access/records.ts';
 import { draftOfStored, versionJson } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { readVersion } from '../../../src/state/jobs/job-changes.ts';

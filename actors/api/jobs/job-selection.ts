@@ -1,5 +1,5 @@
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
-import type { Role } from '../../../src/state/access/access.ts';
+import type { Role } from '../../../src/state/access/records.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import type { JobSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
 import type { Caller } from '../server/authentication.ts';

@@ -1,4 +1,5 @@
 import { limits } from '../../../src/common/limits.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import { executionId, instantOfMs, type JobName, jobName, wallMs } from '../../../src/common/units.ts';
 import { InputError, utf8Of } from '../../../src/encoding/input-text.ts';
 import {
@@ -29,7 +30,7 @@ import {
   jobWarnings,
   unknownKeyWarnings,
 } from '../../../src/state/jobs/definition/job-warnings.ts';
-import type { JobRecord, StringMap, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
 import { describeLostSecret, HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
 import { runsMembers } from '../runs/execution-texts.ts';

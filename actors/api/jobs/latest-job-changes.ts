@@ -2,7 +2,7 @@ import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type JobName, jobName } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, oneOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import type { AuditRecord } from '../../../src/state/access/access.ts';
+import type { AuditRecord } from '../../../src/state/access/records.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import { isListed } from '../server/authentication.ts';
 import { route } from '../server/route.ts';

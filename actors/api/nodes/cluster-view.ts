@@ -1,10 +1,10 @@
 import { monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { type AskOutcome, type Context, localRef, type Ref, type Replies } from '../../../src/runtime/types.ts';
 import { readSealingKeyId, type SecretKeys } from '../../../src/security/secret-keys.ts';
-import type { UntaggedRule } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
-import type { Cordon } from '../../../src/state/nodes/cordons.ts';
+import type { Cordon } from '../../../src/state/nodes/records.ts';
 import { hasSecretKey } from '../../../src/state/secrets/stored-secrets.ts';
+import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { DispatcherCommand } from '../../dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
 import type { Member, MemberStatus, MembersEvent, MembershipCommand } from '../../membership/protocol.ts';

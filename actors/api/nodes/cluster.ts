@@ -1,4 +1,5 @@
 import { limits } from '../../../src/common/limits.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   constant,
   count,
@@ -17,7 +18,6 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { ownTokenName } from '../../../src/state/access/access.ts';
-import type { StringMap } from '../../../src/state/jobs/records.ts';
 import { sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
 import type { MemberStatus } from '../../membership/protocol.ts';
 import { tagsOf } from '../problems/problems.ts';
@@ -33,8 +33,7 @@ import { type Reply, route } from '../server/route.ts';
 import { reference } from '../server/schemas.ts';
 import type { Services } from '../server/services.ts';
 import type { LogServer, LogServers } from './cluster-requests.ts';
-import type { ClusterMember } from './cluster-view.ts';
-import { findMissingKeyIds } from './cluster-view.ts';
+import { type ClusterMember, findMissingKeyIds } from './cluster-view.ts';
 import { cordonJson, cordonSchema } from './cordon-json.ts';
 
 /** The numbers that Serf uses for the status of a member. */

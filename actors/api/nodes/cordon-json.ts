@@ -1,7 +1,7 @@
 import { instantOfMs } from '../../../src/common/units.ts';
 import { named, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import type { Cordon } from '../../../src/state/nodes/cordons.ts';
+import type { Cordon } from '../../../src/state/nodes/records.ts';
 
 export const cordonSchema = named(
   'Cordon',

@@ -1,5 +1,5 @@
 import { objectOf, text } from '../../../src/encoding/json-schema.ts';
-import type { Cordon } from '../../../src/state/nodes/cordons.ts';
+import type { Cordon } from '../../../src/state/nodes/records.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';

@@ -2,7 +2,7 @@ import { limits } from '../../../src/common/limits.ts';
 import { lenient, listOf, objectOf, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { isWebhookName, readRecipient, withRecipientKind } from '../../../src/state/notifications/recipients.ts';
-import type { RunSummary } from '../../../src/state/notifications/run-summaries.ts';
+import type { RunSummary } from '../../../src/state/notifications/records.ts';
 import { hideRecipient } from '../../../src/state/secrets/job-secrets.ts';
 import { askCodes, writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';

@@ -1,7 +1,7 @@
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
 import { type Context, localRef } from '../../../src/runtime/types.ts';
-import type { RunSummary } from '../../../src/state/notifications/run-summaries.ts';
+import type { RunSummary } from '../../../src/state/notifications/records.ts';
 import { LocalTimes, readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import type { NotifierCommand } from '../../notifier/protocol.ts';
 import type { Services } from '../server/services.ts';

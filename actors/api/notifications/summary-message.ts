@@ -1,6 +1,6 @@
 import { executionId, type JobName, type WallMs, wallMsOf } from '../../../src/common/units.ts';
 import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Period } from '../runs/report/due-times.ts';
 import type { GroupedJob, JobGroup } from '../runs/report/groups.ts';

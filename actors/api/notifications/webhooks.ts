@@ -4,8 +4,8 @@ import { hideWebhookSecrets, secretsIn } from '../../../src/notifications/named-
 import { findWebhookProblem } from '../../../src/notifications/notifications.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
-import type { NamedWebhook } from '../../../src/state/notifications/named-webhooks.ts';
 import { isWebhookName } from '../../../src/state/notifications/recipients.ts';
+import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';

@@ -1,8 +1,8 @@
 import { type ExecutionId, wallMsOf } from '../../../src/common/units.ts';
 import { flag, text } from '../../../src/encoding/json-schema.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
 import { findExecution, recentExecutions } from '../runs/executions.ts';
 import { timeJson } from '../server/answers.ts';

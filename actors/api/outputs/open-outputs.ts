@@ -1,10 +1,10 @@
 import { limits } from '../../../src/common/limits.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs } from '../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { type OutputEnd, OutputLines } from '../../../src/state/outputs/output-lines.ts';
 import { encodeText, unpackMarks } from '../../../src/state/outputs/outputs.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Clock } from '../server/clock.ts';
 import { errorBytesOf, storedOutput } from '../server/subscriptions.ts';
 import type { OutputSnapshots } from './output-snapshots.ts';

@@ -1,7 +1,7 @@
+import type { StringMap } from '../../../src/common/string-map.ts';
 import { createReadUrl, findS3Account, outputUrl, unknownS3Account } from '../../../src/notifications/s3.ts';
 import type { sendToS3 } from '../../../src/notifications/s3-requests.ts';
 import type { S3Account } from '../../../src/notifications/settings.ts';
-import type { StringMap } from '../../../src/state/jobs/records.ts';
 
 /** An execution, and the settings of its job's processor `s3`. */
 export interface StoredOutputQuery {

@@ -4,7 +4,6 @@ import { executionId, wallMs } from '../../../src/common/units.ts';
 import { count, flag, integer, type Schema, text } from '../../../src/encoding/json-schema.ts';
 import { jsonBytes, jsonString } from '../../../src/encoding/json-writer.ts';
 import { toPlainText } from '../../../src/encoding/plain-text.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
 import {
   failurePattern,
   findMatches,
@@ -15,6 +14,7 @@ import {
 } from '../../../src/state/outputs/output-lines.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
 import { isFailureLine } from '../../../src/state/problems/failure-line.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { findExecution } from '../runs/executions.ts';
 import { timeJson } from '../server/answers.ts';
 import { refuse, reject } from '../server/refusals.ts';

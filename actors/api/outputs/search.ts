@@ -1,9 +1,9 @@
 import { limits } from '../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, type JobName, type Stamp, stamp } from '../../../src/common/units.ts';
-import { type ExecutionRecord, executionKey } from '../../../src/state/jobs/records.ts';
 import { type RunEntry, type StateReads, timeOfEntry } from '../../../src/state/machine/reads.ts';
 import { type LinePattern, OutputLines } from '../../../src/state/outputs/output-lines.ts';
+import { type ExecutionRecord, executionKey } from '../../../src/state/runs/records.ts';
 import { storedEnd } from './open-outputs.ts';
 
 export interface OutputQuery {

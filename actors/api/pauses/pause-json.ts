@@ -4,7 +4,7 @@ import { flag, objectOf, oneOf, text, time, type ValueOf } from '../../../src/en
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { describeSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
-import { resumeRules, type SchedulePause } from '../../../src/state/pauses/schedule-pauses.ts';
+import { resumeRules, type SchedulePause } from '../../../src/state/pauses/records.ts';
 import { selectorJson } from '../jobs/job-selection.ts';
 
 export const pauseReason = { ...text, maxLength: limits.pauseReasonCharacters };

@@ -4,7 +4,7 @@ import { wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
-import type { SchedulePause } from '../../../src/state/pauses/schedule-pauses.ts';
+import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { canSelect, limitSelector, maySelect, withVisibleNames } from '../jobs/job-selection.ts';
 import { mayAccessJob } from '../server/authentication.ts';

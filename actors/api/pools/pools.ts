@@ -11,7 +11,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { poolNameError } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { PoolRecord } from '../../../src/state/pools/pools.ts';
+import type { PoolRecord } from '../../../src/state/pools/records.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';

@@ -2,7 +2,7 @@ import { limits } from '../../../src/common/limits.ts';
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { jsonString, jsonStrings } from '../../../src/encoding/json-writer.ts';
 import { type CauseIdentity, problemId } from '../../../src/notifications/problem-causes.ts';
-import type { Acknowledgement } from '../../../src/state/jobs/job-changes.ts';
+import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 import { timeJson } from '../server/answers.ts';
 import type { ProblemState } from '../server/query.ts';
 

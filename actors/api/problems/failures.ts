@@ -12,11 +12,11 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { causeOfFailure } from '../../../src/notifications/problem-causes.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
 import type { JobQuery, StateReads } from '../../../src/state/machine/reads.ts';
 import type { OutcomeKind } from '../../../src/state/runs/history/outcome-ranges.ts';
 import { isTrial } from '../../../src/state/runs/history/outcomes.ts';
 import { describeLeftOutNodes } from '../../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, isFailedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { groupRuns, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';

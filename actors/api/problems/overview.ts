@@ -25,18 +25,17 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
-import type { ExecutionRecord, LaunchNote, UnplacedWork, WaitCause } from '../../../src/state/jobs/records.ts';
 import { latenessNs, type RecentPage, type RecentQuery, type StateReads } from '../../../src/state/machine/reads.ts';
 import {
   addStats,
   countAbove,
   emptyMinute,
-  type MinuteStats,
   minuteOf,
   permilleMs,
-  type Spread,
 } from '../../../src/state/runs/history/minute-stats.ts';
+import type { MinuteStats, Spread } from '../../../src/state/runs/history/stats-records.ts';
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord, LaunchNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { endStates, hasSucceeded, resultOfNote } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';

@@ -1,6 +1,6 @@
 import { limits } from '../../../src/common/limits.ts';
 import type { JobName, WallMs } from '../../../src/common/units.ts';
-import type { Acknowledgement } from '../../../src/state/jobs/job-changes.ts';
+import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 import type { Activity } from '../runs/activity.ts';
 import { type ProblemState, problemStates } from '../server/query.ts';
 import {

@@ -1,8 +1,8 @@
 import { limits } from '../../../src/common/limits.ts';
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
-import type { LaunchNote } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { overlapReason } from '../../../src/state/runs/launch-rules.ts';
+import type { LaunchNote } from '../../../src/state/runs/records.ts';
 
 /** How long missed, skipped and late runs are listed as problems. */
 export const RECENT_MS = 24 * 3_600_000;

@@ -1,4 +1,5 @@
 import { limits } from '../../../src/common/limits.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   compareInstants,
   instantOfMs,
@@ -23,7 +24,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant, readTime, type ZonedInstant } from '../../../src/encoding/json-time.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
-import type { JobRecord, StringMap } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import { findPastRuns } from '../../../src/state/reruns/past-runs.ts';
 import type { DueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';

@@ -1,5 +1,6 @@
+import type { StringMap } from '../../../src/common/string-map.ts';
 import type { JobName, NodeName, Stamp } from '../../../src/common/units.ts';
-import type { ExecutionRecord, JobRecord, StringMap } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import {
   matchesTags,
   maxNodesOf,
@@ -9,6 +10,7 @@ import {
   UNLIMITED,
 } from '../../../src/state/nodes/targets.ts';
 import { leavesOutNodes } from '../../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { type Services, untaggedRule } from '../server/services.ts';

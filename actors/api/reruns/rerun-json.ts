@@ -16,23 +16,20 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { selectorSchema } from '../../../src/state/jobs/job-selector.ts';
-import { launchKey } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { LeftOutRuns, RerunPlan } from '../../../src/state/reruns/plan.ts';
 import {
-  isRerunActive,
   type PlannedStep,
   type Rerun,
   type RerunRequest,
   type RerunStep,
   rerunCauses,
   rerunKinds,
-  stepKey,
   stepStates,
-  stepsPrefix,
-  stoppedReason,
-} from '../../../src/state/reruns/reruns.ts';
+} from '../../../src/state/reruns/records.ts';
+import { isRerunActive, stepKey, stepsPrefix, stoppedReason } from '../../../src/state/reruns/reruns.ts';
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
+import { launchKey } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 
 const outcome = { ...oneOf(rerunCauses), description: 'What happened to the original run.' };

@@ -15,14 +15,8 @@ import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { type Planner, planChosenRuns, planRerun, type RerunPlan } from '../../../src/state/reruns/plan.ts';
-import {
-  isRerunActive,
-  type Rerun,
-  type RerunRequest,
-  type RerunStep,
-  rerunKey,
-  rerunKinds,
-} from '../../../src/state/reruns/reruns.ts';
+import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../../../src/state/reruns/records.ts';
+import { isRerunActive, rerunKey } from '../../../src/state/reruns/reruns.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { type Caller, local, mayAccessJob } from '../server/authentication.ts';

@@ -1,8 +1,8 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { isRerunActive, stepsPrefix } from '../../../src/state/reruns/reruns.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { Services } from '../server/services.ts';
 
 /** The work that is running or waiting at the moment. */

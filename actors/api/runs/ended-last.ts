@@ -1,8 +1,8 @@
 import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, instantOfNs, type JobName, wallMsOf, wallNsOf } from '../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
 import type { RunEntry, StateReads, TimeRange } from '../../../src/state/machine/reads.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { type EndState, endStateOf } from '../../../src/state/runs/run-results.ts';
 import type { EndedJob, JobIndex } from '../jobs/job-index/job-index.ts';
 import type { Services } from '../server/services.ts';

@@ -2,10 +2,10 @@ import { executionId, instantOfNs, type JobName } from '../../../src/common/unit
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { jsonBytes, jsonString } from '../../../src/encoding/json-writer.ts';
 import { httpStatus } from '../../../src/notifications/problem-causes.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { explainFailure, SEARCHED_BYTES } from '../../../src/state/problems/failure-line.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 
 /** Maximum length of an error message in the list. Longer ones are cut off. */

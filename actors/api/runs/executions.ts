@@ -16,7 +16,7 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { jsonBytes, jsonString, jsonStringMap } from '../../../src/encoding/json-writer.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { definitionAt } from '../../../src/state/jobs/job-changes.ts';
-import type { ExecutionRecord, JobRecord, LaunchNote, UnplacedWork } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import {
   isLateExecution,
   latenessNs,
@@ -26,8 +26,10 @@ import {
   type TimeRange,
 } from '../../../src/state/machine/reads.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
+import { fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
-import { fillRunDates, hasRunDates } from '../../../src/state/runs/run-dates.ts';
+import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
 import { endStates, hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { groupOfRun, runId } from '../../../src/state/runs/runs.ts';
 import type { BusyExecution } from '../../dispatcher/protocol.ts';

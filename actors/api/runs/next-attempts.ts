@@ -1,11 +1,11 @@
 import { instantOfMs, type JobName } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/jobs/records.ts';
 import {
   describeNextAttempt,
   isNextAttempt,
   nextAttemptOf,
 } from '../../../src/state/runs/explanations/next-attempt.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import type { Services } from '../server/services.ts';
 

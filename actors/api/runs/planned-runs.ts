@@ -11,7 +11,8 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { type PlannedRun, readPlannedRuns, upcomingPlannedRuns } from '../../../src/state/runs/planned-runs.ts';
+import { readPlannedRuns, upcomingPlannedRuns } from '../../../src/state/runs/planned-runs.ts';
+import type { PlannedRun } from '../../../src/state/runs/records.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../server/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';

@@ -1,19 +1,19 @@
 import { limits } from '../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
-import {
-  type ExecutionRecord,
-  type JobRecord,
-  type LaunchRef,
-  launchKey,
-  type OpenLaunch,
-  type StartedBy,
-} from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { awaitedParents, followsStatus, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ChainTimes } from '../../../src/state/runs/chains/chain-delays.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
 import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
+import {
+  type ExecutionRecord,
+  type LaunchRef,
+  launchKey,
+  type OpenLaunch,
+  type StartedBy,
+} from '../../../src/state/runs/records.ts';
 import { type RunResult, resultOf, resultOfNote, statusOfResult } from '../../../src/state/runs/run-results.ts';
 import { groupRuns, isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { runStates } from '../server/query.ts';

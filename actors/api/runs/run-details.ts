@@ -1,7 +1,7 @@
 import type { JobName, Stamp } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
-import { launchKey } from '../../../src/state/jobs/records.ts';
+import { launchKey } from '../../../src/state/runs/records.ts';
 import { lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { groupOfRun, isTrialRun, runId } from '../../../src/state/runs/runs.ts';
 import { changesOf } from '../jobs/job-changes.ts';

@@ -1,3 +1,4 @@
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   named,
   objectOf,
@@ -9,7 +10,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { jsonString, jsonStringMap } from '../../../src/encoding/json-writer.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
-import type { RunInput, StringMap } from '../../../src/state/jobs/records.ts';
+import type { RunInput } from '../../../src/state/runs/records.ts';
 import { reject } from '../server/refusals.ts';
 
 /** The parameters of a run. Numbers and booleans are converted to strings. */

@@ -1,6 +1,6 @@
 import { wallMsOf, wallNs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { describeTrigger, runId } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import type { Services } from '../server/services.ts';

@@ -1,4 +1,5 @@
 import { limits } from '../../../src/common/limits.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import { runToCompletion, type TimeSliced } from '../../../src/common/time-slices.ts';
 import {
   compareInstants,
@@ -9,9 +10,9 @@ import {
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { ExecutionRecord, JobRecord, StringMap, UnplacedWork } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
-import type { Cordon } from '../../../src/state/nodes/cordons.ts';
+import type { Cordon } from '../../../src/state/nodes/records.ts';
 import {
   describeCaseMismatch,
   kubernetesProblem,
@@ -21,7 +22,8 @@ import {
   parseTags,
   tagsWithName,
 } from '../../../src/state/nodes/targets.ts';
-import { lateLaunches } from '../../../src/state/schedules/schedule-changes.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
 import type { ClusterMember, ClusterView } from '../nodes/cluster-view.ts';
 import { secondOf } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';

@@ -7,7 +7,7 @@ import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
 import { tagsWithName } from '../../../src/state/nodes/targets.ts';
-import type { SchedulePause } from '../../../src/state/pauses/schedule-pauses.ts';
+import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { tagsOf } from '../problems/problems.ts';

@@ -1,12 +1,13 @@
 import { limits } from '../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, startOfMinute, type WallMs, wallNsOf } from '../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
-import type { ListedJob, RunEntry } from '../../../src/state/machine/reads.ts';
+import type { ListedJob } from '../../../src/state/jobs/listed-job.ts';
+import type { RunEntry } from '../../../src/state/machine/reads.ts';
 import { findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
 import { minutesOfRange } from '../../../src/state/runs/history/outcome-ranges.ts';
 import { isTrial, StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
 import { upcomingPlannedRuns } from '../../../src/state/runs/planned-runs.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { groupRuns, type StoredRun } from '../../../src/state/runs/runs.ts';
 import type { WhyOutcome } from '../runs/why/situation.ts';
 import { runningOf } from '../runs/why/verdict.ts';

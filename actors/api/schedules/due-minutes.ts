@@ -1,7 +1,7 @@
 import { limits } from '../../../src/common/limits.ts';
 import { startOfMinute, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
-import { readTimingText } from '../../../src/state/machine/reads.ts';
+import { readTimingText } from '../../../src/state/jobs/listed-job.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

@@ -8,15 +8,12 @@ import {
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
-import {
-  type ExecutionRecord,
-  isPausedByFailures,
-  type JobRecord,
-  type UntaggedRule,
-} from '../../../src/state/jobs/records.ts';
-import { type StateReads, timingText } from '../../../src/state/machine/reads.ts';
+import { timingText } from '../../../src/state/jobs/listed-job.ts';
+import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { maxNodesOf, neededTags, parseTags } from '../../../src/state/nodes/targets.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import {
   findSlowdown,
   type JobDemand,
@@ -25,6 +22,7 @@ import {
   TREND_RUNS,
   type Trend,
 } from '../../../src/state/schedules/planned-load.ts';
+import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import { durationMs, usualMs } from '../runs/execution-texts.ts';
 import type { Clock } from '../server/clock.ts';
 

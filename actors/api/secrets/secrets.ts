@@ -5,16 +5,13 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { secretsIn } from '../../../src/notifications/named-webhooks.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
-import { refusedInUse } from '../../../src/state/jobs/apply-job.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { findPlaceholderNames } from '../../../src/state/jobs/params.ts';
-import type { RefusalCode } from '../../../src/state/machine/commands.ts';
+import { refusedInUse } from '../../../src/state/machine/command-results.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
-import {
-  findReferencedSecrets,
-  type SecretRecord,
-  type SecretUser,
-} from '../../../src/state/secrets/stored-secrets.ts';
+import type { RefusalCode } from '../../../src/state/machine/refusals.ts';
+import type { SecretRecord } from '../../../src/state/secrets/records.ts';
+import { findReferencedSecrets, type SecretUser } from '../../../src/state/secrets/stored-secrets.ts';
 import { type Caller, local, mayAccessJob } from '../server/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import type { Failure } from '../server/outcomes.ts';

@@ -2,15 +2,9 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { isIP } from 'node:net';
 import { limits } from '../../../src/common/limits.ts';
 import type { WallMs } from '../../../src/common/units.ts';
-import type { TokenRule } from '../../../src/state/access/access.ts';
-import { type AccessToken, hasExpired, type Role } from '../../../src/state/access/access.ts';
-import {
-  grantsOf,
-  hasRole,
-  type LoginSession,
-  type Permissions,
-  selectGrant,
-} from '../../../src/state/access/sessions.ts';
+import { hasExpired } from '../../../src/state/access/access.ts';
+import type { AccessToken, LoginSession, Role, TokenRule } from '../../../src/state/access/records.ts';
+import { grantsOf, hasRole, type Permissions, selectGrant } from '../../../src/state/access/sessions.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { Clock } from './clock.ts';

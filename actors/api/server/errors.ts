@@ -1,5 +1,5 @@
 import { limits } from '../../../src/common/limits.ts';
-import { type ErrorTexts, refusals } from '../../../src/state/machine/commands.ts';
+import { type ErrorTexts, refusals } from '../../../src/state/machine/refusals.ts';
 
 /**
  * Errors that several handlers return, by their code, with the HTTP status and a message that says what to do. An error

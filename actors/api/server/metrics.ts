@@ -3,9 +3,9 @@ import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts
 import type { WallMs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/run-results.ts';
 import { groupRuns, isTrialRun } from '../../../src/state/runs/runs.ts';
 import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';

@@ -7,7 +7,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { jsonText } from '../../../src/encoding/json-writer.ts';
-import type { Command } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import type { AccessRule, Caller } from './authentication.ts';
 import type { Call } from './call.ts';
 import {

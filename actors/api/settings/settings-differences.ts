@@ -1,5 +1,4 @@
-import { sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
-import { secretKeysTag } from '../../../src/state/secrets/stored-secrets.ts';
+import { secretKeysTag, sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 
 /** A setting that must be the same on all servers, but isn't. */

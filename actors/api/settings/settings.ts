@@ -10,8 +10,8 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isDefaultZone } from '../../../src/schedule/zone-table.ts';
-import { tokenRules } from '../../../src/state/access/access.ts';
-import { untaggedRules } from '../../../src/state/jobs/records.ts';
+import { tokenRules } from '../../../src/state/access/records.ts';
+import { untaggedRules } from '../../../src/state/settings/records.ts';
 import { askCodes, writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';

@@ -9,8 +9,9 @@ import {
   type WallMs,
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
-import { type JobRecord, type LaunchRef, launchKey } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { type LaunchRef, launchKey } from '../../../src/state/runs/records.ts';
 import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { StoredRuns, WaitingWorkInput } from './types.ts';

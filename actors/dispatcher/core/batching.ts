@@ -1,14 +1,14 @@
 import { limits } from '../../../src/common/limits.ts';
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
-import type { Target } from '../../../src/state/jobs/records.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import type {
   AssignItem,
-  Command,
   FinishItem,
   LaunchItem,
   MissedItem,
   ReassignItem,
-} from '../../../src/state/machine/command-results.ts';
+} from '../../../src/state/runs/command-fields.ts';
+import type { Target } from '../../../src/state/runs/records.ts';
 import type { Effect, Proposal } from './types.ts';
 
 export const RETRY_REFUSED_MS = 500;

@@ -1,5 +1,6 @@
 import { assert } from '../../../src/common/assert.ts';
 import { limits } from '../../../src/common/limits.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   type ExecutionId,
   earliestOf,
@@ -16,18 +17,14 @@ import {
 } from '../../../src/common/units.ts';
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
-import type { ExecutionRecord, StringMap } from '../../../src/state/jobs/records.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
-import type {
-  FinishItem,
-  MaintenanceCommand,
-  MissedItem,
-  ReassignItem,
-} from '../../../src/state/machine/command-results.ts';
+import type { MaintenanceCommand } from '../../../src/state/machine/commands.ts';
 import { levelOf } from '../../../src/state/machine/log-entries.ts';
 import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
+import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';

@@ -1,13 +1,13 @@
 import { limits } from '../../../src/common/limits.ts';
 import { joinTail } from '../../../src/common/tail-buffer.ts';
 import { type Now, nodeOf, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../src/common/units.ts';
-import type { ExecutionRecord, StopReason } from '../../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
-import type { FinishItem } from '../../../src/state/machine/command-results.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
 import { encodeText, getRetainedBytes, stopLine, storedOutput } from '../../../src/state/outputs/outputs.ts';
+import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import { noRetry } from '../../../src/state/runs/launch-rules.ts';
+import type { ExecutionRecord, StopReason } from '../../../src/state/runs/records.ts';
 import type { FinishedWork } from '../../executor/core/types.ts';
 import type { OpenExecution } from './types.ts';
 import { retryAt, retryPauseMs } from './waiting-work.ts';

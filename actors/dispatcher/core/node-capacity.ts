@@ -1,6 +1,6 @@
 import type { NodeName } from '../../../src/common/units.ts';
-import type { Target } from '../../../src/state/jobs/records.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
+import type { Target } from '../../../src/state/runs/records.ts';
 import type { Nodes } from './nodes.ts';
 
 /**

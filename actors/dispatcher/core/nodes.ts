@@ -1,6 +1,5 @@
-import type { Epoch, MonoMs, NodeName } from '../../../src/common/units.ts';
-import { monoMs } from '../../../src/common/units.ts';
-import type { StringMap, Target, UntaggedRule } from '../../../src/state/jobs/records.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
+import { type Epoch, type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
 import {
   type Chooser,
   chooseTargets,
@@ -11,6 +10,8 @@ import {
   UNLIMITED,
   type Worker,
 } from '../../../src/state/nodes/targets.ts';
+import type { Target } from '../../../src/state/runs/records.ts';
+import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 
 /**

@@ -11,9 +11,9 @@ import {
   wallNsOf,
 } from '../../../src/common/units.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
-import type { Outcome, StopReason } from '../../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
+import type { Outcome, StopReason } from '../../../src/state/runs/records.ts';
 import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
 import type { WorkerReport } from '../../executor/core/types.ts';
 import type { Nodes } from './nodes.ts';

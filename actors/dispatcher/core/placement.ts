@@ -1,4 +1,5 @@
 import { limits } from '../../../src/common/limits.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   earliestOf,
   type JobName,
@@ -10,13 +11,14 @@ import {
   type WallMs,
   wallMs,
 } from '../../../src/common/units.ts';
-import type { StringMap, Target, UnplacedWork, WaitCause } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import type { AssignItem, Command, LaunchItem, MissedItem } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
 import type { FreedPool } from '../../../src/state/pools/pools.ts';
+import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { isCapacityWait, isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';

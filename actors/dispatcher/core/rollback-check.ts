@@ -1,6 +1,20 @@
-import type { ExecutionId, MonoMs, NodeName, Now, Stamp, Term, WallMs } from '../../../src/common/units.ts';
-import { monoMs, stamp, stampOf, term, wallMs, wallMsOf, wallNsOf } from '../../../src/common/units.ts';
-import type { Rollback } from '../../../src/state/jobs/records.ts';
+import {
+  type ExecutionId,
+  type MonoMs,
+  monoMs,
+  type NodeName,
+  type Now,
+  type Stamp,
+  stamp,
+  stampOf,
+  type Term,
+  term,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallNsOf,
+} from '../../../src/common/units.ts';
+import type { Rollback } from '../../../src/state/runs/records.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { SeenState } from '../../executor/core/seen-state.ts';
 import type { Nodes } from './nodes.ts';

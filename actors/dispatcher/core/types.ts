@@ -1,14 +1,9 @@
 import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
-import type {
-  ExecutionRecord,
-  JobRecord,
-  LaunchRef,
-  OpenLaunch,
-  PlacementRule,
-  StopReason,
-} from '../../../src/state/jobs/records.ts';
+import type { JobRecord, PlacementRule } from '../../../src/state/jobs/records.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import type { Command, FinishItem, ReassignItem } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
+import type { FinishItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
+import type { ExecutionRecord, LaunchRef, OpenLaunch, StopReason } from '../../../src/state/runs/records.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork } from '../../executor/core/types.ts';
 import type { ManualRun } from '../protocol.ts';

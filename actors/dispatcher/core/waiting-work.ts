@@ -13,9 +13,10 @@ import {
   wallMsOf,
   wallNs,
 } from '../../../src/common/units.ts';
-import type { Priority, WaitCause } from '../../../src/state/jobs/records.ts';
+import type { Priority } from '../../../src/state/jobs/records.ts';
 import type { RetryPauses } from '../../../src/state/machine/changes.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
+import type { WaitCause } from '../../../src/state/runs/records.ts';
 import { RETRY_REFUSED_MS } from './batching.ts';
 import type { WaitingWorkInput } from './types.ts';
 

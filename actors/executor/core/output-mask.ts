@@ -1,6 +1,6 @@
 import { limits } from '../../../src/common/limits.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import type { ExecutionEvents, ExecutionHandle, ExecutionResult } from '../../../src/state/jobs/executors.ts';
-import type { StringMap } from '../../../src/state/jobs/records.ts';
 import { HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);

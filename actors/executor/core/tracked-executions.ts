@@ -11,10 +11,10 @@ import {
   type WallNs,
 } from '../../../src/common/units.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
-import type { StopReason } from '../../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
+import type { StopReason } from '../../../src/state/runs/records.ts';
 import type { SeenState } from './seen-state.ts';
 import type { JournalEntry, WorkEnd, WorkerEvent, WorkerOptions } from './types.ts';
 

@@ -1,8 +1,8 @@
 import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
-import type { StopReason } from '../../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { ResultDetails } from '../../../src/state/runs/execution-result.ts';
+import type { StopReason } from '../../../src/state/runs/records.ts';
 import type { OutputPart, Written } from './live-output.ts';
 import type { SeenState } from './seen-state.ts';
 

@@ -1,5 +1,5 @@
 import type { VoterId } from '../../../src/common/servers.ts';
-import type { UntaggedRule } from '../../../src/state/jobs/records.ts';
+import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 
 /** A live server of this region, according to the `membership` actor. */
 export interface DiscoveredServer {

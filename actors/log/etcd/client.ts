@@ -13,10 +13,10 @@ import type {
   EtcdComparison,
   EtcdOutcome,
   EtcdRecord,
+  EtcdSpace,
   EtcdWatchEvent,
   EtcdWatchRange,
 } from './port.ts';
-import type { EtcdSpace } from './space-monitor.ts';
 
 /**
  * A response of etcd's JSON gateway. 64-bit numbers are strings, and values that are zero, false or empty are omitted.

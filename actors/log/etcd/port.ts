@@ -1,5 +1,3 @@
-import type { EtcdSpace } from './space-monitor.ts';
-
 /**
  * The functions of an etcd cluster that the log needs. `client.ts` implements them for a real cluster, and simulations
  * have their own implementation. Keys don't include the prefix that the user has configured. Callbacks may be called in
@@ -89,3 +87,12 @@ export type EtcdWatchEvent =
 export type EtcdWatchedChange =
   | { readonly type: 'put'; readonly record: EtcdRecord }
   | { readonly type: 'delete'; readonly key: string };
+
+/** The size of etcd's database. If it exceeds the quota, etcd accepts no more writes. */
+export interface EtcdSpace {
+  /** Size of the database file. */
+  readonly usedBytes: number;
+  /** Size without the free pages, which etcd reuses before the file grows. */
+  readonly inUseBytes: number;
+  readonly quotaBytes: number;
+}

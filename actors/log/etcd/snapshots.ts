@@ -2,8 +2,8 @@ import { limits } from '../../../src/common/limits.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, type Term } from '../../../src/common/units.ts';
 import { type Context, localRef, type ReplyToken } from '../../../src/runtime/types.ts';
 import { decodePart } from '../../../src/store/parts.ts';
-import type { SnapshotOpening, SnapshotPart, SnapshotQuestion, StateCommand } from '../../state/protocol.ts';
-import type { LogCommand } from '../protocol.ts';
+import type { StateCommand } from '../../state/protocol.ts';
+import type { LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../protocol.ts';
 import { isStillLed } from './appends.ts';
 import type { Etcd, EtcdChange, EtcdOutcome } from './port.ts';
 import {

@@ -1,15 +1,6 @@
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
 import type { Context } from '../../../src/runtime/types.ts';
-import type { Etcd } from './port.ts';
-
-/** The size of etcd's database. If it exceeds the quota, etcd accepts no more writes. */
-export interface EtcdSpace {
-  /** Size of the database file. */
-  readonly usedBytes: number;
-  /** Size without the free pages, which etcd reuses before the file grows. */
-  readonly inUseBytes: number;
-  readonly quotaBytes: number;
-}
+import type { Etcd, EtcdSpace } from './port.ts';
 
 const MINUTE_MS = 60_000;
 /** Growth is measured over this time. */

@@ -4,9 +4,14 @@ import { DecodeError } from '../../../src/encoding/msgpack.ts';
 import { hashedRanges, isHashedKey, keyText, singleKey, tableRange } from '../../../src/state/machine/keys.ts';
 import { decodeEntry, type Entry } from '../../../src/state/machine/log-entries.ts';
 import { forgetRecordHashes, hasRecordHashes, isJobIntact } from '../../../src/state/machine/record-hashes.ts';
-import { hashText, RecordSum, STATE_HASH_FORMAT, sameHash } from '../../../src/state/machine/state-hash.ts';
+import {
+  decodeStateCheck,
+  hashText,
+  RecordSum,
+  STATE_HASH_FORMAT,
+  sameHash,
+} from '../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
-import { decodeStateCheck } from '../../../src/state/machine/state-records.ts';
 import type { Store } from '../../../src/store/port.ts';
 import { readLog } from '../log-store.ts';
 import {

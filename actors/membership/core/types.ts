@@ -1,6 +1,6 @@
 import type { VoterId } from '../../../src/common/servers.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import type { Epoch, NodeName } from '../../../src/common/units.ts';
-import type { StringMap } from '../../../src/state/jobs/records.ts';
 
 /** The address and port at which a node receives gossip. */
 export interface Endpoint {

@@ -15,8 +15,8 @@ import {
 import { nextDueMs, type Schedule } from '../../../src/schedule/schedule.ts';
 import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
-import type { MissedItem } from '../../../src/state/machine/command-results.ts';
-import { lateLaunches } from '../../../src/state/schedules/schedule-changes.ts';
+import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
+import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
 
 /** A schedule with the time from which `@every` intervals are counted. */
 export interface AnchoredSchedule {

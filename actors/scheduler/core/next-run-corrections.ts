@@ -11,8 +11,9 @@ import {
 } from '../../../src/common/units.ts';
 import { type CompileResult, getNextRun } from '../../../src/schedule/schedule.ts';
 import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
-import type { DefaultTimezone, JobRecord } from '../../../src/state/jobs/records.ts';
-import type { RewindItem } from '../../../src/state/machine/command-results.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { RewindItem } from '../../../src/state/schedules/command-fields.ts';
+import type { DefaultTimezone } from '../../../src/state/settings/records.ts';
 
 /** Returns the corrected next run of a job. Null if the stored one is correct in the default time zone. */
 export function findCorrection(

@@ -2,12 +2,12 @@ import { assert, assertNever } from '../../../src/common/assert.ts';
 import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { nextInstant, type Schedule, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
-import type { TimeRange } from '../../../src/state/jobs/records.ts';
 import type { JobSchedule } from '../../../src/state/machine/changes.ts';
-import type { MissedItem } from '../../../src/state/machine/command-results.ts';
+import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { rolledBackReason } from '../../../src/state/runs/launch-rules.ts';
 import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
+import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
 import { type AnchoredSchedule, type DueBounds, firstDueMs, missedReason, planDue } from './due-times.ts';
 import { TimingWheel } from './timing-wheel.ts';
 

@@ -1,17 +1,9 @@
 import type { Command } from 'commander';
-import {
-  type ApiClient,
-  forgetLogin,
-  numberOf,
-  objectIn,
-  storeLogin,
-  textOf,
-  tokenVariable,
-  withApi,
-} from '../client/api-client.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { type ApiClient, forgetLogin, objectIn, storeLogin, tokenVariable, withApi } from '../client/api-client.ts';
 import { addServerOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 
 interface LoginOptions {
   readonly api?: string;

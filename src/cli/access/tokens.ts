@@ -1,12 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import type { Command } from 'commander';
 import { goDurationMs } from '../../encoding/go-text.ts';
-import { roles } from '../../state/access/access.ts';
+import { textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { roles } from '../../state/access/records.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, objectsIn, storeLogin, textOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, storeLogin, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { type Column, painter, renderTable, visible } from '../show/table.ts';
+import { type Column, painter, renderTable } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'TOKEN' },

@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
-import { type ApiClient, objectIn, textOf, withApi } from '../client/api-client.ts';
+import { textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { standardInput } from '../jobs/apply/job-files.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 import { takeOverAgents } from './take-over.ts';
 import { downloadBackup, type Restored, uploadBackup, withSeekableFile } from './transfer.ts';
 

@@ -1,6 +1,7 @@
-import { type ApiClient, codeOf, isJsonObject, listOf, objectIn, refusalOf, textOf } from '../client/api-client.ts';
+import { isJsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { type ApiClient, codeOf, listOf, objectIn, refusalOf } from '../client/api-client.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 
 /** The cluster from which a backup was created. */
 export interface FormerCluster {

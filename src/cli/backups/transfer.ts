@@ -7,6 +7,7 @@ import { createGunzip } from 'node:zlib';
 import { limits } from '../../common/limits.ts';
 import { runToCompletion } from '../../common/time-slices.ts';
 import { InputError, isGzip, utf8Of } from '../../encoding/input-text.ts';
+import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { describeJsonError, scanDocument } from '../../encoding/json-reader.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
@@ -23,17 +24,7 @@ import {
 import { decodeJobs, explain } from '../../state/jobs/definition/job-json.ts';
 import { validateJob } from '../../state/jobs/definition/job-rules.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
-import {
-  type ApiAnswer,
-  type ApiClient,
-  isJsonObject,
-  type JsonObject,
-  listOf,
-  numberOf,
-  objectIn,
-  refusalOf,
-  textOf,
-} from '../client/api-client.ts';
+import { type ApiAnswer, type ApiClient, listOf, objectIn, refusalOf } from '../client/api-client.ts';
 import { standardInput } from '../jobs/apply/job-files.ts';
 import { UnsupportedJobs, warningsOf } from '../jobs/job-notes.ts';
 import { CliError, type CliHost, type ExitCode, exitCodes } from '../program/types.ts';

@@ -2,19 +2,21 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import { InputError } from '../../encoding/input-text.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { isICalendar, readCalendarFile } from '../../importers/calendars/calendar-file.ts';
 import { calendarTextOf } from '../../importers/calendars/calendar-text.ts';
 import { calendarEndWarning } from '../../schedule/calendars.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
-import type { StringMap } from '../../state/jobs/records.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { numberOf, objectIn, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { labelledDaysOf } from '../jobs/job-notes.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, InputFileError } from '../program/types.ts';
-import { type Column, painter, renderTable, visible } from '../show/table.ts';
+import { type Column, painter, renderTable } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'CALENDAR' },

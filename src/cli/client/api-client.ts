@@ -12,14 +12,12 @@ import { readConfigFile, resolvePath } from '../../config/file.ts';
 import type { ConfigHost } from '../../config/host.ts';
 import { configPath, mergeSettings, type Settings } from '../../config/settings.ts';
 import { isJsonObject, type JsonObject, type KeyOf, memberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { isLoopback } from '../../platform/loopback.ts';
 import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-files.ts';
 import { OWN_TOKEN_FILE } from '../../state/access/access.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 import type { AnswerTo, ItemIn, ObjectIn } from './answer-types.ts';
-
-export { isJsonObject, type JsonObject, memberOf, textOf };
 
 /**
  * Error codes which mean that the requested job, execution or other object doesn't exist. Status 404 alone isn't
@@ -136,11 +134,6 @@ function misunderstood(answer: ApiAnswer): never {
     exitCodes.unreachable,
   );
 }
-
-export const numberOf = <Given extends object>(object: Given, key: KeyOf<Given>): number => {
-  const value = memberOf(object, key);
-  return typeof value === 'number' ? value : 0;
-};
 
 export const listOf = <Given extends object>(object: Given, key: KeyOf<Given>): readonly string[] => {
   const value = memberOf(object, key);

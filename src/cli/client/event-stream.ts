@@ -1,13 +1,7 @@
 import type { WebSocket } from 'undici';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import {
-  type ApiClient,
-  ConnectionFailedError,
-  isJsonObject,
-  type JsonObject,
-  refusalOf,
-  textOf,
-} from './api-client.ts';
+import { type ApiClient, ConnectionFailedError, refusalOf } from './api-client.ts';
 
 /** A message from the server, or a notice that the connection was lost. */
 type StreamItem =

@@ -1,3 +1,5 @@
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { asLines, importCrontab } from '../../importers/crontab/crontab-jobs.ts';
 import type { CrontabSource } from '../../importers/crontab/machine-crontabs.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
@@ -5,11 +7,9 @@ import { IntlZones } from '../../schedule/time-zones.ts';
 import { hashKey } from '../../state/crontabs/crontab-switches.ts';
 import type { JobRules } from '../../state/jobs/definition/job-rules.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
-import { type JsonObject, textOf } from '../client/api-client.ts';
 import { jobsInText } from '../jobs/apply/job-files.ts';
 import { type Change, changeText, planWrite } from '../jobs/apply/plan.ts';
 import { jobsByOrigin, metadataOf, originOf } from '../jobs/apply/scopes.ts';
-import { visible } from '../show/table.ts';
 
 /** The settings of a job that come from its crontab. Other settings, such as `retries`, can only be set in the job. */
 const importedKeys = /^(?:schedule|timezone|notify|catchup|executor_config\.(?:command|shell|su|cwd|env|payload))\b/;

@@ -1,5 +1,6 @@
 import { limits } from '../../common/limits.ts';
 import { instantOfMs, wallMs } from '../../common/units.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { cronTimes, findStepWithoutRange } from '../../importers/crontab/cron-times.ts';
 import { translateSchedule, zonedSchedule, zoneOf } from '../../importers/crontab/crontab-jobs.ts';
 import type { CrontabSource } from '../../importers/crontab/machine-crontabs.ts';
@@ -7,7 +8,6 @@ import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 
 const DAYS_CHECKED = 7;
 

@@ -1,3 +1,5 @@
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import {
   anacrontab,
   commentOut,
@@ -14,12 +16,11 @@ import {
   copiesAt,
 } from '../../importers/crontab/unfinished-changes.ts';
 import { crontabKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
-import { type JsonObject, textOf, withApi } from '../client/api-client.ts';
+import { withApi } from '../client/api-client.ts';
 import { lineRef, metadataOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 import { findChangedLines } from './changed-lines.ts';
-import { findEndingEmails, findSwitchProblems, isTaken } from './switch-checks.ts';
+import { findEndingEmails, findSwitchProblems, isTaken, type SwitchedLines } from './switch-checks.ts';
 import {
   bulkCommand,
   importedJobs,
@@ -62,12 +63,6 @@ const importCommand = ({ host, root, timezone, cron }: SwitchOptions): string =>
  */
 export const switchCommand = (options: SwitchOptions, host: CliHost): string =>
   `${importCommand(options)}${serverOptions(options, host)} --switch`;
-
-/** The lines of a crontab that are replaced by jobs. `lines` contains the job for each line number. */
-export interface SwitchedLines {
-  readonly source: MachineSource;
-  readonly lines: ReadonlyMap<number, JsonObject>;
-}
 
 const readsCrontabs = 'cron reads the crontabs at the start of the minute';
 

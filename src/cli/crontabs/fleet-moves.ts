@@ -1,18 +1,11 @@
-import {
-  type ApiAnswer,
-  type ApiClient,
-  ConnectionFailedError,
-  numberOf,
-  objectIn,
-  sentenceOf,
-  textOf,
-} from '../client/api-client.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { type ApiAnswer, type ApiClient, ConnectionFailedError, objectIn, sentenceOf } from '../client/api-client.ts';
 import { eachAtOnce } from '../jobs/apply/command.ts';
-import type { FiledJob } from '../jobs/apply/job-files.ts';
-import { jobsInText } from '../jobs/apply/job-files.ts';
+import { type FiledJob, jobsInText } from '../jobs/apply/job-files.ts';
 import { originOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { Progress, visible } from '../show/table.ts';
+import { Progress } from '../show/table.ts';
 import { type FleetOptions, type FleetReport, hostsText, readFleet } from './fleet-report.ts';
 import { quantity } from './switch-steps.ts';
 

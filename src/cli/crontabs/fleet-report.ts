@@ -1,17 +1,9 @@
-import {
-  type ApiClient,
-  isJsonObject,
-  type JsonObject,
-  listOf,
-  numberOf,
-  objectIn,
-  objectsOf,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { type ApiClient, listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import type { ApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { type Column, type Paint, painter, renderTable, visible } from '../show/table.ts';
+import { type Column, type Paint, painter, renderTable } from '../show/table.ts';
 import { quantity } from './switch-steps.ts';
 
 export interface FleetOptions extends ApiOptions {

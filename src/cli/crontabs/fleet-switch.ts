@@ -1,23 +1,16 @@
 import { limits } from '../../common/limits.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { type OwnerRule, ownerByRules } from '../../importers/crontab/job-owners.ts';
 import { crontabKey, hashKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
-import {
-  type ApiClient,
-  isJsonObject,
-  type JsonObject,
-  listOf,
-  objectIn,
-  objectsIn,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { type ApiClient, listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { execute, plainRules, storedJobs } from '../jobs/apply/command.ts';
 import type { FiledJob } from '../jobs/apply/job-files.ts';
 import { countsOf, makePlan } from '../jobs/apply/plan.ts';
 import { jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { painter, visible } from '../show/table.ts';
+import { painter } from '../show/table.ts';
 import {
   type Moved,
   type MoveOptions,

@@ -1,10 +1,11 @@
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { crontabKey, lineKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
-import { type JsonObject, listOf, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { listOf, objectsIn, withApi } from '../client/api-client.ts';
 import { plainRules, storedJobs } from '../jobs/apply/command.ts';
 import { changeText } from '../jobs/apply/plan.ts';
 import { jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 import { differencesFrom } from './changed-lines.ts';
 import {
   type HostJobs,

@@ -1,5 +1,5 @@
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { crontabKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
-import { isJsonObject, type JsonObject, textOf } from '../client/api-client.ts';
 import type { FiledJob, JobFiles } from '../jobs/apply/job-files.ts';
 import { lineRef, metadataOf } from '../jobs/apply/scopes.ts';
 

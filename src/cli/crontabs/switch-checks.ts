@@ -1,21 +1,17 @@
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { type Need, needsOf, testCommands } from '../../importers/crontab/job-needs.ts';
-import {
-  type ApiClient,
-  codeOf,
-  isJsonObject,
-  type JsonObject,
-  listOf,
-  objectIn,
-  objectsIn,
-  refusalOf,
-  sentenceOf,
-  textOf,
-} from '../client/api-client.ts';
+import type { MachineSource } from '../../importers/crontab/machine-crontabs.ts';
+import { type ApiClient, codeOf, listOf, objectIn, objectsIn, refusalOf, sentenceOf } from '../client/api-client.ts';
 import { findLocalMailProblemOf } from '../jobs/job-notes.ts';
 import type { CliOutput } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, jobPath } from '../runs/execution-requests.ts';
-import { visible } from '../show/table.ts';
-import type { SwitchedLines } from './crontab-switch.ts';
+
+/** The lines of a crontab that are replaced by jobs. `lines` contains the job for each line number. */
+export interface SwitchedLines {
+  readonly source: MachineSource;
+  readonly lines: ReadonlyMap<number, JsonObject>;
+}
 
 /** Something that a job needs, and the crontab line that the job replaces. */
 interface Requirement extends Need {

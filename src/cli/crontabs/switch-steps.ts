@@ -1,12 +1,13 @@
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { shellQuoted } from '../../importers/crontab/foreign-bytes.ts';
 import { quietPauseMs } from '../../importers/crontab/quiet-time.ts';
-import { type ApiClient, isJsonObject, type JsonObject, objectIn, objectsIn, textOf } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn } from '../client/api-client.ts';
 import { isComputedKey } from '../jobs/apply/plan.ts';
 import { importKeysOf, jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
-import { visible } from '../show/table.ts';
 
 /** Signals that end the command when its SSH connection is lost, or when its session ends. */
 const endingSignals = ['SIGHUP', 'SIGTERM'] as const;

@@ -1,7 +1,9 @@
 import type { Command } from 'commander';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { findEnabledJobs, withSeekableFile } from '../backups/transfer.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, numberOf, objectIn, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import {
   type ApiOptions,
   addApiOptions,
@@ -10,7 +12,6 @@ import {
   selectorOf,
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 import { standardInput } from './apply/job-files.ts';
 
 interface BulkOptions extends ApiOptions, SelectorOptions {

@@ -1,16 +1,9 @@
 import type { Command } from 'commander';
+import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../state/jobs/job-fields.ts';
 import type { Answer } from '../client/answer-types.ts';
-import {
-  isJsonObject,
-  type JsonObject,
-  listOf,
-  numberOf,
-  objectIn,
-  objectsOf,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import {
   type ApiOptions,
   addApiOptions,
@@ -21,7 +14,6 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { lineDifferences } from '../show/line-differences.ts';
-import { visible } from '../show/table.ts';
 import { changeLine } from './apply/plan.ts';
 import { requestBulkChange } from './bulk-changes.ts';
 

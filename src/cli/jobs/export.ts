@@ -2,11 +2,12 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { resolvePath } from '../../config/file.ts';
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { HIDDEN } from '../../state/secrets/job-secrets.ts';
-import { type JsonObject, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { visible } from '../show/table.ts';
 import { jobsInText } from './apply/job-files.ts';
 import { jobYaml } from './apply/job-yaml.ts';
 

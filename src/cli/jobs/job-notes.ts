@@ -1,4 +1,7 @@
+import type { StringMap } from '../../common/string-map.ts';
 import { wallMs } from '../../common/units.ts';
+import { isJsonObject, type JsonObject, memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { isLoopback } from '../../platform/loopback.ts';
 import { dayNumbers } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
@@ -12,25 +15,15 @@ import {
 } from '../../state/jobs/definition/job-warnings.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { executorNames, processorNames } from '../../state/jobs/executors.ts';
-import { type StringMap, type SubmittedJob, untaggedRules } from '../../state/jobs/records.ts';
+import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
 import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
+import { untaggedRules } from '../../state/settings/records.ts';
 import type { Answer, AnyExecution, Listed } from '../client/answer-types.ts';
-import {
-  type ApiClient,
-  isJsonObject,
-  type JsonObject,
-  memberOf,
-  numberOf,
-  objectIn,
-  objectsIn,
-  objectsOf,
-  textOf,
-} from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, objectsOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
 import { shownReason, stopText } from '../runs/execution-requests.ts';
-import { visible } from '../show/table.ts';
 
 const NOTE_CHARACTERS = 80;
 

@@ -1,20 +1,19 @@
 import { type Command, Option } from 'commander';
 import { limits } from '../../common/limits.ts';
+import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
 import {
   type ApiClient,
   codeOf,
-  isJsonObject,
   listOf,
-  numberOf,
   objectIn,
   objectsIn,
   objectsOf,
   parentsIn,
   refusalOf,
-  textOf,
   withApi,
 } from '../client/api-client.ts';
 import {
@@ -33,7 +32,7 @@ import { addPlannedCommand, addSkipCommand } from '../runs/planned-runs.ts';
 import { addBackfillCommand, addRunCommand } from '../runs/start-run.ts';
 import { addMoveCommand } from '../schedules/move.ts';
 import { lineDifferences } from '../show/line-differences.ts';
-import { type Cell, type Column, painter, renderTable, shownTime, visible } from '../show/table.ts';
+import { type Cell, type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { addApplyCommand, addCheckCommand, addDiffCommand } from './apply/command.ts';
 import { jobYaml } from './apply/job-yaml.ts';
 import { addBulkCommands, undoBulkChange } from './bulk-changes.ts';

@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
-import { type ApiClient, listOf, objectIn, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { type ApiClient, listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
-import { visible } from '../show/table.ts';
 import type { Plan } from './apply/plan.ts';
 
 interface RenameOptions extends ApiOptions {

@@ -3,8 +3,9 @@ import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js';
 import { StdioServerTransport } from '@modelcontextprotocol/sdk/server/stdio.js';
 import type { CallToolResult } from '@modelcontextprotocol/sdk/types.js';
 import { version } from '../../common/version.ts';
-import { type Role, roles } from '../../state/access/access.ts';
-import { type ApiClient, objectIn, textOf } from '../client/api-client.ts';
+import { textOf } from '../../encoding/json-object.ts';
+import { type Role, roles } from '../../state/access/records.ts';
+import { type ApiClient, objectIn } from '../client/api-client.ts';
 import { CliError } from '../program/types.ts';
 import { type AssistantTool, annotationsOf, assistantTools } from './tools.ts';
 

@@ -1,8 +1,9 @@
 import type { ToolAnnotations } from '@modelcontextprotocol/sdk/types.js';
 import { z } from 'zod';
-import type { Role } from '../../state/access/access.ts';
-import { endedStatuses } from '../../state/jobs/records.ts';
-import { type ApiClient, codeOf, isJsonObject, type JsonObject, objectIn, refusalOf } from '../client/api-client.ts';
+import { isJsonObject, type JsonObject } from '../../encoding/json-object.ts';
+import type { Role } from '../../state/access/records.ts';
+import { endedStatuses } from '../../state/runs/records.ts';
+import { type ApiClient, codeOf, objectIn, refusalOf } from '../client/api-client.ts';
 import { executionPath, jobPath } from '../runs/execution-requests.ts';
 
 /** A tool for an assistant. It sends requests to the public API, so the server checks the permissions of the token. */

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
+import { visible } from '../../encoding/visible-text.ts';
 import { objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { shownTime, visible } from '../show/table.ts';
+import { shownTime } from '../show/table.ts';
 
 /** Commands for the maintenance of a node that remains in the cluster. */
 export function addCordonCommands(program: Command, host: CliHost): void {

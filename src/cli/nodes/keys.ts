@@ -1,12 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import type { Command } from 'commander';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { NodeKind } from '../../security/join-token.ts';
 import { isClusterKey, keyIdText, keyOfText } from '../../security/keyring.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { type ApiRequest, numberOf, objectIn, objectsOf, textOf, withApi } from '../client/api-client.ts';
+import { type ApiRequest, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { type Column, painter, renderTable, visible } from '../show/table.ts';
+import { type Column, painter, renderTable } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'KEY' },

@@ -1,21 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { isReservedTag } from '../../state/nodes/targets.ts';
 import type { Listed } from '../client/answer-types.ts';
-import {
-  type ApiClient,
-  ConnectionFailedError,
-  isJsonObject,
-  type JsonObject,
-  numberOf,
-  objectIn,
-  objectsIn,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { type ApiClient, ConnectionFailedError, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, addServerOptions, settingsDifferencesIn } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { type Cell, type Column, painter, renderTable, type StyleName, visible } from '../show/table.ts';
+import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'NAME' },

@@ -1,15 +1,7 @@
 import type { Command } from 'commander';
+import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
-import {
-  type ApiClient,
-  isJsonObject,
-  numberOf,
-  objectIn,
-  objectsIn,
-  objectsOf,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, type RecoverOptions } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable } from '../show/table.ts';

@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
-import { type JsonObject, objectIn, textOf, withApi } from '../client/api-client.ts';
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, showList } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { type Column, visible } from '../show/table.ts';
+import type { Column } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'SUMMARY' },

@@ -1,16 +1,9 @@
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnyExecution } from '../client/answer-types.ts';
-import {
-  type ApiClient,
-  ConnectionFailedError,
-  numberOf,
-  objectIn,
-  objectsOf,
-  refusalOf,
-  textOf,
-} from '../client/api-client.ts';
+import { type ApiClient, ConnectionFailedError, objectIn, objectsOf, refusalOf } from '../client/api-client.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, isGone, isRunning, jobPath } from '../runs/execution-requests.ts';
-import { visible } from '../show/table.ts';
 
 const pollMs = 1_000;
 const newline = 10;

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
 import { goDurationMs } from '../../encoding/go-text.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { numberOf, objectIn, objectsOf, textOf, withApi } from '../client/api-client.ts';
+import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { type Column, painter, renderTable, shownTime, visible } from '../show/table.ts';
+import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 
 interface SearchOptions extends ApiOptions {
   readonly since: string;

@@ -1,17 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { type Permissions, prefixesFor } from '../../state/access/sessions.ts';
 import type { Listed } from '../client/answer-types.ts';
-import {
-  type ApiClient,
-  codeOf,
-  type JsonObject,
-  objectIn,
-  objectsIn,
-  refusalOf,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
 import {
   type ApiOptions,
   addApiOptions,
@@ -22,7 +15,7 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
-import { type Column, shownTime, visible } from '../show/table.ts';
+import { type Column, shownTime } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'ID' },

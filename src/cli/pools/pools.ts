@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { numberOf, objectIn, textOf, withApi } from '../client/api-client.ts';
+import { objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, showList } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { type Column, visible } from '../show/table.ts';
+import type { Column } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'POOL' },

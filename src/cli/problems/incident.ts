@@ -1,16 +1,10 @@
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { AnyJob } from '../client/answer-types.ts';
-import {
-  type ApiClient,
-  isJsonObject,
-  type JsonObject,
-  objectIn,
-  objectsIn,
-  objectsOf,
-  textOf,
-} from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, objectsOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
-import { painter, renderTable, shownTime, visible } from '../show/table.ts';
+import { painter, renderTable, shownTime } from '../show/table.ts';
 
 const listedActions = 10;
 

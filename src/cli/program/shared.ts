@@ -1,4 +1,6 @@
 import type { Command } from 'commander';
+import { textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnswerTo, ItemIn } from '../client/answer-types.ts';
 import {
   type ApiAnswer,
@@ -9,10 +11,9 @@ import {
   objectsIn,
   objectsOf,
   refusalOf,
-  textOf,
   withApi,
 } from '../client/api-client.ts';
-import { type Cell, type Column, painter, renderTable, visible } from '../show/table.ts';
+import { type Cell, type Column, painter, renderTable } from '../show/table.ts';
 import { CliError, type CliHost } from './types.ts';
 
 /** Asks the user a question. Returns whether the answer is `y` or `yes`. Without a terminal, returns false. */

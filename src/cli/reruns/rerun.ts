@@ -1,17 +1,9 @@
 import type { Command } from 'commander';
 import { limits } from '../../common/limits.ts';
+import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
-import {
-  type ApiClient,
-  isJsonObject,
-  listOf,
-  numberOf,
-  objectIn,
-  objectsIn,
-  objectsOf,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { type ApiClient, listOf, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import {
   type ApiOptions,
   addApiOptions,
@@ -21,7 +13,7 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { shownReason } from '../runs/execution-requests.ts';
-import { type Column, Progress, painter, renderTable, shownTime, visible } from '../show/table.ts';
+import { type Column, Progress, painter, renderTable, shownTime } from '../show/table.ts';
 
 interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly from?: string;

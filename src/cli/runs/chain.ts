@@ -1,17 +1,8 @@
 import type { Command } from 'commander';
+import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
-import {
-  type ApiClient,
-  codeOf,
-  isJsonObject,
-  type JsonObject,
-  numberOf,
-  objectIn,
-  objectsIn,
-  refusalOf,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import {
@@ -22,7 +13,6 @@ import {
   type StyleName,
   shownDuration,
   shownTime,
-  visible,
 } from '../show/table.ts';
 
 export function addChainCommand(program: Command, host: CliHost): void {

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
+import { type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { compareIds, parseId } from '../../state/machine/change-messages.ts';
-import { type JsonObject, numberOf, textOf, withApi } from '../client/api-client.ts';
+import { withApi } from '../client/api-client.ts';
 import { streamEvents } from '../client/event-stream.ts';
 import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts';
 import { type CliHost, untilInterrupted } from '../program/types.ts';
-import { type Paint, painter, type StyleName, shownDuration, visible } from '../show/table.ts';
+import { type Paint, painter, type StyleName, shownDuration } from '../show/table.ts';
 import { shownReason } from './execution-requests.ts';
 
 interface EventsOptions extends ApiOptions {

@@ -1,7 +1,9 @@
+import { textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { isManualRunReason, manualRunWords } from '../../state/runs/note-reasons.ts';
 import type { AnyExecution, AnyJob, Listed } from '../client/answer-types.ts';
-import { type ApiClient, codeOf, objectsIn, refusalOf, textOf } from '../client/api-client.ts';
-import { shownTime, visible } from '../show/table.ts';
+import { type ApiClient, codeOf, objectsIn, refusalOf } from '../client/api-client.ts';
+import { shownTime } from '../show/table.ts';
 
 /** Returns the API path of a job. `rest` starts with a slash. */
 export const jobPath = <const Rest extends string = ''>(name: string, rest: Rest = '' as Rest) =>

@@ -1,18 +1,16 @@
 import type { Command } from 'commander';
 import { limits } from '../../common/limits.ts';
+import { isJsonObject, memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnyExecution } from '../client/answer-types.ts';
 import {
   type ApiAnswer,
   type ApiClient,
   codeOf,
-  isJsonObject,
-  memberOf,
-  numberOf,
   objectIn,
   objectsIn,
   objectsOf,
   refusalOf,
-  textOf,
   withApi,
 } from '../client/api-client.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
@@ -20,7 +18,7 @@ import { followOutput } from '../outputs/output-follower.ts';
 import { addSearchCommand } from '../outputs/search.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { type Cell, type Column, painter, renderTable, shownDuration, shownTime, visible } from '../show/table.ts';
+import { type Cell, type Column, painter, renderTable, shownDuration, shownTime } from '../show/table.ts';
 import { executionPath, executionsOf, idOf, isRunning, jobPath, stopText } from './execution-requests.ts';
 
 interface ListOptions extends ApiOptions {

@@ -1,20 +1,12 @@
 import { type Command, Option } from 'commander';
+import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
-import {
-  isJsonObject,
-  type JsonObject,
-  listOf,
-  numberOf,
-  objectIn,
-  objectsIn,
-  objectsOf,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { listOf, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, parseCount, settingsDifferencesIn } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { type Cell, type Column, painter, renderTable, type StyleName, shownTime, visible } from '../show/table.ts';
+import { type Cell, type Column, painter, renderTable, type StyleName, shownTime } from '../show/table.ts';
 import { shownReason } from './execution-requests.ts';
 
 interface LaunchesOptions extends ApiOptions {

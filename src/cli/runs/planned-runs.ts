@@ -1,19 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Listed } from '../client/answer-types.ts';
-import {
-  type ApiClient,
-  isJsonObject,
-  type JsonObject,
-  objectIn,
-  objectsIn,
-  parentsIn,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, parentsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, showList } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { type Column, shownTime, visible } from '../show/table.ts';
+import { type Column, shownTime } from '../show/table.ts';
 import { jobPath } from './execution-requests.ts';
 
 /** Plans a run of a job for a later time. Used by `jobs run --at`. */

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
+import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
-import { isJsonObject, numberOf, objectIn, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseCount } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { type Cell, type Column, painter, renderTable, type StyleName, shownTime, visible } from '../show/table.ts';
+import { type Cell, type Column, painter, renderTable, type StyleName, shownTime } from '../show/table.ts';
 
 interface RunsOptions extends ApiOptions {
   readonly since: string;

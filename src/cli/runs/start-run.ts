@@ -1,24 +1,16 @@
 import type { Command } from 'commander';
 import { stamp } from '../../common/units.ts';
+import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { endWords } from '../../state/runs/explanations/repetition.ts';
 import type { RunResult } from '../../state/runs/run-results.ts';
 import { runId } from '../../state/runs/runs.ts';
 import type { Answer } from '../client/answer-types.ts';
-import {
-  type ApiAnswer,
-  type ApiClient,
-  isJsonObject,
-  type JsonObject,
-  numberOf,
-  objectIn,
-  objectsOf,
-  textOf,
-  withApi,
-} from '../client/api-client.ts';
+import { type ApiAnswer, type ApiClient, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { followRun } from '../outputs/output-follower.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { type Column, painter, renderTable, shownTime, visible } from '../show/table.ts';
+import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { executionPath, executionsOf, idOf, isGone, jobPath, statusAfter } from './execution-requests.ts';
 import { planRun } from './planned-runs.ts';
 

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
-import { numberOf, objectIn, textOf, withApi } from '../client/api-client.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { objectIn, withApi } from '../client/api-client.ts';
 import { nextText } from '../jobs/jobs.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { painter, renderTable, visible } from '../show/table.ts';
+import { painter, renderTable } from '../show/table.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { showTop } from './top.ts';

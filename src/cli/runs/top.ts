@@ -1,19 +1,18 @@
 import type { Command } from 'commander';
 import { limits } from '../../common/limits.ts';
+import { memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
 import { toPlainText } from '../../encoding/plain-text.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { AnyExecution, Listed } from '../client/answer-types.ts';
 import {
   type ApiAnswer,
   type ApiClient,
   type ApiRequest,
   codeOf,
-  memberOf,
-  numberOf,
   objectIn,
   objectsIn,
   objectsOf,
   refusalOf,
-  textOf,
   withApi,
 } from '../client/api-client.ts';
 import { streamEvents } from '../client/event-stream.ts';
@@ -27,7 +26,6 @@ import {
   type StyleName,
   shownDuration,
   shownTime,
-  visible,
 } from '../show/table.ts';
 import { eventText } from './events.ts';
 

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
+import { textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { objectIn, objectsOf, textOf, withApi } from '../client/api-client.ts';
+import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { type Column, painter, renderTable, shownTime, visible } from '../show/table.ts';
+import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { jobPath } from './execution-requests.ts';
 
 const columns: readonly Column[] = [{ title: 'WHEN' }, { title: 'WHAT' }, { title: 'DETAILS' }];

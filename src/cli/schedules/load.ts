@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { numberOf, objectIn, objectsOf, textOf, withApi } from '../client/api-client.ts';
+import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
 import { goDurationMs } from '../../encoding/go-text.ts';
-import { isJsonObject, numberOf, objectIn, objectsOf, textOf, withApi } from '../client/api-client.ts';
+import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { requestBulkChange } from '../jobs/bulk-changes.ts';
 import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { type Column, painter, renderTable, visible } from '../show/table.ts';
+import { type Column, painter, renderTable } from '../show/table.ts';
 
 interface MoveOptions extends ApiOptions {
   readonly by?: number;

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
 import { limits } from '../../common/limits.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { listOf, numberOf, objectIn, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { type Column, painter, renderTable, visible } from '../show/table.ts';
+import { type Column, painter, renderTable } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'SECRET' },

@@ -1,4 +1,4 @@
-import { visible } from './table.ts';
+import { visible } from '../../encoding/visible-text.ts';
 
 /** Number of unchanged lines that are shown before and after the changed ones. */
 const context = 2;

@@ -2,8 +2,6 @@ import { visible } from '../../encoding/visible-text.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import type { CliHost } from '../program/types.ts';
 
-export { visible };
-
 export interface Cell {
   readonly text: string;
   readonly style?: StyleName;

@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
-import { type ApiClient, type JsonObject, listOf, numberOf, objectsIn, textOf, withApi } from '../client/api-client.ts';
+import { type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { type ApiClient, listOf, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, answersYes, showList } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { type Column, shownTime, visible } from '../show/table.ts';
+import { type Column, shownTime } from '../show/table.ts';
 
 const columns: readonly Column[] = [
   { title: 'NAME' },

@@ -1,4 +1,5 @@
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import { formatGoDuration } from '../../encoding/go-text.ts';
 import type {
   ExecutionEvents,
@@ -8,7 +9,6 @@ import type {
   Executor,
   ProcessIdentity,
 } from '../../state/jobs/executors.ts';
-import type { StringMap } from '../../state/jobs/records.ts';
 import { inheritedEnvironment, removeAgentVariables } from '../shell/environment.ts';
 import { PluginResponse, ResponseLines } from './answer.ts';
 import type { DkronPluginSettings } from './dkron/runner.ts';

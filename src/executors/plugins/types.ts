@@ -1,5 +1,5 @@
+import type { StringMap } from '../../common/string-map.ts';
 import type { ExecutionEvents, ExecutionHandle, ProcessIdentity } from '../../state/jobs/executors.ts';
-import type { StringMap } from '../../state/jobs/records.ts';
 
 /** The configuration of a plugin, which is an executor or a processor. */
 export type PluginSettings = PluginKind & {

@@ -1,7 +1,6 @@
-import { isJsonObject, type JsonObject, numberOf, textOf } from '../../cli/client/api-client.ts';
-import type { Difference, ForeignJob, ForeignJobs } from '../../cli/jobs/import/imported-jobs.ts';
-import { CliError } from '../../cli/program/types.ts';
+import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { writeValues } from '../../schedule/wrapped-ranges.ts';
+import { type Difference, type ForeignJob, type ForeignJobs, ImportError } from '../foreign-jobs.ts';
 import { scriptConfig } from '../script-config.ts';
 
 /** Whether a text is the output of `control.sh export`. Each of its lines has the form `KEY - JSON`. */
@@ -27,7 +26,7 @@ function readExport(text: string): Export {
     try {
       page = JSON.parse(content);
     } catch {
-      throw new CliError(`line ${index + 1} is damaged: export the data again`);
+      throw new ImportError(`line ${index + 1} is damaged: export the data again`);
     }
     const items = isJsonObject(page) && Array.isArray(page.items) ? page.items.filter(isJsonObject) : [];
     lists.set(list, [...(lists.get(list) ?? []), ...items]);

@@ -1,10 +1,9 @@
 import { isMap, isSeq, stringify, visit } from 'yaml';
-import { isJsonObject, type JsonObject, textOf } from '../../cli/client/api-client.ts';
-import type { Difference, ForeignJob, ForeignJobs } from '../../cli/jobs/import/imported-jobs.ts';
-import { CliError } from '../../cli/program/types.ts';
-import { visible } from '../../cli/show/table.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { YamlFault, YamlText } from '../../encoding/yaml.ts';
 import { zonedSchedule } from '../crontab/crontab-jobs.ts';
+import { type Difference, type ForeignJob, type ForeignJobs, ImportError } from '../foreign-jobs.ts';
 
 /** Settings for what manifests don't contain. */
 export interface CronJobDefaults {
@@ -29,7 +28,9 @@ const helmExpression = /\{\{-?\s*(?:\.(?:Values|Release|Chart)\b|include\s|toYam
 /** Returns the Kubernetes objects in a text, including those in lists. Throws an error if the text is invalid. */
 export function readManifests(text: string): readonly JsonObject[] {
   if (helmExpression.test(text))
-    throw new CliError("is a template of a Helm chart: render the chart with 'helm template', and import the result");
+    throw new ImportError(
+      "is a template of a Helm chart: render the chart with 'helm template', and import the result",
+    );
   return objectsOf(text).flatMap(itemsOf);
 }
 
@@ -58,8 +59,8 @@ function objectsOf(text: string): readonly unknown[] {
         .map((node) => yaml.read(node, 'typed'));
     });
   } catch (error) {
-    if (error instanceof RangeError) throw new CliError('is nested too deeply');
-    if (error instanceof YamlFault) throw new CliError(`line ${error.line}: ${error.message}`);
+    if (error instanceof RangeError) throw new ImportError('is nested too deeply');
+    if (error instanceof YamlFault) throw new ImportError(`line ${error.line}: ${error.message}`);
     throw error;
   }
 }

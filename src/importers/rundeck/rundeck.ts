@@ -1,11 +1,10 @@
 import { parseXml, XmlElement } from '@rgrove/parse-xml';
-import { isJsonObject, type JsonObject, textOf } from '../../cli/client/api-client.ts';
-import type { Difference, ForeignJob, ForeignJobs } from '../../cli/jobs/import/imported-jobs.ts';
-import { CliError } from '../../cli/program/types.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { YamlFault, YamlText } from '../../encoding/yaml.ts';
 import { convertField, type FieldName } from '../../schedule/foreign-fields.ts';
 import { recipientsIn } from '../cronicle/cronicle.ts';
 import { legal } from '../crontab/cron-job-names.ts';
+import { type Difference, type ForeignJob, type ForeignJobs, ImportError } from '../foreign-jobs.ts';
 import { scriptConfig } from '../script-config.ts';
 
 /** Returns the definitions. Those in XML are converted to the structure that Rundeck uses in YAML. */
@@ -19,7 +18,7 @@ function readDefinitions(text: string): readonly JsonObject[] {
       .flat()
       .filter(isJsonObject);
   } catch (error) {
-    if (error instanceof YamlFault) throw new CliError(`line ${error.line}: ${error.message}`);
+    if (error instanceof YamlFault) throw new ImportError(`line ${error.line}: ${error.message}`);
     throw error;
   }
 }
@@ -29,7 +28,7 @@ function readXml(text: string): readonly JsonObject[] {
   try {
     ({ root } = parseXml(text));
   } catch (error) {
-    throw new CliError(error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error));
+    throw new ImportError(error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error));
   }
   return childrenOf(root, 'job').map(definitionOf);
 }

@@ -1,60 +1,17 @@
 import { limits } from '../../common/limits.ts';
 import type { WallMs } from '../../common/units.ts';
-import {
-  added,
-  amount,
-  count,
-  later,
-  listOf,
-  nullable,
-  oneOf,
-  record,
-  type Shape,
-  type Static,
-  tagged,
-  text,
-} from '../../encoding/shapes.ts';
-import { untaggedRules } from '../jobs/records.ts';
+import { added, oneOf, record, type Shape, type Static, tagged, text } from '../../encoding/shapes.ts';
+import type { BackedUpSettings } from '../backups/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-import { namedWebhook } from '../notifications/named-webhooks.ts';
-import { runSummary } from '../notifications/run-summaries.ts';
-import { variableRecord } from '../variables/variables.ts';
-
-/** Roles in ascending order. Each role includes the permissions of the previous ones. */
-export const roles = ['viewer', 'runner', 'operator', 'admin'] as const;
-export type Role = (typeof roles)[number];
-
-/**
- * On which addresses API requests need a token. `reachable`: only on addresses that other machines can reach.
- * `everywhere`: on all addresses, including loopback. The default depends on the release that created the cluster.
- */
-export const tokenRules = ['reachable', 'everywhere'] as const;
-export type TokenRule = (typeof tokenRules)[number];
-
-/** A stored API token. Only the hash of its secret is stored. */
-export const accessToken = record({
-  /** SHA-256 of the secret, in hexadecimal. */
-  hash: text(),
-  /** A unique name for display. */
-  name: text(),
-  role: oneOf(...roles),
-  /** Restricts the token to jobs whose names start with this prefix. Empty for all jobs. */
-  jobs: text(),
-  createdAtMs: amount<WallMs>(),
-  /** When the token expires, or null if it doesn't. */
-  expiresAtMs: nullable(amount<WallMs>()),
-});
-export type AccessToken = Static<typeof accessToken>;
-
-/** A row of the table that assigns roles to the groups of people who log in with single sign-on. */
-export const loginGroup = record({
-  /** The name of the group as the provider sends it, or `*` for all people. */
-  group: text(),
-  role: oneOf(...roles),
-  /** Restricts the role to jobs whose names start with this prefix. Empty for all jobs. */
-  jobs: text(),
-});
-export type LoginGroup = Static<typeof loginGroup>;
+import {
+  type AccessToken,
+  type AuditRange,
+  type AuditRecord,
+  accessToken,
+  type Requester,
+  type TokenRule,
+  tokenRules,
+} from './records.ts';
 
 export const hasExpired = ({ expiresAtMs }: Pick<AccessToken, 'expiresAtMs'>, now: WallMs): boolean =>
   expiresAtMs !== null && expiresAtMs <= now;
@@ -66,36 +23,11 @@ export const isOwnTokenName = (name: string): boolean => name.startsWith(ownToke
 /** File in the data directory that contains this token. The command line reads it. */
 export const OWN_TOKEN_FILE = 'admin-token';
 
-/** Who requested a change, and from which address. */
-export const requester = record({
-  /** The name of the token, or `local` if no token was required. */
-  who: text(),
-  from: text(),
-  atMs: amount<WallMs>(),
-});
-export type Requester = Static<typeof requester>;
-
 /**
  * Returns ` by` with the name of the user who made a change. Empty if no token was required, because the user is then
  * unknown.
  */
 export const byWhom = ({ who }: Pick<Requester, 'who'>): string => (who === 'local' ? '' : ` by ${who}`);
-
-/** One entry of the audit log. */
-export interface AuditRecord extends Requester {
-  readonly action: string;
-  /** The affected job, pool, token or node. Empty if the action affects the whole cluster. */
-  readonly about: string;
-  /** If `about` is an ID, the jobs that it stands for, such as `load and 3 more`. Earlier releases don't store them. */
-  readonly jobs?: string;
-}
-
-export const auditRange = record({
-  first: count(),
-  /** The number that the next audit record will get. */
-  end: count(),
-});
-export type AuditRange = Static<typeof auditRange>;
 
 /** Zero-padded to 16 digits, so that keys sort by number. */
 export const auditKey = (number: number): string => String(number).padStart(16, '0');
@@ -171,27 +103,6 @@ export const accessChangeFields: Shape<{ readonly change: AccessChange }> = {
   write: ({ change }, here) => accessChange.write(change, here),
   read: (plain, here) => ({ change: accessChange.read(plain, here) }),
 };
-
-/** Cluster settings that are included in a backup. */
-export const backedUpSettings = record({
-  /** Where jobs without `tags` run: on all nodes or on one. */
-  untagged: oneOf(...untaggedRules),
-  tokenRule: nullable(oneOf(...tokenRules)),
-  tokens: listOf(accessToken),
-  /** Truncated hashes of revoked tokens. */
-  revoked: listOf(text()),
-  /** The default time zone. Absent in backups from older releases. */
-  timezone: later(text()),
-  /** The table of login groups. Absent in backups from older releases, and if it was never set. */
-  loginGroups: later(listOf(loginGroup)),
-  /** The stored webhooks. Absent in backups from older releases, and if there are none. */
-  webhooks: later(listOf(namedWebhook)),
-  /** Absent in backups from older releases, and if there are none. */
-  runSummaries: later(listOf(runSummary)),
-  /** Absent in backups from older releases, and if there are none. */
-  variables: later(listOf(variableRecord)),
-});
-export type BackedUpSettings = Static<typeof backedUpSettings>;
 
 /** Returns the first 16 characters of a token hash, which are enough to identify the token. */
 const mark = (hash: string): string => hash.slice(0, 16);

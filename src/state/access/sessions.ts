@@ -1,27 +1,7 @@
 import type { WallMs } from '../../common/units.ts';
-import { amount, bytes, listOf, record, type Static, tagged, text } from '../../encoding/shapes.ts';
+import { amount, listOf, record, type Static, tagged, text } from '../../encoding/shapes.ts';
 import type { Overlay } from '../machine/overlay.ts';
-import { type LoginGroup, type Role, roles } from './access.ts';
-
-/** A person who has logged in at the OpenID provider. */
-export const loginSession = record({
-  /** SHA-256 of the session's secret, in hexadecimal. */
-  hash: text(),
-  /** The name of the person, for display and for the audit log. */
-  name: text(),
-  /** The groups of the person, which determine the permissions. */
-  groups: listOf(text()),
-  /** When the provider has last confirmed the login. */
-  confirmedAtMs: amount<WallMs>(),
-  /** From this time on, the provider must confirm the login again before the session is used. */
-  refreshAtMs: amount<WallMs>(),
-  /** The provider's tokens. They are encrypted with the session's secret, which only the client has. */
-  sealed: bytes,
-  /** Identifies the latest attempt to refresh the session, so that only one server refreshes it at a time. */
-  refresh: text(),
-  refreshEndsMs: amount<WallMs>(),
-});
-export type LoginSession = Static<typeof loginSession>;
+import { type LoginGroup, loginSession, type Role, roles } from './records.ts';
 
 export const sessionChange = tagged({
   /** `expired`: hashes of old sessions to remove. */

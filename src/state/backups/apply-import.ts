@@ -2,7 +2,6 @@ import { assertNever } from '../../common/assert.ts';
 import { type JobName, type LogIndex, type WallMs, wallMs } from '../../common/units.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import type { Import, ImportItem } from '../machine/command-fields.ts';
 import { release06Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -11,6 +10,7 @@ import { dropSurplus } from '../runs/history/retention.ts';
 import { isManualRunReason } from '../runs/note-reasons.ts';
 import { groupRuns } from '../runs/runs.ts';
 import { changeTimezone, setUntagged } from '../settings/apply-settings.ts';
+import type { Import, ImportItem } from './command-fields.ts';
 
 type Item<Type extends ImportItem['type']> = Extract<ImportItem, { type: Type }>;
 

@@ -20,22 +20,24 @@ import {
   type Plain,
   plainStringMap,
 } from '../../encoding/msgpack.ts';
-import { later, record, type Static, text } from '../../encoding/shapes.ts';
+import { record, type Static } from '../../encoding/shapes.ts';
 import type { StoreSnapshot } from '../../store/port.ts';
-import { type AccessToken, type BackedUpSettings, backedUpSettings, isOwnTokenName } from '../access/access.ts';
-import type { CalendarRecord } from '../calendars/calendars.ts';
-import type { ExecutionRecord, JobRecord, LaunchNote } from '../jobs/records.ts';
-import { outputKey } from '../jobs/records.ts';
+import { isOwnTokenName } from '../access/access.ts';
+import type { AccessToken } from '../access/records.ts';
+import type { CalendarRecord } from '../calendars/records.ts';
+import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import { jobRange, keyText, singleKey, tableKey, tableRange } from '../machine/keys.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import type { StateMeta } from '../machine/state-meta.ts';
-import { decodeExecution, decodeJob, encodeJob } from '../machine/state-records.ts';
 import { singles, tables } from '../machine/tables.ts';
-import type { NamedWebhook } from '../notifications/named-webhooks.ts';
-import type { RunSummary } from '../notifications/run-summaries.ts';
+import type { NamedWebhook, RunSummary } from '../notifications/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
-import { type SecretRecord, secretRecord } from '../secrets/stored-secrets.ts';
-import type { Variable } from '../variables/variables.ts';
+import { type ExecutionRecord, type LaunchNote, outputKey } from '../runs/records.ts';
+import { decodeExecution } from '../runs/run-codec.ts';
+import { type SecretRecord, secretRecord } from '../secrets/records.ts';
+import type { Variable } from '../variables/records.ts';
+import { type BackedUpSettings, backedUpSettings, jobIdentity } from './records.ts';
 
 /*
  * Format of a backup file (docs/api/backup.md): a line of text, followed by frames:
@@ -210,13 +212,6 @@ export interface BackupHeader {
   /** The agents of the cluster. Null if the backup is from a release before 0.4.0. */
   readonly agents: readonly NodeName[] | null;
 }
-
-/** Records that belong to a job and don't change when it is renamed. Absent in backups from older releases. */
-export const jobIdentity = {
-  id: later(text()),
-  /** See the table `firstNames`. */
-  firstName: later(text<JobName>()),
-};
 const identityRecord = record(jobIdentity);
 type JobIdentity = Static<typeof identityRecord>;
 

@@ -1,9 +1,21 @@
 import { type LogIndex, ZERO_INSTANT } from '../../common/units.ts';
-import { putAndNotify, refusedInUse } from '../jobs/apply-job.ts';
+import { listOf, nullable, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import type { SetCalendar } from '../machine/command-fields.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { wallMs } from '../machine/command-fields.ts';
+import { type CommandResult, DONE, refusedInUse } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { rewindItem } from '../schedules/command-fields.ts';
+
+export const setCalendarFields = record({
+  nowMs: wallMs,
+  name: text(),
+  /** The days of the calendar, or null to delete it. */
+  days: nullable(sortedStringMap),
+  /** For each job that uses the calendar, its next run after this change. */
+  next: listOf(rewindItem),
+});
+export type SetCalendar = Static<typeof setCalendarFields>;
 
 /**
  * Sets or deletes a calendar. For all jobs that use it, this has the same effect as a new schedule: launches that were

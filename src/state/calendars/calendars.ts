@@ -1,12 +1,9 @@
+import type { StringMap } from '../../common/string-map.ts';
 import type { JobName } from '../../common/units.ts';
-import { record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
-import type { JobRecord, StringMap } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import { JobReferenceIndex, type Overlay, type OverlayTable } from '../machine/overlay.ts';
-
-/** A named list of days. `days` maps dates such as `2026-12-25` to labels. */
-export const calendarRecord = record({ name: text(), days: sortedStringMap });
-export type CalendarRecord = Static<typeof calendarRecord>;
+import type { CalendarRecord } from './records.ts';
 
 type User = Pick<JobRecord, 'name' | 'calendars'>;
 

@@ -1,10 +1,16 @@
 import type { JobName, LogIndex, WallMs } from '../../common/units.ts';
-import { applySetDisabled, refused } from '../jobs/apply-job.ts';
+import { listOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { applySetDisabled } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import type { EndCrontabSwitch } from '../machine/command-fields.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { job, next, wallMs } from '../machine/command-fields.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import type { CrontabSwitch } from './crontab-switches.ts';
+import { type CrontabSwitch, crontabSwitch } from './crontab-switches.ts';
+
+export const beginCrontabSwitchFields = record({ begun: crontabSwitch, nowMs: wallMs });
+/** `nowMs`: when the jobs begin to replace the lines. */
+export const endCrontabSwitchFields = record({ node: text(), nowMs: wallMs, enabled: listOf(record({ job, next })) });
+export type EndCrontabSwitch = Static<typeof endCrontabSwitchFields>;
 
 /** Stores the request. If the lines return to cron, the jobs are disabled before the agent restores the lines. */
 export function applyBeginCrontabSwitch(

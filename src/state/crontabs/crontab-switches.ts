@@ -1,6 +1,6 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
-import { requester } from '../access/access.ts';
+import { requester } from '../access/records.ts';
 
 /**
  * A request to move crontab lines of a host to Carillon or back, which is stored until it is complete. If a server or

@@ -1,12 +1,12 @@
 import { limits } from '../../common/limits.ts';
 import { type LogIndex, type WallMs, wallNs } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import type { BulkChangeItem, ContinueBulkChange } from '../machine/command-fields.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { startRequestedRun } from '../runs/requested-runs.ts';
-import { applyDeleteJob, applySetDisabled, applySetJob, refused } from './apply-job.ts';
+import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
+import type { BulkChangeItem, ContinueBulkChange } from './command-fields.ts';
 import { definitionChecksum, readVersion } from './job-changes.ts';
 
 /** Stores a bulk change for the leader, and deletes the oldest one if there are too many. */

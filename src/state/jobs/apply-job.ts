@@ -14,9 +14,8 @@ import {
 } from '../../common/units.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
-import type { SetDisabled, SetJob } from '../machine/command-fields.ts';
 import { release06Level } from '../machine/command-levels.ts';
-import { type CommandResult, DONE, type RefusalCode } from '../machine/command-results.ts';
+import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { listIfPlanned } from '../reruns/earlier-requested-runs.ts';
@@ -26,32 +25,13 @@ import { retainParentEnds } from '../runs/chains/apply-after.ts';
 import { keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
 import { isExclusive, placementOf } from '../runs/launch-rules.ts';
+import type { ExecutionRecord, OpenLaunch, StopReason, UnplacedWork } from '../runs/records.ts';
 import { forgetRunKeys } from '../runs/run-keys.ts';
+import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { definitionChecksum } from './job-changes.ts';
 import { type JobResults, type JobTiming, jobRecordOf } from './job-fields.ts';
-import type {
-  ExecutionRecord,
-  JobDefinition,
-  JobRecord,
-  OpenLaunch,
-  StopReason,
-  SubmittedJob,
-  UnplacedWork,
-} from './records.ts';
-
-export type Refused = Extract<CommandResult, { readonly type: 'refused' }>;
-
-export const refused = (code: RefusalCode, message: string): Refused => ({ type: 'refused', code, message });
-
-/** Returns the error for deleting something that jobs still use, such as a calendar. */
-export function refusedInUse(code: RefusalCode, [first, ...others]: readonly JobName[], what: string): Refused {
-  const message =
-    others.length === 0
-      ? `job ${first} uses ${what}: remove it from this job first`
-      : `job ${first} and ${others.length} more use ${what}: remove it from these jobs first`;
-  return refused(code, message);
-}
+import type { JobDefinition, JobRecord, SubmittedJob } from './records.ts';
 
 /** Creates or replaces a job. Computed fields are merged as in Dkron. */
 export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], index: LogIndex): CommandResult {

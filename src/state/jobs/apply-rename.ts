@@ -1,17 +1,18 @@
 import { type JobName, jobName, type WallMs } from '../../common/units.ts';
 import { amount, record, type Static, text } from '../../encoding/shapes.ts';
 import type { Change } from '../machine/changes.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
 import { earlierBackfillOf } from '../reruns/earlier-requested-runs.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { plannedPrefix, plannedRunKey } from '../runs/planned-runs.ts';
+import type { ParentEnd } from '../runs/records.ts';
 import { moveRunKeys } from '../runs/run-keys.ts';
-import { putAndNotify, refused } from './apply-job.ts';
+import { putAndNotify } from './apply-job.ts';
 import { isJobName } from './definition/job-rules.ts';
 import { storeFormerName } from './former-names.ts';
-import type { JobRecord, ParentEnd } from './records.ts';
+import type { JobRecord } from './records.ts';
 
 export const renameJobFields = record({ name: text<JobName>(), to: text<JobName>(), nowMs: amount<WallMs>() });
 type RenameJob = Static<typeof renameJobFields>;

@@ -1,6 +1,6 @@
 import type { JobName } from '../../common/units.ts';
 import { count, flag, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
-import { requester } from '../access/access.ts';
+import { requester } from '../access/records.ts';
 import { describeSelector, jobSelector, selectsJob } from './job-selector.ts';
 import type { JobRecord } from './records.ts';
 

@@ -1,6 +1,6 @@
+import type { StringMap } from '../../common/string-map.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
 import type { ResultDetails } from '../runs/execution-result.ts';
-import type { StringMap } from './records.ts';
 
 /** A request to an executor to run one attempt of a job on this node. */
 export interface ExecutionRequest {

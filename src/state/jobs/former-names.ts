@@ -1,23 +1,7 @@
 import { limits } from '../../common/limits.ts';
-import type { JobName, WallMs } from '../../common/units.ts';
-import { amount, later, record, type Static, text } from '../../encoding/shapes.ts';
+import type { JobName } from '../../common/units.ts';
 import type { Overlay, TableReader } from '../machine/overlay.ts';
-
-/**
- * A name that a job had before it was renamed. No other job can be created with this name until it is released, because
- * a script or file that still contains it would otherwise create a second job that does the same work.
- */
-export const formerName = record({
-  name: text<JobName>(),
-  /** The name that the job got. If the job was renamed again, this is a former name, too. */
-  next: text<JobName>(),
-  atMs: amount<WallMs>(),
-  /** The name of the client's token. */
-  by: text(),
-  /** The permanent ID of the job. Undefined if it wasn't known when the job was renamed. */
-  jobId: later(text()),
-});
-export type FormerName = Static<typeof formerName>;
+import type { FormerName } from './history-records.ts';
 
 /**
  * Returns the current name of a job that had this name before. If there is none, returns the name itself. If the job was

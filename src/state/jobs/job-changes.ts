@@ -1,36 +1,13 @@
 import { limits } from '../../common/limits.ts';
 import { type JobName, type LogIndex, type WallMs, ZERO_INSTANT } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
-import { amount, count, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
-import { type Requester, requester } from '../access/access.ts';
+import type { Static } from '../../encoding/shapes.ts';
+import type { Requester } from '../access/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import type { BulkChange } from './bulk-changes.ts';
+import { type DeletedJobRecord, deletedJobsSize, type JobChangeRecord } from './history-records.ts';
 import { definitionFields } from './job-fields.ts';
 import type { JobDefinition, JobRecord, SubmittedJob } from './records.ts';
-
-/** One change of a job: who made it, and the job's previous version. */
-export const jobChangeRecord = record({
-  by: requester,
-  /** When the previous version took effect. If it was the first version, this is when the job was created. */
-  formerFromMs: amount<WallMs>(),
-  /** The previous version, serialised by `versionText`. Null if it was too long to store. */
-  former: later(text(), null),
-  /** ID of the bulk change that included this change. Empty if the job was changed separately. */
-  bulkChange: later(text(), ''),
-});
-export type JobChangeRecord = Static<typeof jobChangeRecord>;
-
-/** The last version of a deleted job, so that the deletion can be undone. */
-export const deletedJobRecord = record({
-  name: text<JobName>(),
-  by: requester,
-  former: text(),
-  /** ID of the bulk change that deleted the job. Empty if it was deleted separately. */
-  bulkChange: later(text(), ''),
-  /** The job's permanent ID. Empty if an earlier release has deleted the job. */
-  id: later(text(), ''),
-});
-export type DeletedJobRecord = Static<typeof deletedJobRecord>;
 
 /** A record of the table `deletedJobs`. Its key begins with the result of `changeKey`. */
 interface StoredDeletion {
@@ -43,9 +20,6 @@ interface FormerJob {
   readonly job: JobRecord | undefined;
   readonly id: string;
 }
-
-/** Number and total length of the stored deleted jobs. */
-export const deletedJobsSize = record({ count: count(), characters: count() });
 type DeletedJobsSize = Static<typeof deletedJobsSize>;
 
 /** Returns the storage key of a change: the index of its log entry, zero-padded so that keys sort by number. */
@@ -294,41 +268,4 @@ export class JobChangeLedger {
     }
     return { surplus, left: { count, characters } };
   }
-}
-
-/** A user has acknowledged a problem, or wants to be reminded of it later. */
-export const acknowledgement = record({
-  /** The problem's id, as returned by `GET /v1/problems`. */
-  cause: text(),
-  who: text(),
-  note: text(),
-  atMs: amount<WallMs>(),
-  /** When the acknowledgement expires. Null if it lasts until the problem is solved or gets worse. */
-  untilMs: nullable(amount<WallMs>()),
-  /**
-   * Number of affected jobs at the time of the acknowledgement. If it increases, the problem has become worse. 0 if a
-   * user has reopened the problem for the jobs with this prefix. An acknowledgement with a shorter prefix may then
-   * still apply to other jobs.
-   */
-  jobs: count(),
-  /** The acknowledgement only applies to jobs whose names start with this prefix. Empty for all jobs. */
-  prefix: later(text(), ''),
-  /** The state of the problem, such as `failed`. Undefined in records of earlier releases. */
-  state: later(text()),
-  /** The affected jobs. Undefined in records of earlier releases, and if there are too many. */
-  names: later(listOf(text<JobName>())),
-});
-export type Acknowledgement = Static<typeof acknowledgement>;
-
-/**
- * Stores the acknowledgement of a problem, or removes it if `value` is null. This replaces earlier acknowledgements of
- * the problem for the same jobs, or for some of them. All acknowledgements are in one record, newest last, since there
- * are few of them, and they are always read together.
- */
-export function setAcknowledgement(overlay: Overlay, cause: string, value: Acknowledgement | null): void {
-  const prefix = value?.prefix ?? '';
-  const others = (overlay.single('acknowledged') ?? []).filter(
-    (known) => known.cause !== cause || !known.prefix.startsWith(prefix),
-  );
-  overlay.setSingle('acknowledged', [...others, ...(value === null ? [] : [value])].slice(-limits.acknowledgements));
 }

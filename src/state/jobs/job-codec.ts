@@ -1,5 +1,6 @@
 import { assertNever } from '../../common/assert.ts';
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import { type Instant, jobName, stamp, wallMs } from '../../common/units.ts';
 import {
   type FieldReader,
@@ -10,21 +11,14 @@ import {
   plainStringMap,
 } from '../../encoding/msgpack.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
-import { type ListedJob, metadataPair, timingText } from '../machine/reads.ts';
+import { encodeFields, openFields } from '../machine/table-row.ts';
 import { kubernetesTag } from '../nodes/targets.ts';
+import { endedStatuses, type LaunchRef, type ParentEnd } from '../runs/records.ts';
+import type { TimeRange } from '../schedules/time-range.ts';
 import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
-import {
-  endedStatuses,
-  isPausedByFailures,
-  type JobDefinition,
-  type JobRecord,
-  type LaunchRef,
-  type ParentEnd,
-  type StringMap,
-  type SubmittedJob,
-  type TimeRange,
-} from './records.ts';
+import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
+import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from './records.ts';
 
 /**
  * Encodes (`plain`) and decodes (`read`) the values of one field type. `plain` also accepts null, while `read` isn't
@@ -410,3 +404,6 @@ function readInstant(cursor: PlainCursor): Instant {
   cursor.tuple();
   return [cursor.number(), cursor.number()];
 }
+
+export const encodeJob = (job: JobRecord): Uint8Array => encodeFields([plainJobRecord(job)]);
+export const decodeJob = (bytes: Uint8Array): JobRecord => readJobRecord(openFields(bytes, 'job').tuple('record'));

@@ -1,14 +1,14 @@
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import type { Instant } from '../../common/units.ts';
+import { notifiedEvents } from '../notifications/notify-policy.ts';
 import {
   afterRules,
   awaitedEnds,
   type JobDefinition,
   type JobRecord,
-  notifiedEvents,
   placementRules,
   priorities,
-  type StringMap,
   type SubmittedJob,
 } from './records.ts';
 

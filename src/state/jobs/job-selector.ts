@@ -1,4 +1,5 @@
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import { type JobName, jobName } from '../../common/units.ts';
 import {
   InvalidValue,
@@ -11,7 +12,7 @@ import {
   stringMap,
 } from '../../encoding/json-schema.ts';
 import { listOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
-import type { JobRecord, StringMap } from './records.ts';
+import type { JobRecord } from './records.ts';
 
 /**
  * Selects jobs for a change that affects several of them, such as a pause. A job must meet all conditions. Empty

@@ -1,6 +1,8 @@
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
+import type { RunInput } from '../runs/records.ts';
 import { runDateError } from '../runs/run-dates.ts';
-import type { JobParameter, RunInput, StringMap } from './records.ts';
+import type { JobParameter } from './records.ts';
 
 type Resolved = { readonly ok: true; readonly values: StringMap } | { readonly ok: false; readonly message: string };
 

@@ -1,10 +1,11 @@
 import { assertNever } from '../../common/assert.ts';
 import { limits } from '../../common/limits.ts';
 import type { ExecutionId, JobName, LogIndex, NodeName, WallMs } from '../../common/units.ts';
-import type { AuditRecord } from '../access/access.ts';
-import type { Cause, JobStatus, LaunchNote, Outcome, StopReason, UnplacedWork } from '../jobs/records.ts';
-import type { Cordon } from '../nodes/cordons.ts';
-import type { SchedulePause } from '../pauses/schedule-pauses.ts';
+import type { AuditRecord } from '../access/records.ts';
+import type { JobStatus } from '../jobs/records.ts';
+import type { Cordon } from '../nodes/records.ts';
+import type { SchedulePause } from '../pauses/records.ts';
+import type { Cause, LaunchNote, Outcome, StopReason, UnplacedWork } from '../runs/records.ts';
 import type { RunResult } from '../runs/run-results.ts';
 import type { Change, JobChange } from './changes.ts';
 

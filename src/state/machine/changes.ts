@@ -1,4 +1,5 @@
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import {
   type Epoch,
   type ExecutionId,
@@ -9,29 +10,18 @@ import {
   type WallNs,
   wallNsOf,
 } from '../../common/units.ts';
-import type { AuditRecord } from '../access/access.ts';
-import type {
-  Cause,
-  ExecutionRecord,
-  JobRecord,
-  JobStatus,
-  LaunchNote,
-  NotifyPolicy,
-  Outcome,
-  PlacementRule,
-  Priority,
-  StopReason,
-  StringMap,
-  UnplacedWork,
-  UntaggedRule,
-} from '../jobs/records.ts';
-import type { Cordon } from '../nodes/cordons.ts';
-import type { SchedulePause } from '../pauses/schedule-pauses.ts';
+import type { AuditRecord } from '../access/records.ts';
+import type { JobRecord, JobStatus, PlacementRule, Priority } from '../jobs/records.ts';
+import type { Cordon } from '../nodes/records.ts';
+import type { NotifyPolicy } from '../notifications/notify-policy.ts';
+import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
 import type { Measurements } from '../runs/execution-result.ts';
+import type { Cause, ExecutionRecord, LaunchNote, Outcome, StopReason, UnplacedWork } from '../runs/records.ts';
 import { isStoppedResult, type RunResult } from '../runs/run-results.ts';
-import type { LateLaunches } from '../schedules/schedule-changes.ts';
+import type { LateLaunches } from '../schedules/catchup.ts';
+import type { UntaggedRule } from '../settings/records.ts';
 
 export interface PlacementWish {
   /** How nodes are chosen. Undefined if they are chosen at random. */

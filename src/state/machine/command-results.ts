@@ -1,36 +1,6 @@
 import type { JobName, NodeName, Stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import type { Command, RefusalCode } from './commands.ts';
-
-export type {
-  AssignItem,
-  BulkChangeItem,
-  FinishItem,
-  ImportItem,
-  LaunchItem,
-  MissedItem,
-  PruneItem,
-  ReassignItem,
-  RewindItem,
-} from './command-fields.ts';
-export type { Command, CommandBody, RefusalCode } from './commands.ts';
-
-/** Commands that the scheduler sends for maintenance. */
-export type MaintenanceCommand = Extract<
-  Command,
-  {
-    type:
-      | 'prune'
-      | 'rewindClock'
-      | 'adoptRules'
-      | 'recordPastResults'
-      | 'setTimezone'
-      | 'correctNextRuns'
-      | 'resumeSchedules'
-      | 'continueBulkChange'
-      | 'startPlannedRuns';
-  }
->;
+import type { RefusalCode } from './refusals.ts';
 
 /**
  * Identifies a command by the actor that sent it and a sequence number. The result is returned to this actor. If the
@@ -60,3 +30,16 @@ export interface ImportRefusal {
 
 /** Result of commands that return nothing. */
 export const DONE: CommandResult = { type: 'done' };
+
+export type Refused = Extract<CommandResult, { readonly type: 'refused' }>;
+
+export const refused = (code: RefusalCode, message: string): Refused => ({ type: 'refused', code, message });
+
+/** Returns the error for deleting something that jobs still use, such as a calendar. */
+export function refusedInUse(code: RefusalCode, [first, ...others]: readonly JobName[], what: string): Refused {
+  const message =
+    others.length === 0
+      ? `job ${first} uses ${what}: remove it from this job first`
+      : `job ${first} and ${others.length} more use ${what}: remove it from these jobs first`;
+  return refused(code, message);
+}

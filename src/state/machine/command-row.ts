@@ -1,6 +1,6 @@
 import type { JobName, LogIndex } from '../../common/units.ts';
 import type { Shape } from '../../encoding/shapes.ts';
-import type { AuditRecord } from '../access/access.ts';
+import type { AuditRecord } from '../access/records.ts';
 import type { Change } from './changes.ts';
 import { oldestLevel } from './command-levels.ts';
 import type { CommandResult } from './command-results.ts';

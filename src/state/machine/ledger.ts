@@ -1,5 +1,6 @@
 import { assert } from '../../common/assert.ts';
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import {
   idOfStamp,
   type JobName,
@@ -17,35 +18,34 @@ import { CalendarLedger } from '../calendars/calendars.ts';
 import { currentName } from '../jobs/former-names.ts';
 import { JobChangeLedger } from '../jobs/job-changes.ts';
 import { changedJob } from '../jobs/job-fields.ts';
-import type {
-  DefaultTimezone,
-  ExecutionRecord,
-  JobRecord,
-  JobStatus,
-  LaunchNote,
-  LaunchParent,
-  LaunchRef,
-  OpenLaunch,
-  Rollback,
-  StartedBy,
-  StringMap,
-  UnplacedWork,
-  UntaggedRule,
-  WaitCause,
-  WorkWait,
-} from '../jobs/records.ts';
-import { executionKey, launchKey, outputKey } from '../jobs/records.ts';
+import type { JobRecord, JobStatus } from '../jobs/records.ts';
 import { PauseLedger } from '../pauses/schedule-pauses.ts';
 import { PoolLedger } from '../pools/pools.ts';
-import { deleteEarlierBackfill } from '../reruns/earlier-requested-runs.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { StatsLedger } from '../runs/history/minute-stats.ts';
 import { isRunning, OutcomeLedger } from '../runs/history/outcomes.ts';
+import {
+  type ExecutionRecord,
+  executionKey,
+  type LaunchNote,
+  type LaunchParent,
+  type LaunchRef,
+  launchKey,
+  type OpenLaunch,
+  outputKey,
+  type Rollback,
+  type StartedBy,
+  type UnplacedWork,
+  type WaitCause,
+  type WorkWait,
+} from '../runs/records.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
+import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { withGivenVariables, withVariables } from '../variables/variables.ts';
 import { release05Level, release06Level } from './command-levels.ts';
 import type { CommandResult } from './command-results.ts';
 import { Overlay, type OverlayChanges, type OverlayTable, type RecordChange, type TableReader } from './overlay.ts';
+import type { RememberedResult } from './remembered-results.ts';
 import { EMPTY_META, type StateMeta } from './state-meta.ts';
 
 const isNatural = (count: number): boolean => Number.isSafeInteger(count) && count >= 0;
@@ -130,13 +130,6 @@ function nextMeta(
     if (after !== null) add(after, 1);
   }
   return { lastStamp, jobCount, statusCounts };
-}
-
-/** The result of a command, stored so that a command that is sent twice is applied only once (guarantee P5). */
-export interface RememberedResult {
-  readonly epoch: number;
-  readonly sequence: number;
-  readonly result: CommandResult;
 }
 
 const noteKey = launchKey;
@@ -315,7 +308,8 @@ export class Ledger {
     this.#followers -= followersIn(before);
     this.#jobs.delete(name);
     this.stats.forget(name);
-    deleteEarlierBackfill(this, name);
+    const backfills = this.overlay.table('backfills');
+    if (!this.hasRules(release06Level) && backfills.get(name) !== undefined) backfills.delete(name);
     this.pauses.forget(name);
     this.reruns.jobDeleted(name, this.lastStampNs);
     this.changes.forget(name);

@@ -1,6 +1,6 @@
 import { nodeName } from '../../common/units.ts';
 import { DecodeError, decodePlain, encodePlain, FieldReader } from '../../encoding/msgpack.ts';
-import { requester } from '../access/access.ts';
+import { requester } from '../access/records.ts';
 import type { Origin } from './command-results.ts';
 import type { CommandRow } from './command-row.ts';
 import { type Command, commands } from './commands.ts';

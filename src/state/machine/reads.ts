@@ -6,21 +6,16 @@ import {
   type Stamp,
   type WallMs,
   type WallNs,
-  wallMs,
   wallNsOf,
 } from '../../common/units.ts';
 import type { AccessReads } from '../access/access.ts';
-import type { DeletedJobRecord, JobChangeRecord } from '../jobs/job-changes.ts';
-import type {
-  DefaultTimezone,
-  ExecutionRecord,
-  JobRecord,
-  LaunchNote,
-  UnplacedWork,
-  UntaggedRule,
-} from '../jobs/records.ts';
-import type { MinuteStats } from '../runs/history/minute-stats.ts';
+import type { DeletedJobRecord, JobChangeRecord } from '../jobs/history-records.ts';
+import type { ListedJob } from '../jobs/listed-job.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { MinuteStats } from '../runs/history/stats-records.ts';
+import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../runs/records.ts';
 import type { EndState } from '../runs/run-results.ts';
+import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import type { TableReader } from './overlay.ts';
 import type { RecordOf, Table } from './tables.ts';
 
@@ -125,78 +120,6 @@ export interface Backup {
    */
   close(): void;
 }
-
-type ListedField =
-  | 'name'
-  | 'displayname'
-  | 'schedule'
-  | 'owner'
-  | 'disabled'
-  | 'successCount'
-  | 'errorCount'
-  | 'lastSuccess'
-  | 'lastError'
-  | 'status'
-  | 'next';
-
-/** The fields by which lists of jobs can be sorted and filtered. */
-export interface ListedJob extends Pick<JobRecord, ListedField> {
-  /** The job's metadata as a searchable text: all results of `metadataPair`, concatenated. */
-  readonly metadataPairs: string;
-  /** The job's tags in the same format as `metadataPairs`. */
-  readonly tagPairs: string;
-  /** The first part of the job's command, in lower case. */
-  readonly command: string;
-  /** Everything that determines the job's due times, as returned by `timingText`. */
-  readonly timing: string;
-  /** The result of `isPausedByFailures`. */
-  readonly isPaused: boolean;
-}
-
-type DayRules = Pick<JobRecord, 'clockChange' | 'calendars'>;
-type Timing = DayRules & Pick<JobRecord, 'parentJob' | 'timezone' | 'schedule' | 'startsAt' | 'expiresAt' | 'anchorMs'>;
-
-/**
- * Combines everything that determines a job's due times, separated by NUL. Jobs with the same text are due at the same
- * times. Empty for jobs that are triggered by other jobs.
- */
-export function timingText(job: Timing): string {
-  const { parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars } = job;
-  if (parentJob !== '') return '';
-  const days = clockChange === null && calendars === null ? '' : JSON.stringify([clockChange, calendars]);
-  const anchor = schedule.includes('@every') ? Math.floor(anchorMs / 60_000) : '';
-  return `${timezone}\0${schedule}\0${anchor}\0${startsAt?.[0] ?? ''}\0${expiresAt?.[0] ?? ''}\0${days}`;
-}
-
-/** The contents of a `timingText`. */
-interface ReadTiming extends DayRules {
-  readonly timezone: string;
-  readonly schedule: string;
-  readonly anchorMs: WallMs;
-  /**
-   * The job is not due before `startsAtMs`, and not due after `expiresAtMs`. Each is null if there is no such limit.
-   */
-  readonly startsAtMs: number | null;
-  readonly expiresAtMs: number | null;
-}
-
-export function readTimingText(text: string): ReadTiming {
-  const [timezone = '', schedule = '', anchorMinute = '', startsAt = '', expiresAt = '', days = ''] = text.split('\0');
-  const [clockChange, calendars] = days === '' ? [null, null] : JSON.parse(days);
-  const msOf = (second: string): number | null => (second === '' ? null : Number(second) * 1_000);
-  return {
-    ...{ timezone, schedule, clockChange, calendars },
-    anchorMs: wallMs(Number(anchorMinute) * 60_000),
-    startsAtMs: msOf(startsAt),
-    expiresAtMs: msOf(expiresAt),
-  };
-}
-
-/**
- * Formats a key and its value for the searchable text. The pair starts with a newline, which JSON escapes everywhere
- * else, so a search for a pair can't match in the middle of another one.
- */
-export const metadataPair = (key: string, value: string): string => `\n${JSON.stringify([key, value])}`;
 
 /** `index`: index of the log entry, which identifies the change. */
 export type JobChange = JobChangeRecord & { readonly index: number };

@@ -1,4 +1,5 @@
-import type { LogIndex } from '../../common/units.ts';
+import { type LogIndex, logIndex } from '../../common/units.ts';
+import { encodeFields, openFields } from './table-row.ts';
 
 /**
  * Increase this if a release encodes the same state differently. Hashes of different formats are not compared. A new
@@ -133,4 +134,27 @@ function avalanche(lane: number): number {
   let mixed = Math.imul(lane ^ (lane >>> 16), 0x85ebca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
   return mixed ^ (mixed >>> 16);
+}
+
+/** The stored hash of the state. */
+interface StateCheckRecord {
+  readonly format: number;
+  readonly hash: StateHash;
+  /** Hashes of the state after recent log entries, oldest first. */
+  readonly marks: readonly StateMark[];
+}
+
+export const encodeStateCheck = ({ format, hash, marks }: StateCheckRecord): Uint8Array =>
+  encodeFields([format, hash.first, hash.second, marks.map((mark) => [mark.index, mark.hash.first, mark.hash.second])]);
+
+export function decodeStateCheck(bytes: Uint8Array): StateCheckRecord {
+  const reader = openFields(bytes, 'check');
+  return {
+    format: reader.number(),
+    hash: { first: reader.number(), second: reader.number() },
+    marks: reader.list((field) => {
+      const mark = field.tuple('mark');
+      return { index: logIndex(mark.number()), hash: { first: mark.number(), second: mark.number() } };
+    }),
+  };
 }

@@ -1,5 +1,8 @@
-import { type Stamp, stamp } from '../../common/units.ts';
-import type { DefaultTimezone, Rollback, UntaggedRule } from '../jobs/records.ts';
+import { logIndex, type Stamp, stamp, wallMs } from '../../common/units.ts';
+import { FieldReader, type Plain, plainNullable, plainPairs } from '../../encoding/msgpack.ts';
+import type { Rollback } from '../runs/records.ts';
+import { type DefaultTimezone, type UntaggedRule, untaggedRules } from '../settings/records.ts';
+import { encodeFields, openFields } from './table-row.ts';
 
 /** Counters and settings of the whole state. They are updated in the same transaction as the records. */
 export interface StateMeta {
@@ -42,3 +45,51 @@ export const EMPTY_META: StateMeta = {
   followers: 0,
   timezone: null,
 };
+
+export const encodeMeta = (meta: StateMeta): Uint8Array =>
+  encodeFields([
+    meta.lastStamp,
+    meta.jobCount,
+    plainPairs(meta.statusCounts, (count) => count),
+    // These fields are omitted while they have their default values, so that the hash of the state doesn't change.
+    ...withoutUnset([
+      meta.untagged,
+      plainRollback(meta.rollback),
+      meta.followers === 0 ? null : meta.followers,
+      plainNullable(meta.timezone, ({ name, isChosen, sinceMs, index }) => [name, isChosen, sinceMs, index]),
+    ]),
+  ]);
+
+/** Removes null values from the end of the list. */
+function withoutUnset(fields: Plain[]): Plain[] {
+  while (fields.length > 0 && fields.at(-1) === null) fields.pop();
+  return fields;
+}
+
+const plainRollback = (rollback: Rollback | null): Plain =>
+  rollback === null ? null : [rollback.untilMs, rollback.stamp];
+
+const readRollback = (reader: FieldReader): Rollback => ({
+  untilMs: wallMs(reader.number()),
+  stamp: stamp(reader.bigint()),
+});
+
+const readTimezone = (reader: FieldReader): DefaultTimezone => ({
+  name: reader.string(),
+  isChosen: reader.boolean(),
+  sinceMs: wallMs(reader.number()),
+  index: logIndex(reader.number()),
+});
+
+export function decodeMeta(bytes: Uint8Array): StateMeta {
+  const reader = openFields(bytes, 'meta');
+  return {
+    lastStamp: stamp(reader.bigint()),
+    jobCount: reader.number(),
+    statusCounts: reader.numberMap(),
+    untagged: reader.remaining === 0 ? null : reader.nullable((rule) => rule.oneOf(untaggedRules)),
+    rollback: reader.remaining === 0 ? null : reader.nullable((field) => readRollback(field.tuple('rollback'))),
+    followers: reader.remaining === 0 ? 0 : (reader.nullable((count) => count.number()) ?? 0),
+    timezone: reader.remaining === 0 ? null : readTimezone(reader.tuple('timezone')),
+  };
+}

@@ -13,27 +13,29 @@ import {
   wallNsOf,
 } from '../../common/units.ts';
 import type { RangeOptions, Store } from '../../store/port.ts';
-import { type AccessReads, type AccessToken, type AuditReads, auditKey, type TokenRule } from '../access/access.ts';
+import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
+import type { AccessToken, TokenRule } from '../access/records.ts';
 import { exportState } from '../backups/backup.ts';
 import { decodeListedJob } from '../jobs/job-codec.ts';
-import type {
-  DefaultTimezone,
-  ExecutionRecord,
-  JobRecord,
-  LaunchNote,
-  LaunchRef,
-  OpenLaunch,
-  Rollback,
-  UnplacedWork,
-  UntaggedRule,
-} from '../jobs/records.ts';
-import { launchKey, outputKey } from '../jobs/records.ts';
-import type { PausedJob } from '../pauses/schedule-pauses.ts';
+import type { ListedJob } from '../jobs/listed-job.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { PausedJob } from '../pauses/records.ts';
 import { extractLastLines, type ParentRun } from '../runs/chains/after.ts';
-import { type MinuteStats, minuteKey } from '../runs/history/minute-stats.ts';
+import { minuteKey } from '../runs/history/minute-stats.ts';
 import { countEntries, isIndexComplete, jobOfStoredRun, latestEntries } from '../runs/history/runs-by-time.ts';
-import { decodeJobMinute, decodeMinute } from '../runs/history/stats-records.ts';
+import { decodeJobMinute, decodeMinute, type MinuteStats } from '../runs/history/stats-records.ts';
+import {
+  type ExecutionRecord,
+  type LaunchNote,
+  type LaunchRef,
+  launchKey,
+  type OpenLaunch,
+  outputKey,
+  type Rollback,
+  type UnplacedWork,
+} from '../runs/records.ts';
 import { endStateOf, hasSucceeded, lastAttempts, resultOfNote } from '../runs/run-results.ts';
+import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import {
   jobRange,
   jobsWith,
@@ -54,7 +56,6 @@ import {
   type EntryQuery,
   isLateExecution,
   type JobChange,
-  type ListedJob,
   type RecentPage,
   type RecentQuery,
   type RunEntry,

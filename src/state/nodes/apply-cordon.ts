@@ -1,10 +1,9 @@
 import { limits } from '../../common/limits.ts';
 import type { NodeName } from '../../common/units.ts';
-import { refused } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import type { Cordon } from './cordons.ts';
+import type { Cordon } from './records.ts';
 
 export function applySetCordon(
   ledger: Ledger,

@@ -1,7 +1,12 @@
+import type { StringMap } from '../../common/string-map.ts';
 import type { Epoch, NodeName } from '../../common/units.ts';
 import { runsOutsideNodes } from '../jobs/executors.ts';
-import type { JobDefinition, StringMap, Target, UntaggedRule } from '../jobs/records.ts';
-import { secretKeysTag } from '../secrets/stored-secrets.ts';
+import type { JobDefinition } from '../jobs/records.ts';
+import type { Target } from '../runs/records.ts';
+import type { UntaggedRule } from '../settings/records.ts';
+
+/** The node tag in which servers announce the ids of the secret keys that they have. */
+export const secretKeysTag = 'secrets_keys';
 
 /** A node that can run jobs: it is online, connected to this server, in the same region, and its epoch is known. */
 export interface Worker {

@@ -1,4 +1,4 @@
-import { alarmEvents, notifiedEvents, type ReportedEvent } from '../jobs/records.ts';
+import { alarmEvents, notifiedEvents, type ReportedEvent } from './notify-policy.ts';
 
 /** A parsed entry of a job's `notify.to`. */
 export type Recipient =

@@ -1,8 +1,9 @@
 import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import { countLines, joinTail } from '../../common/tail-buffer.ts';
 import type { ProcessorName } from '../jobs/executors.ts';
-import type { ExecutionRecord, StopReason, StringMap } from '../jobs/records.ts';
 import type { ExecutionStart } from '../machine/changes.ts';
+import type { ExecutionRecord, StopReason } from '../runs/records.ts';
 
 type Processors = Readonly<Record<string, StringMap>> | null;
 

@@ -8,18 +8,17 @@ import {
   wallMsOf,
   wallMsOfInstant,
 } from '../../common/units.ts';
-import { refused } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { release06Level } from '../machine/command-levels.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
 import { earlierRunAfterPauseFailed } from '../reruns/earlier-requested-runs.ts';
-import type { PlannedStep } from '../reruns/reruns.ts';
+import type { PlannedStep } from '../reruns/records.ts';
 import { settleLaunch } from '../runs/apply-finish.ts';
 import { startAfterPause } from '../runs/requested-runs.ts';
 import { skipWaitingRuns } from './pause-rules.ts';
-import type { PausedJob, SchedulePause } from './schedule-pauses.ts';
+import type { PausedJob, SchedulePause } from './records.ts';
 
 /** Value of `PausedJob.note` if the job was only due during another pause, which ended earlier. */
 const NO_NOTE = stamp(0n);

@@ -1,10 +1,10 @@
 import { limits } from '../../common/limits.ts';
 import { type MonoMs, monoMs, type WallMs, wallMs, wallNsOf } from '../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../jobs/job-selector.ts';
-import type { TimeRange } from '../jobs/records.ts';
-import type { MaintenanceCommand } from '../machine/command-results.ts';
+import type { MaintenanceCommand } from '../machine/commands.ts';
 import type { StateReader } from '../machine/state-reader.ts';
-import type { SchedulePause } from './schedule-pauses.ts';
+import type { TimeRange } from '../schedules/time-range.ts';
+import type { SchedulePause } from './records.ts';
 
 /** Interval between two commands that resume jobs, so that they don't delay other launches. */
 const BATCH_INTERVAL_MS = 100;

@@ -1,5 +1,5 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
-import type { JobRecord, LaunchNote, OpenLaunch, ParentEnd, UnplacedWork } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release06Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -7,7 +7,8 @@ import { startedByParents } from '../runs/begin-launch.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { isFirstAttempt } from '../runs/launch-rules.ts';
 import { pausedReason } from '../runs/note-reasons.ts';
-import type { SchedulePause } from './schedule-pauses.ts';
+import type { LaunchNote, OpenLaunch, ParentEnd, UnplacedWork } from '../runs/records.ts';
+import type { SchedulePause } from './records.ts';
 
 interface PausedTimes extends DueTimes {
   /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */

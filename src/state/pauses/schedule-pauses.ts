@@ -1,45 +1,7 @@
-import type { JobName, Stamp, WallMs } from '../../common/units.ts';
-import { amount, flag, later, listOf, long, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
-import { jobSelector, type SelectableJob, selectsJob } from '../jobs/job-selector.ts';
-import { parentEnd } from '../jobs/records.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
+import { type SelectableJob, selectsJob } from '../jobs/job-selector.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-
-/** What happens when a pause ends: each job that was due runs once, or not at all. */
-export const resumeRules = ['run-once', 'skip'] as const;
-
-/**
- * A pause of schedules. The selected jobs don't start if they are due from `fromMs` (inclusive) to `untilMs`
- * (exclusive). The pause is deleted when all its jobs have resumed.
- */
-export const schedulePause = record({
-  id: text(),
-  selector: jobSelector,
-  reason: text(),
-  onResume: oneOf(...resumeRules),
-  /** The name of the client's token. */
-  by: text(),
-  fromMs: amount<WallMs>(),
-  untilMs: amount<WallMs>(),
-  /** Whether the pause has ended, and its jobs are being resumed. */
-  isEnded: flag,
-});
-export type SchedulePause = Static<typeof schedulePause>;
-
-/** A job that was due during a pause. */
-export const pausedJob = record({
-  /**
-   * ID (stamp) of the note that lists the due times skipped during the pause. 0 if there is none, because the job was
-   * only due during another pause, which ended earlier.
-   */
-  note: long<Stamp>(),
-  /** The latest due time. */
-  dueMs: amount<WallMs>(),
-  /** Whether the job runs once when the pause ends. */
-  isOwed: flag,
-  /** The parent runs that would have triggered the job. Undefined if it was due by its own schedule. */
-  follows: later(listOf(parentEnd)),
-});
-export type PausedJob = Static<typeof pausedJob>;
+import type { PausedJob, SchedulePause } from './records.ts';
 
 const keyOf = ({ id }: Pick<SchedulePause, 'id'>, job: JobName): string => `${id}\0${job}`;
 

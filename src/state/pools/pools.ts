@@ -1,23 +1,7 @@
 import { limits } from '../../common/limits.ts';
-import { count, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-
-/**
- * A pool: jobs that share a limit on concurrent executions. Its record exists while a job uses the pool or a size is
- * set.
- */
-export const poolRecord = record({
-  name: text(),
-  /** Maximum number of concurrent executions of all its jobs. Null if there is no limit. */
-  size: nullable(count()),
-  jobs: count(),
-  running: count(),
-  /** Number of executions that count towards the pool's size, but still wait until their node has free capacity. */
-  waitingForNode: count(),
-  waiting: count(),
-});
-export type PoolRecord = Static<typeof poolRecord>;
+import type { PoolRecord } from './records.ts';
 
 /** A pool with free capacity. `free` is the number of waiting executions that can start now. */
 export interface FreedPool {

@@ -1,11 +1,8 @@
 import { limits } from '../../common/limits.ts';
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
-import { refused } from '../jobs/apply-job.ts';
-import type { RunInput } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import type { StartBackfill, StartRerun, StopRerun } from '../machine/command-fields.ts';
 import { release06Level } from '../machine/command-levels.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting } from '../pauses/pause-rules.ts';
 import { settleLaunch } from '../runs/apply-finish.ts';
@@ -14,9 +11,12 @@ import type { Begun } from '../runs/begin-launch.ts';
 import { recordNotRepeated } from '../runs/dropped-runs.ts';
 import { hasTooManyLaunches, recordSkippedLaunch, tooManyLaunches } from '../runs/launch-rules.ts';
 import { isRunStoppedReason } from '../runs/note-reasons.ts';
+import type { RunInput } from '../runs/records.ts';
 import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
+import type { StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import { beginEarlierBackfill, earlierBackfillOf, restLeftOut, stopEarlierBackfill } from './earlier-requested-runs.ts';
-import { inputOfStep, isRerunActive, type NewRerun, type PlannedStep, type Rerun, stoppedReason } from './reruns.ts';
+import type { PlannedStep, Rerun } from './records.ts';
+import { inputOfStep, isRerunActive, type NewRerun, stoppedReason } from './reruns.ts';
 
 /**
  * Starts a rerun. A job can only belong to one unfinished rerun. Otherwise, two users who repeat the failed runs of the

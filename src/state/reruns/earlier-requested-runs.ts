@@ -1,23 +1,17 @@
 import { limits } from '../../common/limits.ts';
 import { instantOfMs, type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
-import type { JobRecord, LaunchRef, OpenLaunch, RunInput, UnplacedWork } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import type { StartBackfill } from '../machine/command-fields.ts';
 import { release05Level, release06Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { openUnplacedLaunch } from '../runs/begin-launch.ts';
 import { isExclusive, isFirstAttempt, recordSkippedLaunch } from '../runs/launch-rules.ts';
 import { manualRunWords } from '../runs/note-reasons.ts';
-import {
-  jobDeletedReason,
-  type PlannedRun,
-  plannedPrefix,
-  plannedRunKey,
-  storeFailedPlan,
-} from '../runs/planned-runs.ts';
-import type { Backfill } from './backfill.ts';
-import type { PlannedStep } from './reruns.ts';
+import { jobDeletedReason, plannedPrefix, plannedRunKey, storeFailedPlan } from '../runs/planned-runs.ts';
+import type { LaunchRef, OpenLaunch, PlannedRun, RunInput, UnplacedWork } from '../runs/records.ts';
+import type { StartBackfill } from './command-fields.ts';
+import type { Backfill, PlannedStep } from './records.ts';
 
 /*
  * Releases before 0.6 store backfills, and planned runs that could not start, in separate tables, and they don't store
@@ -121,10 +115,6 @@ export function openNextEarlierRun(ledger: Ledger, name: JobName, nowNs: WallNs,
 
 export const isOfEarlierBackfill = (ledger: Ledger, { job, group }: LaunchRef): boolean =>
   earlierBackfillOf(ledger, job)?.open.includes(group) === true;
-
-export function deleteEarlierBackfill(ledger: Ledger, job: JobName): void {
-  if (earlierBackfillOf(ledger, job) !== undefined) tableOf(ledger).delete(job);
-}
 
 /** Returns a planned run that is due, as `startRequestedRun` needs it. */
 export const requestOfEarlierPlan = ({ atMs, id, by, job, input }: PlannedRun) => ({

@@ -2,7 +2,7 @@ import { limits } from '../../common/limits.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { awaitsAll, getParentWaitMs, parentsOf } from '../runs/chains/after.ts';
-import type { PlannedStep } from './reruns.ts';
+import type { PlannedStep } from './records.ts';
 
 type FindJob = (name: JobName) => JobRecord | undefined;
 

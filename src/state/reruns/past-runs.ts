@@ -1,12 +1,13 @@
 import { limits } from '../../common/limits.ts';
 import { instantOfMs, type JobName, type WallMs, wallMs, wallMsOf, wallMsOfInstant } from '../../common/units.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
-import type { JobRecord, RunInput } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/reads.ts';
 import type { DueOutcome, OutcomeRange } from '../runs/history/outcome-ranges.ts';
 import { isTrial, StoredOutcomes } from '../runs/history/outcomes.ts';
+import type { RunInput } from '../runs/records.ts';
 import { groupRuns, isRepetition, isTrialRun, type StoredRun } from '../runs/runs.ts';
-import type { RerunCause, RerunRequest } from './reruns.ts';
+import type { RerunCause, RerunRequest } from './records.ts';
 
 export interface PastRunSources {
   readonly state: Pick<StateReads, 'executions' | 'list' | 'get'>;

@@ -6,12 +6,14 @@ import { formatInstant } from '../../encoding/json-time.ts';
 import { byWhom } from '../access/access.ts';
 import { definitionChecksum, readVersion } from '../jobs/job-changes.ts';
 import { everyJob, selectsJob } from '../jobs/job-selector.ts';
-import type { JobRecord, RunInput } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/reads.ts';
+import type { RunInput } from '../runs/records.ts';
 import { findStepObstacle } from './apply-rerun.ts';
 import { findTriggeredJobs, orderSteps } from './order.ts';
 import { findPastRuns, type MissedPeriod, type PastRun, type PastRunSources } from './past-runs.ts';
-import { isRerunActive, type PlannedStep, type RerunRequest, rerunCauses, stepsPrefix } from './reruns.ts';
+import { type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
+import { isRerunActive, stepsPrefix } from './reruns.ts';
 
 export interface PlanSources extends Omit<PastRunSources, 'onUnknownTimes'> {
   readonly state: PastRunSources['state'] & Pick<StateReads, 'job' | 'jobNamesAfter' | 'jobChanges'>;

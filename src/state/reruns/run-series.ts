@@ -1,32 +1,8 @@
-import type { JobName, NodeName, Stamp } from '../../common/units.ts';
-import { listOf, long, record, type Static, text } from '../../encoding/shapes.ts';
-import type { ExecutionRecord, JobRecord } from '../jobs/records.ts';
+import type { JobName, Stamp } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay } from '../machine/overlay.ts';
-
-const seriesFields = {
-  /** ID (`group`) of the run with which the series began. */
-  first: long<Stamp>(),
-  /** The nodes on which the job has succeeded since the series began. */
-  succeeded: listOf(text<NodeName>()),
-};
-
-/** The part of a series that a rerun on failed nodes continues. */
-export const seriesSoFar = record(seriesFields);
-export type SeriesSoFar = Static<typeof seriesSoFar>;
-
-/**
- * A series consists of a run and its reruns on failed nodes, which must not repeat the job where it has succeeded. Each
- * run begins a new series and ends the previous one. There are two exceptions: reruns on failed nodes continue the
- * series, and runs on a node that the user has selected don't affect it.
- *
- * Older servers don't store this table. So for jobs without `rollout`, which these servers support, a series is only
- * stored when its first rerun begins. Until then, its successes are known from the executions.
- */
-export const runSeries = record({
-  ...seriesFields,
-  /** ID (`group`) of the latest run in the series. If the job has run again since, the series has ended. */
-  latest: long<Stamp>(),
-});
+import type { ExecutionRecord } from '../runs/records.ts';
+import type { SeriesSoFar } from './records.ts';
 
 /** Called when a rerun on failed nodes begins. */
 export function continueSeries(overlay: Overlay, job: JobName, latest: Stamp, { first, succeeded }: SeriesSoFar): void {

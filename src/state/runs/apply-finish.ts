@@ -10,24 +10,12 @@ import {
 } from '../../common/units.ts';
 import { applyDeleteJob, stopExecution } from '../jobs/apply-job.ts';
 import { changedJob } from '../jobs/job-fields.ts';
-import {
-  type ExecutionRecord,
-  hasNotificationFor,
-  hasRunAlarm,
-  type JobRecord,
-  type JobStatus,
-  type LaunchNote,
-  type LaunchRef,
-  type OpenLaunch,
-  type ParentEnd,
-  type UnplacedWork,
-  type WaitCause,
-} from '../jobs/records.ts';
+import type { JobRecord, JobStatus } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import type { Finish, FinishItem } from '../machine/command-fields.ts';
 import { release05Level, release06Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
 import { hasStarted, type PauseRule, pauseRuleAfter, skipIfPaused } from '../pauses/pause-rules.ts';
 import { continueEarlierBackfill } from '../reruns/earlier-requested-runs.ts';
 import { addSuccess } from '../reruns/run-series.ts';
@@ -41,6 +29,7 @@ import {
 import { parentsOf } from './chains/after.ts';
 import { takeParentEnds } from './chains/apply-after.ts';
 import { originsOf } from './chains/parent-cycles.ts';
+import type { Finish, FinishItem } from './command-fields.ts';
 import { recordDroppedWork } from './dropped-runs.ts';
 import { detailsOf } from './execution-result.ts';
 import { correctDeletedRun, finishDeleted, forgetExecution } from './history/deleted-runs.ts';
@@ -57,6 +46,15 @@ import {
   replacedReason,
 } from './launch-rules.ts';
 import { disabledDuringRunReason, rolloutStoppedReason } from './note-reasons.ts';
+import type {
+  ExecutionRecord,
+  LaunchNote,
+  LaunchRef,
+  OpenLaunch,
+  ParentEnd,
+  UnplacedWork,
+  WaitCause,
+} from './records.ts';
 import {
   isFailedResult,
   isStoppedResult,

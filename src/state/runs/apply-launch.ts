@@ -11,22 +11,21 @@ import {
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
-import { type Refused, refused } from '../jobs/apply-job.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams } from '../jobs/params.ts';
-import {
-  type ExecutionRecord,
-  hasNotificationFor,
-  type JobRecord,
-  type LaunchNote,
-  type LaunchRef,
-  type OpenLaunch,
-  type RunInput,
-  type Target,
-  type UnplacedWork,
-  type WorkWait,
-} from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
+import { release05Level, release06Level } from '../machine/command-levels.ts';
+import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
+import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
+import { hasNotificationFor } from '../notifications/notify-policy.ts';
+import { skipIfPaused, skipWaitingIfPaused, skipWaitingRuns } from '../pauses/pause-rules.ts';
+import { beginSeries, continueSeries } from '../reruns/run-series.ts';
+import { dropPassedRanges } from '../schedules/apply-rewind.ts';
+import { currentSchedule } from '../schedules/past-schedules.ts';
+import { admitLaunch, dropUnplacedWork, endDisabledRun, settleLaunch } from './apply-finish.ts';
+import { beginLaunch, openUnplacedLaunch, openUnplacedWork, type PlannedLaunch } from './begin-launch.ts';
+import { queueFull, waitOf } from './capacity.ts';
 import type {
   Assign,
   AssignItem,
@@ -37,17 +36,7 @@ import type {
   Reassign,
   ReassignItem,
   Run,
-} from '../machine/command-fields.ts';
-import { release05Level, release06Level } from '../machine/command-levels.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
-import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
-import { skipIfPaused, skipWaitingIfPaused, skipWaitingRuns } from '../pauses/pause-rules.ts';
-import { beginSeries, continueSeries } from '../reruns/run-series.ts';
-import { dropPassedRanges } from '../schedules/apply-rewind.ts';
-import { currentSchedule } from '../schedules/past-schedules.ts';
-import { admitLaunch, dropUnplacedWork, endDisabledRun, settleLaunch } from './apply-finish.ts';
-import { beginLaunch, openUnplacedLaunch, openUnplacedWork, type PlannedLaunch } from './begin-launch.ts';
-import { queueFull, waitOf } from './capacity.ts';
+} from './command-fields.ts';
 import { recordDroppedWork } from './dropped-runs.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
 import type { DueTimes, LateStartCause } from './history/outcome-ranges.ts';
@@ -69,6 +58,16 @@ import {
   tooManyLaunches,
 } from './launch-rules.ts';
 import { cordonedReason, manualRunWords, noTargets } from './note-reasons.ts';
+import type {
+  ExecutionRecord,
+  LaunchNote,
+  LaunchRef,
+  OpenLaunch,
+  RunInput,
+  Target,
+  UnplacedWork,
+  WorkWait,
+} from './records.ts';
 import { findRunOfKey, storeRunKey } from './run-keys.ts';
 import { earlyLaunchMs } from './start-delay.ts';
 

@@ -1,22 +1,20 @@
 import { limits } from '../../common/limits.ts';
 import type { WallNs } from '../../common/units.ts';
-import { refused } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { release06Level } from '../machine/command-levels.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
 import { earlierPlanFailed, requestOfEarlierPlan, withJobId } from '../reruns/earlier-requested-runs.ts';
 import {
   isPlannedFor,
   jobDeletedReason,
-  type PlannedRun,
-  type PlannedRunRef,
   plannedPrefix,
   plannedRunKey,
   rerunOfPlan,
   storeFailedPlan,
 } from './planned-runs.ts';
+import type { PlannedRun, PlannedRunRef } from './records.ts';
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
 
 /** Plans a run for a later time. The job and the parameters are checked now, and again when the run is due. */

@@ -1,14 +1,14 @@
 import { executionId } from '../../common/units.ts';
-import { refused, stopExecution, stopRequester } from '../jobs/apply-job.ts';
-import type { ExecutionRecord, UnplacedWork } from '../jobs/records.ts';
+import { stopExecution, stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import type { Stop, StopRun } from '../machine/command-fields.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting, waitingWorkOf } from '../pauses/pause-rules.ts';
 import { dropUnplacedWork, settleLaunch } from './apply-finish.ts';
+import type { Stop, StopRun } from './command-fields.ts';
 import { recordDroppedWork } from './dropped-runs.ts';
 import { runStoppedReason } from './note-reasons.ts';
+import type { ExecutionRecord, UnplacedWork } from './records.ts';
 
 /**
  * Stops an execution at a client's request. If it has already ended, its pending retry is dropped, which ends the run.

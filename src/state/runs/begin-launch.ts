@@ -1,8 +1,15 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import { changedJob } from '../jobs/job-fields.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Change } from '../machine/changes.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { neededTags } from '../nodes/targets.ts';
+import type { SeriesSoFar } from '../reruns/records.ts';
+import { lateLaunches } from '../schedules/catchup.ts';
+import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
+import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
 import type {
   Cause,
-  JobRecord,
   OpenLaunch,
   ParentEnd,
   RerunRef,
@@ -11,14 +18,7 @@ import type {
   StartedBy,
   UnplacedWork,
   WaitCause,
-} from '../jobs/records.ts';
-import type { Change } from '../machine/changes.ts';
-import type { Ledger } from '../machine/ledger.ts';
-import { neededTags } from '../nodes/targets.ts';
-import type { SeriesSoFar } from '../reruns/run-series.ts';
-import { lateLaunches } from '../schedules/schedule-changes.ts';
-import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
-import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
+} from './records.ts';
 
 /** What has become of a run that should start now. */
 export type Begun =

@@ -1,8 +1,9 @@
 import { limits } from '../../common/limits.ts';
-import type { JobRecord, Target, UnplacedWork } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { getFreeCapacity } from '../pools/pools.ts';
 import { isCapacityWait, isFirstAttempt } from './launch-rules.ts';
+import type { Target, UnplacedWork } from './records.ts';
 
 type Capacity = Pick<Ledger, 'pools' | 'visitWork'>;
 

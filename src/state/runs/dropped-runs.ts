@@ -1,11 +1,11 @@
 import { instantOfMs, type JobName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
-import type { UnplacedWork } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isOfEarlierBackfill, listIfPlanned } from '../reruns/earlier-requested-runs.ts';
 import { recordSkippedLaunch } from './launch-rules.ts';
 import { manualRunWords } from './note-reasons.ts';
+import type { UnplacedWork } from './records.ts';
 
 /**
  * Records why a run was dropped before its first attempt. If the run belongs to a rerun or backfill, its due time

@@ -3,25 +3,15 @@ import { compareInstants, instantOfMs, type JobName, type WallMs, wallMs } from 
 import { goDurationMs } from '../../encoding/go-text.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams, unattendedError } from '../jobs/params.ts';
-import {
-  type Cause,
-  isPausedByFailures,
-  type JobRecord,
-  type LaunchNote,
-  type OpenLaunch,
-  type RetryPolicy,
-  type RunInput,
-  type StartedBy,
-  type UnplacedWork,
-  type WaitCause,
-} from '../jobs/records.ts';
+import { isPausedByFailures, type JobRecord, type RetryPolicy } from '../jobs/records.ts';
 import type { Change, PlacementWish, RetryPauses } from '../machine/changes.ts';
 import { release06Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags, parseTags, UNLIMITED } from '../nodes/targets.ts';
-import type { PoolRecord } from '../pools/pools.ts';
+import type { PoolRecord } from '../pools/records.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
 import { pausedReason } from './note-reasons.ts';
+import type { Cause, LaunchNote, OpenLaunch, RunInput, StartedBy, UnplacedWork, WaitCause } from './records.ts';
 
 export const disabledReason = 'job is disabled';
 export const notStartedReason = 'job is not due to start yet';

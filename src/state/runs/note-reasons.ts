@@ -1,6 +1,6 @@
 import type { JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
-import type { LaunchNote } from '../jobs/records.ts';
-import type { SchedulePause } from '../pauses/schedule-pauses.ts';
+import type { SchedulePause } from '../pauses/records.ts';
+import type { LaunchNote } from './records.ts';
 
 /** Dkron's message if no node matches the job's tags. */
 export const noTargets = (name: JobName): string => `no target nodes found to run job ${name}`;

@@ -1,33 +1,8 @@
-import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
-import { amount, later, nullable, record, type Static, text } from '../../encoding/shapes.ts';
-import { runInput } from '../jobs/records.ts';
+import { type WallNs, wallMsOf } from '../../common/units.ts';
 import type { StateReads } from '../machine/reads.ts';
-import { type PlannedStep, type RerunLedger, stepsPrefix } from '../reruns/reruns.ts';
-
-/** Identifies a planned run. */
-export const plannedRunRef = record({
-  atMs: amount<WallMs>(),
-  job: text<JobName>(),
-  /** Distinguishes runs of a job that are planned for the same time. */
-  id: text(),
-});
-export type PlannedRunRef = Static<typeof plannedRunRef>;
-
-/** A run that a user has requested for a later time. It uses the job's definition at that time. */
-export const plannedRun = record({
-  atMs: amount<WallMs>(),
-  job: text<JobName>(),
-  id: text(),
-  /** Null if the request contains no parameters. */
-  input: nullable(runInput),
-  /** The name of the client's token. */
-  by: text(),
-  /** Why the run didn't start at its time. Empty if it is still planned. */
-  failure: text(),
-  /** The permanent ID of the job. Undefined if it wasn't known when the run was planned. */
-  jobId: later(text()),
-});
-export type PlannedRun = Static<typeof plannedRun>;
+import type { PlannedStep } from '../reruns/records.ts';
+import { type RerunLedger, stepsPrefix } from '../reruns/reruns.ts';
+import type { PlannedRun, PlannedRunRef } from './records.ts';
 
 /**
  * Whether a run is planned for the job that has this permanent ID now. If the job is deleted, its planned runs remain

@@ -1,14 +1,15 @@
 import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
-import { refused } from '../jobs/apply-job.ts';
-import type { JobRecord, RerunRef, RunInput } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release06Level } from '../machine/command-levels.ts';
+import { refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import type { PlannedStep } from '../reruns/reruns.ts';
+import type { PlannedStep } from '../reruns/records.ts';
 import { startByRules } from './apply-finish.ts';
 import { type CheckedRun, checkRun, earlyLaunchDueMs, type RunReads } from './apply-launch.ts';
 import { type Begun, openUnplacedLaunch, type PlannedLaunch, startedByParents } from './begin-launch.ts';
 import { hasTooManyLaunches, isExclusive, rolledBackReason, tooManyLaunches } from './launch-rules.ts';
+import type { RerunRef, RunInput } from './records.ts';
 
 /** A run that a user has requested in advance or together with others. `rerun` and `plan`: the request. */
 interface RequestedRun extends Pick<PlannedLaunch, 'rerun' | 'plan' | 'startedBy'> {

@@ -1,9 +1,5 @@
-import { type WallMs, wallMs } from '../../common/units.ts';
-import { type CivilDay, civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY, weekday } from '../../encoding/calendar.ts';
-import type { JobRules } from '../jobs/definition/job-rules.ts';
-import type { TimedDefinition } from '../jobs/job-changes.ts';
-import type { StringMap } from '../jobs/records.ts';
-import { type Zone, zoneOfJob } from '../schedules/local-time.ts';
+import type { StringMap } from '../../common/string-map.ts';
+import { type CivilDay, civilDay, dayNumber, weekday } from '../../encoding/calendar.ts';
 
 /*
  * Dates in the default values of parameters, such as `${run.date-1d:%Y%m%d}`. They are computed when the run starts, for
@@ -11,20 +7,18 @@ import { type Zone, zoneOfJob } from '../schedules/local-time.ts';
  */
 
 /** The days from which a date can be counted. */
-const bases = ['date', 'previous', 'month'] as const;
-type Base = (typeof bases)[number];
+export const bases = ['date', 'previous', 'month'] as const;
 
-const found = /\$\{run\.([^}]*)\}/g;
-const valid = /^([a-z]+)((?:[+-]\d{1,4}(?:h|d|w|mo|y))*)(?::(.+))?$/;
-const step = /([+-]\d+)(h|d|w|mo|y)/g;
+export const found = /\$\{run\.([^}]*)\}/g;
+export const valid = /^([a-z]+)((?:[+-]\d{1,4}(?:h|d|w|mo|y))*)(?::(.+))?$/;
 
 /** A local date and time. */
-interface LocalTime extends CivilDay {
+export interface LocalTime extends CivilDay {
   readonly secondOfDay: number;
 }
 
 const padded = (value: number, length = 2): string => String(value).padStart(length, '0');
-const numberOf = ({ year, month, day }: CivilDay): number => dayNumber(year, month, day);
+export const numberOf = ({ year, month, day }: CivilDay): number => dayNumber(year, month, day);
 
 /** The year and number of the ISO week, which begins on Monday and belongs to the year of its Thursday. */
 function weekOf(time: CivilDay): { readonly year: number; readonly week: number } {
@@ -34,7 +28,7 @@ function weekOf(time: CivilDay): { readonly year: number; readonly week: number 
 }
 
 /** The conversions of `strftime` that are supported. */
-const conversions: Readonly<Record<string, (time: LocalTime) => string>> = {
+export const conversions: Readonly<Record<string, (time: LocalTime) => string>> = {
   Y: ({ year }) => padded(year, 4),
   y: ({ year }) => padded(year % 100),
   m: ({ month }) => padded(month),
@@ -48,9 +42,6 @@ const conversions: Readonly<Record<string, (time: LocalTime) => string>> = {
   u: (time) => String(((weekday(numberOf(time)) + 6) % 7) + 1),
   '%': () => '%',
 };
-
-const format = (time: LocalTime, layout: string): string =>
-  layout.replace(/%(.)/gs, (all, name: string) => conversions[name]?.(time) ?? all);
 
 /** Returns why a date in this text is invalid. Null if all are valid, or if there are none. */
 export function runDateError(text: string): string | null {
@@ -90,71 +81,5 @@ export function findDateMacro(text: string): { readonly macro: string; readonly 
   return null;
 }
 
-/** Moves the time by the offsets of a placeholder. Hours are absolute. All other offsets keep the time of day. */
-function shifted(atMs: WallMs, offsets: string, { offsetMs }: Zone): LocalTime {
-  const steps = [...offsets.matchAll(step)].map(([, count, unit = '']) => ({ count: Number(count), unit }));
-  const hours = steps.reduce((sum, { count, unit }) => (unit === 'h' ? sum + count : sum), 0);
-  const movedMs = atMs + hours * 3_600_000;
-  const localSeconds = Math.floor((movedMs + offsetMs(movedMs)) / 1_000);
-  const date = civilDay(Math.floor(localSeconds / SECONDS_PER_DAY), { year: 0, month: 0, day: 0 });
-  for (const { count, unit } of steps) {
-    if (unit === 'd' || unit === 'w') civilDay(numberOf(date) + count * (unit === 'w' ? 7 : 1), date);
-    else if (unit !== 'h') {
-      const months = date.year * 12 + date.month - 1 + count * (unit === 'y' ? 12 : 1);
-      [date.year, date.month] = [Math.floor(months / 12), (((months % 12) + 12) % 12) + 1];
-      // One month before 31 March is the last day of February.
-      date.day = Math.min(date.day, daysInMonth(date.year, date.month));
-    }
-  }
-  return { ...date, secondOfDay: ((localSeconds % SECONDS_PER_DAY) + SECONDS_PER_DAY) % SECONDS_PER_DAY };
-}
-
 export const hasRunDates = (values: StringMap): boolean =>
   Object.values(values).some((value) => value.includes('${run.'));
-
-type Rules = Pick<JobRules, 'defaultTimezone' | 'offsetSeconds' | 'dueTimes'>;
-
-const MINUTE_MS = 60_000;
-/** The previous due time is searched in these periods, so that few due times are computed, however often a job runs. */
-const searchedMs = [MINUTE_MS, 60 * MINUTE_MS, 1_440 * MINUTE_MS, 32 * 1_440 * MINUTE_MS, 3_000 * 1_440 * MINUTE_MS];
-
-/** Returns the last time before `dueMs` at which the job was due by this schedule. Null if there is none. */
-function previousDueMs(rules: Rules, job: TimedDefinition, dueMs: WallMs): WallMs | null {
-  for (const periodMs of searchedMs) {
-    let latest: WallMs | null = null;
-    for (const atMs of rules.dueTimes(job, job.anchorMs, wallMs(dueMs - periodMs))) {
-      if (atMs >= dueMs) break;
-      latest = atMs;
-    }
-    if (latest !== null) return latest;
-  }
-  return null;
-}
-
-/**
- * Replaces the dates in the values of a run's parameters. Without an earlier due time, `${run.previous}` is empty.
- * `job`: the definition with which the run has started. `dueMs`: when the run was due, or when it was requested.
- */
-export function fillRunDates(
-  values: StringMap,
-  rules: Rules,
-  job: TimedDefinition | undefined,
-  dueMs: WallMs,
-): StringMap {
-  if (!hasRunDates(values)) return values;
-  const zone = zoneOfJob(rules, job);
-  const fill = (all: string, inner: string): string => {
-    const [, base, offsets = '', layout = '%Y-%m-%d'] = valid.exec(inner) ?? [];
-    if (runDateError(all) !== null) return all;
-    const isPrevious = (base as Base) === 'previous';
-    const fromMs = isPrevious ? (job === undefined ? null : previousDueMs(rules, job, dueMs)) : dueMs;
-    if (fromMs === null) return '';
-    if (base !== 'month') return format(shifted(fromMs, offsets, zone), layout);
-    // The offset is counted from the first day of the month.
-    const first = shifted(fromMs, '', zone);
-    const [year, month] = [first.year, first.month];
-    const startMs = dayNumber(year, month, 1) * SECONDS_PER_DAY * 1_000;
-    return format(shifted(wallMs(startMs), offsets, { name: '', offsetMs: () => 0 }), layout);
-  };
-  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.replace(found, fill)]));
-}

@@ -1,31 +1,8 @@
 import { limits } from '../../common/limits.ts';
 import { type JobName, type Stamp, type WallMs, wallMs } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
-import { amount, count, long, record, text } from '../../encoding/shapes.ts';
-import type { RunInput } from '../jobs/records.ts';
 import type { Overlay } from '../machine/overlay.ts';
-
-/**
- * The run that a client has requested with an `Idempotency-Key`. If the client didn't get the response, it repeats the
- * request with the same key, and gets this run instead of starting another one.
- */
-export const runKeyRecord = record({
-  group: long<Stamp>(),
-  atMs: amount<WallMs>(),
-  /** Position in `runKeyOrder`. */
-  ordinal: count(),
-  /** Checksum of the run's input, to reject a key that is used again for something else. */
-  input: count(),
-});
-
-/**
- * An entry of the table `runKeyOrder`, which lists the keys in the order in which they were stored. The oldest ones
- * expire first.
- */
-export const runKeyEntry = record({ key: text(), atMs: amount<WallMs>() });
-
-/** The ordinal of the oldest entry in `runKeyOrder`, and the ordinal that the next new entry will get. */
-export const runKeyRange = record({ first: count(), next: count() });
+import type { RunInput } from './records.ts';
 
 /**
  * Number of expired keys that are removed when a new one is stored. It is more than one, so that expired keys can't

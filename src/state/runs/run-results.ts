@@ -1,6 +1,6 @@
-import type { ExecutionRecord, endedStatuses, LaunchNote, NodeCounts } from '../jobs/records.ts';
 import type { DueOutcome } from './history/outcome-ranges.ts';
 import { isObstacle } from './note-reasons.ts';
+import type { ExecutionRecord, endedStatuses, LaunchNote, NodeCounts } from './records.ts';
 
 /** How a run ended. */
 export type RunResult = Exclude<DueOutcome, 'skipped' | 'missed'>;

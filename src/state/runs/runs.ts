@@ -9,8 +9,8 @@ import {
   wallMsOf,
   wallNs,
 } from '../../common/units.ts';
-import type { Cause, ExecutionRecord, RunInput, StartedBy } from '../jobs/records.ts';
 import type { StateReads } from '../machine/reads.ts';
+import type { Cause, ExecutionRecord, RunInput, StartedBy } from './records.ts';
 import { hasSucceeded, type RunResult, resultOf } from './run-results.ts';
 
 /** A run whose executions are stored. */

@@ -1,11 +1,13 @@
 import { limits } from '../../common/limits.ts';
 import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
-import type { JobRecord, LaunchNote, OpenLaunch, TimeRange } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import type { RewindClock } from '../machine/command-fields.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import type { LaunchNote, OpenLaunch } from '../runs/records.ts';
+import type { RewindClock } from './command-fields.ts';
+import type { TimeRange } from './time-range.ts';
 
 /**
  * Corrects a job after the clock was ahead and was set back to `nowMs`. Due times in the future that were recorded as

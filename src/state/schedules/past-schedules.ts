@@ -1,6 +1,7 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
-import type { DefaultTimezone, JobRecord } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { DefaultTimezone } from '../settings/records.ts';
 
 /** Everything that determined when a job was due at some time in the past. */
 export const pastSchedule = record({

@@ -1,10 +1,10 @@
 import { assertNever } from '../../common/assert.ts';
-import { limits } from '../../common/limits.ts';
+import type { StringMap } from '../../common/string-map.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
-import { goDurationMs } from '../../encoding/go-text.ts';
-import type { CatchupPolicy, PlacementRule, Priority, StringMap, TimeRange } from '../jobs/records.ts';
+import type { PlacementRule, Priority } from '../jobs/records.ts';
 import type { Change, JobSchedule } from '../machine/changes.ts';
-import type { LaunchItem, MissedItem } from '../machine/command-results.ts';
+import type { LaunchItem, MissedItem } from '../runs/command-fields.ts';
+import type { TimeRange } from './time-range.ts';
 
 export type PlannerInput =
   /**
@@ -106,18 +106,4 @@ export function isScheduleChange(change: Change): boolean {
     change.type === 'bulkChangeBegan' ||
     plannerInput(change) !== null
   );
-}
-
-/** Which missed due times of a job may still be launched: the latest `cap` of those in the last `windowMs`. */
-export interface LateLaunches {
-  readonly windowMs: number;
-  readonly cap: number;
-}
-
-export function lateLaunches(catchup: CatchupPolicy | null): LateLaunches {
-  if (catchup === null) return { windowMs: limits.catchupWindowMs, cap: limits.catchupCap };
-  const cap = Math.min(Math.max(1, catchup.cap), limits.maxCatchupCap);
-  if (catchup.policy === 'skip') return { windowMs: limits.punctualMs, cap };
-  const windowMs = Math.max(goDurationMs(catchup.window) ?? limits.catchupWindowMs, limits.punctualMs);
-  return catchup.policy === 'once' ? { windowMs, cap: 1 } : { windowMs, cap };
 }

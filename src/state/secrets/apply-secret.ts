@@ -1,8 +1,20 @@
 import { sameBytes } from '../../encoding/bytes.ts';
-import { refusedInUse } from '../jobs/apply-job.ts';
-import type { SetSecret } from '../machine/command-fields.ts';
-import { type CommandResult, DONE } from '../machine/command-results.ts';
+import { bytes, nullable, record, type Static, text } from '../../encoding/shapes.ts';
+import { wallMs } from '../machine/command-fields.ts';
+import { type CommandResult, DONE, refusedInUse } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+
+export const setSecretFields = record({
+  name: text(),
+  sealed: bytes,
+  changedAtMs: wallMs,
+  /**
+   * The encrypted value that is replaced. The command is refused if the secret has changed since. This prevents
+   * re-encryption with a new key from overwriting a newer value. Null if any value may be replaced.
+   */
+  replaces: nullable(bytes),
+});
+export type SetSecret = Static<typeof setSecretFields>;
 
 export function applySetSecret(ledger: Ledger, command: SetSecret): CommandResult {
   const { replaces } = command;

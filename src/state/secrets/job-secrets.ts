@@ -1,4 +1,4 @@
-import type { StringMap } from '../jobs/records.ts';
+import type { StringMap } from '../../common/string-map.ts';
 
 interface HasRecipients {
   readonly to: readonly string[];

@@ -1,25 +1,11 @@
-import type { JobName, WallMs } from '../../common/units.ts';
-import { amount, bytes, record, type Static, text } from '../../encoding/shapes.ts';
+import type { StringMap } from '../../common/string-map.ts';
+import type { JobName } from '../../common/units.ts';
 import { findPlaceholderNames } from '../jobs/params.ts';
-import type { JobRecord, StringMap } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import { JobReferenceIndex, type Overlay, type OverlayTable } from '../machine/overlay.ts';
+import { secretKeysTag } from '../nodes/targets.ts';
 import { findVariables, variableKey } from '../variables/variables.ts';
-
-/**
- * A secret that jobs can use. The state only contains the encrypted value. The servers store the key separately
- * (docs/guide/secrets.md).
- */
-export const secretRecord = record({
-  name: text(),
-  /** The encrypted value, created by `SecretKeys`. */
-  sealed: bytes,
-  /** When the value was last set. */
-  changedAtMs: amount<WallMs>(),
-});
-export type SecretRecord = Static<typeof secretRecord>;
-
-/** The node tag in which servers announce the ids of the secret keys that they have. */
-export const secretKeysTag = 'secrets_keys';
+import type { SecretRecord } from './records.ts';
 
 export const hasSecretKey = (tags: StringMap, id: string): boolean =>
   (tags[secretKeysTag] ?? '').split(',').includes(id);

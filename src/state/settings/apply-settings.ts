@@ -1,10 +1,10 @@
 import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
-import type { UntaggedRule } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import type { CorrectNextRuns } from '../machine/command-fields.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import type { CorrectNextRuns } from '../schedules/command-fields.ts';
+import type { UntaggedRule } from './records.ts';
 
 export function setUntagged(ledger: Ledger, untagged: UntaggedRule, out: Change[]): void {
   ledger.untagged = untagged;

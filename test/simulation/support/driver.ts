@@ -3,7 +3,7 @@ import type { LogRefusal } from '../../../actors/log/protocol.ts';
 import type { ProposalApplied } from '../../../actors/state/protocol.ts';
 import type { NodeName } from '../../../src/common/units.ts';
 import type { ActorDefinition } from '../../../src/runtime/types.ts';
-import type { Command } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 
 /** Messages for `driver`, an actor in simulated nodes that proposes the commands of the test. */
 export type DriverCommand =

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import { Prng } from '../../../bench/support/prng.ts';
-import type { Command } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { submitted } from '../../support/state/state-harness.ts';
 import { ourFault } from './disk-faults.ts';

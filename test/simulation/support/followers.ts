@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { ExecutionRecord, JobRecord, LaunchNote, OpenLaunch } from '../../../src/state/jobs/records.ts';
-import { launchKey } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
+import { type ExecutionRecord, type LaunchNote, launchKey, type OpenLaunch } from '../../../src/state/runs/records.ts';
 import type { JobHistory } from './mirror.ts';
 import type { Tally } from './tally.ts';
 

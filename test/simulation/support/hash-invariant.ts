@@ -1,7 +1,6 @@
 import { expect } from 'vitest';
 import { isHashedKey, singleKey } from '../../../src/state/machine/keys.ts';
-import { RecordSum } from '../../../src/state/machine/state-hash.ts';
-import { decodeStateCheck } from '../../../src/state/machine/state-records.ts';
+import { decodeStateCheck, RecordSum } from '../../../src/state/machine/state-hash.ts';
 import type { Store } from '../../../src/store/port.ts';
 import type { Tally } from './tally.ts';
 

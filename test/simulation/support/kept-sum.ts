@@ -1,7 +1,6 @@
 import { assert } from '../../../src/common/assert.ts';
 import { isHashedKey, singleKey } from '../../../src/state/machine/keys.ts';
-import { hashText, RecordSum, sameHash } from '../../../src/state/machine/state-hash.ts';
-import { decodeStateCheck } from '../../../src/state/machine/state-records.ts';
+import { decodeStateCheck, hashText, RecordSum, sameHash } from '../../../src/state/machine/state-hash.ts';
 import type { StoreWrite } from '../../../src/store/port.ts';
 import type { Tally } from './tally.ts';
 

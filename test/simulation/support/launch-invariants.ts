@@ -1,13 +1,8 @@
 import { expect } from 'vitest';
 import type { JobName, Stamp } from '../../../src/common/units.ts';
-import type {
-  ExecutionRecord,
-  JobRecord,
-  LaunchNote,
-  UnplacedWork,
-  WaitCause,
-} from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { ExecutionRecord, LaunchNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import type { DueTimes } from './due-times.ts';
 import { forgetful, lasting, windowMsOfHurried } from './jobs.ts';
 import type { JobHistory } from './mirror.ts';

@@ -1,7 +1,8 @@
 import { type Stamp, stamp } from '../../../src/common/units.ts';
-import type { ExecutionRecord, JobRecord, LaunchNote, UnplacedWork } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { keyText } from '../../../src/state/machine/keys.ts';
 import { type Table, tables } from '../../../src/state/machine/tables.ts';
+import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { StoreWrite } from '../../../src/store/port.ts';
 import type { SimulatedDisk } from '../host/store.ts';
 import { KeptSum } from './kept-sum.ts';

@@ -11,7 +11,7 @@ import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
-import type { Command } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import type { Store } from '../../../src/store/port.ts';

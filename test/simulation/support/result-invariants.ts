@@ -1,8 +1,9 @@
 import { expect } from 'vitest';
 import type { WallMs } from '../../../src/common/units.ts';
-import type { ExecutionRecord, JobRecord } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { findRange, isDueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Tally } from './tally.ts';
 
 /**

@@ -1,7 +1,8 @@
 import { expect } from 'vitest';
 import { jobName } from '../../../src/common/units.ts';
-import type { ExecutionRecord, JobRecord } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { forgetful } from './jobs.ts';
 import { promised } from './promised.ts';
 import type { Begun, SimulatedMachine } from './simulated-executor.ts';

@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
-import type { ExecutionRecord, JobRecord } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { lasting, patientPausesMs } from './jobs.ts';
 import type { SimulatedMachine } from './simulated-executor.ts';
 import type { Tally } from './tally.ts';

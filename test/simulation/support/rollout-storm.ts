@@ -1,7 +1,7 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { Fleet } from './fleet.ts';
 import type { OneNode } from './one-node.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import { jobName, type WallMs } from '../../../src/common/units.ts';
-import type { UnplacedWork } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
+import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import { lasting } from './jobs.ts';
 import { workOf } from './launch-invariants.ts';
 import { promised } from './promised.ts';

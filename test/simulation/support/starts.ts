@@ -1,8 +1,9 @@
 import { limits } from '../../../src/common/limits.ts';
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
-import type { Cause, JobRecord } from '../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { Cause } from '../../../src/state/runs/records.ts';
 import { lasting } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
 import type { Tally } from './tally.ts';

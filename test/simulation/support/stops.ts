@@ -1,8 +1,8 @@
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { executionId } from '../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { ourFault } from './disk-faults.ts';
 import { lasting, slowRunMs } from './jobs.ts';

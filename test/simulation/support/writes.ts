@@ -4,7 +4,7 @@ import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { jobName, type WallMs } from '../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
-import type { Command } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import { bodyOf, plannedOf } from './jobs.ts';
 import type { HttpEnd } from './simulated-http.ts';
 

@@ -1,7 +1,7 @@
 import type { LoginProvider, ProviderLogin } from '../../../actors/api/access/sso/provider.ts';
 import { Sessions } from '../../../actors/api/access/sso/sessions.ts';
 import type { RequestHeaders } from '../../../actors/api/server/http.ts';
-import type { Role } from '../../../src/state/access/access.ts';
+import type { Role } from '../../../src/state/access/records.ts';
 import type { ApiHarness } from './api-harness.ts';
 
 /** A promise that calls its listeners immediately, so that a request gets its response in the same turn. */

@@ -1,8 +1,10 @@
 import type { ClusterMember } from '../../../actors/api/nodes/cluster-view.ts';
 import type { MemberStatus } from '../../../actors/membership/protocol.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import { epoch, type JobName, jobName, nodeName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
-import type { ExecutionRecord, StringMap, Target } from '../../../src/state/jobs/records.ts';
-import type { Command, FinishItem } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
+import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
+import type { ExecutionRecord, Target } from '../../../src/state/runs/records.ts';
 import { ApiHarness, textOf } from './api-harness.ts';
 
 /** The response to `GET /v1/jobs/:job/why`. */

@@ -4,6 +4,7 @@ import type { ExecutorCommand } from '../../../actors/executor/protocol.ts';
 import type { LogCommand, RefusalReason } from '../../../actors/log/protocol.ts';
 import type { ProcessorCommand } from '../../../actors/processor/protocol.ts';
 import type { SchedulerCommand } from '../../../actors/scheduler/protocol.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   type ExecutionId,
   type JobName,
@@ -19,13 +20,14 @@ import {
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import { nextInstant } from '../../../src/schedule/schedule.ts';
 import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
-import type { StringMap, UnplacedWork, UntaggedRule } from '../../../src/state/jobs/records.ts';
 import { type Change, isWorkChange } from '../../../src/state/machine/changes.ts';
 import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { missingRecordHashes } from '../../../src/state/machine/record-hashes.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
+import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
+import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import { ActorHarness } from '../fakes/fake-context.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 import { compiled } from '../state/schedules.ts';

@@ -15,21 +15,16 @@ import {
   wallNsOf,
 } from '../../../src/common/units.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
-import type {
-  AfterRule,
-  ExecutionRecord,
-  PlacementRule,
-  Priority,
-  SubmittedJob,
-  Target,
-  UnplacedWork,
-} from '../../../src/state/jobs/records.ts';
+import type { AfterRule, PlacementRule, Priority, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import type { Command as JobCommand, LaunchItem } from '../../../src/state/machine/command-results.ts';
+import type { Command as JobCommand } from '../../../src/state/machine/commands.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
-import { type RerunStep, stepsPrefix } from '../../../src/state/reruns/reruns.ts';
+import type { RerunStep } from '../../../src/state/reruns/records.ts';
+import { stepsPrefix } from '../../../src/state/reruns/reruns.ts';
 import { awaitedParents } from '../../../src/state/runs/chains/after.ts';
+import type { LaunchItem } from '../../../src/state/runs/command-fields.ts';
 import { noRetry, retryPauses } from '../../../src/state/runs/launch-rules.ts';
+import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from '../state/backups.ts';
 import { readRunIndex } from '../state/run-index.ts';
 import { StateHarness, T0 } from '../state/state-harness.ts';

@@ -8,7 +8,7 @@ import { getNextRun, ScheduleInterner } from '../../../src/schedule/schedule.ts'
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
-import type { Command as JobCommand } from '../../../src/state/machine/command-results.ts';
+import type { Command as JobCommand } from '../../../src/state/machine/commands.ts';
 import { ActorHarness } from '../fakes/fake-context.ts';
 import { testZones } from '../state/schedules.ts';
 import { type StateHarness, submitted } from '../state/state-harness.ts';

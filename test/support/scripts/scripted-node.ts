@@ -2,6 +2,7 @@ import type { JournalContents, JournalEntry, WorkerEffect, WorkerInput } from '.
 import { Worker } from '../../../actors/executor/core/worker.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../../actors/executor/protocol.ts';
 import type { Member } from '../../../actors/membership/protocol.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   type ExecutionId,
   epoch,
@@ -11,7 +12,6 @@ import {
   type Term,
   term,
 } from '../../../src/common/units.ts';
-import type { StringMap } from '../../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { memberOf } from '../cluster/members.ts';
 

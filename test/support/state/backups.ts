@@ -2,7 +2,7 @@ import { BackupRestore } from '../../../actors/api/backups/backup.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
-import type { Command } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import { NODE, type StateHarness } from './state-harness.ts';
 
 /** Creates a backup of the current state. */

@@ -3,7 +3,7 @@ import { jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import type { JobSchedule } from '../../../src/state/machine/changes.ts';
-import type { MissedItem } from '../../../src/state/machine/command-results.ts';
+import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import { testZones } from './schedules.ts';
 

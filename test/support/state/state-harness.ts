@@ -1,3 +1,4 @@
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   EPOCH_INSTANT,
   epoch,
@@ -10,19 +11,22 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import { emptyDraft, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
-import type { ExecutionRecord, JobRecord, RunInput, StringMap, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { applyCommand } from '../../../src/state/machine/apply.ts';
 import { encodeChanges } from '../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import { commandLevel } from '../../../src/state/machine/command-levels.ts';
-import type { Command, CommandResult, FinishItem, Origin } from '../../../src/state/machine/command-results.ts';
+import type { CommandResult, Origin } from '../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
 import { Ledger } from '../../../src/state/machine/ledger.ts';
 import { decodeEntry, encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
-import type { SeriesSoFar } from '../../../src/state/reruns/run-series.ts';
+import type { SeriesSoFar } from '../../../src/state/reruns/records.ts';
+import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
 import { missingEntries } from '../../../src/state/runs/history/runs-by-time.ts';
+import type { ExecutionRecord, RunInput } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 
 export const NODE = nodeName('n0');

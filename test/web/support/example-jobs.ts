@@ -1,5 +1,6 @@
+import type { StringMap } from '../../../src/common/string-map.ts';
 import { epoch, instantOfMs, jobName, wallMs, wallNs } from '../../../src/common/units.ts';
-import type { ExecutionRecord, StringMap } from '../../../src/state/jobs/records.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { backupBytes } from '../../support/state/backups.ts';
 import { NODE, StateHarness } from '../../support/state/state-harness.ts';
 

@@ -1,6 +1,7 @@
 import { limits } from '../../../../src/common/limits.ts';
 import { type WallMs, wallMs } from '../../../../src/common/units.ts';
-import { grantsOf, type LoginSession, type SessionChange } from '../../../../src/state/access/sessions.ts';
+import type { LoginSession } from '../../../../src/state/access/records.ts';
+import { grantsOf, type SessionChange } from '../../../../src/state/access/sessions.ts';
 import type { StateReads } from '../../../../src/state/machine/reads.ts';
 import type { ClusterView } from '../../nodes/cluster-view.ts';
 import { hashOf, isConfirmed, isSessionSecret, sessionSecretOf, withoutRole } from '../../server/authentication.ts';

@@ -1,6 +1,6 @@
 import { assert } from '../../../../src/common/assert.ts';
 import type { Instant } from '../../../../src/common/units.ts';
-import type { ListedJob } from '../../../../src/state/machine/reads.ts';
+import type { ListedJob } from '../../../../src/state/jobs/listed-job.ts';
 
 /**
  * Stores a text for each slot, which stands for a job. Each different text is stored and searched only once, because

@@ -10,13 +10,8 @@ import {
 } from '../../../../src/common/units.ts';
 import { crontabKey, lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
 import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.ts';
-import {
-  type JobQuery,
-  type JobSortField,
-  type ListedJob,
-  metadataPair,
-  readTimingText,
-} from '../../../../src/state/machine/reads.ts';
+import { type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
+import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
 import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';

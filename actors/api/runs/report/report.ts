@@ -4,7 +4,8 @@ import { type JobName, jobName, type WallMs, wallMs } from '../../../../src/comm
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../../../src/state/machine/reads.ts';
 import { includesTime, type OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
-import { isTrial, type OutcomeRecord } from '../../../../src/state/runs/history/outcomes.ts';
+import type { OutcomeRecord } from '../../../../src/state/runs/history/outcome-records.ts';
+import { isTrial } from '../../../../src/state/runs/history/outcomes.ts';
 import { exactRanges } from '../../../../src/state/schedules/exact-ranges.ts';
 import type { IndexedJob, JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { runStatuses } from '../../server/query.ts';

@@ -1,9 +1,9 @@
 import { limits } from '../../../../src/common/limits.ts';
 import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
-import type { ExecutionRecord } from '../../../../src/state/jobs/records.ts';
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { isPausedReason } from '../../../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { resultOfAttempt } from '../../../../src/state/runs/run-results.ts';
 import { describeStart, describeTrigger } from '../../../../src/state/runs/runs.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';

@@ -8,14 +8,9 @@ import {
   wallMsOfInstant,
 } from '../../../../src/common/units.ts';
 import { dateOfDay } from '../../../../src/schedule/calendars.ts';
-import type { Requester } from '../../../../src/state/access/access.ts';
+import type { Requester } from '../../../../src/state/access/records.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
-import {
-  type ExecutionRecord,
-  isPausedByFailures,
-  type JobDefinition,
-  type LaunchNote,
-} from '../../../../src/state/jobs/records.ts';
+import { isPausedByFailures, type JobDefinition } from '../../../../src/state/jobs/records.ts';
 import {
   describeCaseMismatch,
   isReservedTag,
@@ -30,6 +25,7 @@ import { findRepetition } from '../../../../src/state/runs/explanations/repetiti
 import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { StoredOutcomes } from '../../../../src/state/runs/history/outcomes.ts';
 import { describeLeftOutNodes } from '../../../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord, LaunchNote } from '../../../../src/state/runs/records.ts';
 import { groupRuns } from '../../../../src/state/runs/runs.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';

@@ -13,7 +13,7 @@ import {
 } from '../../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import type { ExecutionRecord } from '../../../../src/state/jobs/records.ts';
+import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { readLocalTime } from '../../../../src/state/schedules/local-time.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
 import { localTime } from '../../server/query.ts';

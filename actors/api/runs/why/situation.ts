@@ -1,9 +1,10 @@
 import type { NodeName, WallMs } from '../../../../src/common/units.ts';
-import type { Requester } from '../../../../src/state/access/access.ts';
-import type { ExecutionRecord, JobDefinition, UnplacedWork } from '../../../../src/state/jobs/records.ts';
-import type { SchedulePause } from '../../../../src/state/pauses/schedule-pauses.ts';
+import type { Requester } from '../../../../src/state/access/records.ts';
+import type { JobDefinition } from '../../../../src/state/jobs/records.ts';
+import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import type { LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { runStates } from '../../server/query.ts';

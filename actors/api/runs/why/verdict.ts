@@ -2,13 +2,13 @@ import { limits } from '../../../../src/common/limits.ts';
 import { wallMsOf } from '../../../../src/common/units.ts';
 import { capital } from '../../../../src/notifications/problem-causes.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
-import type { ExecutionRecord } from '../../../../src/state/jobs/records.ts';
 import { latenessNs, startNs } from '../../../../src/state/machine/reads.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
 import { describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { describeSkip } from '../../../../src/state/runs/explanations/skip-reasons.ts';
 import { isDueOutcome, type OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import {
   hasSucceeded,
   type RunResult,

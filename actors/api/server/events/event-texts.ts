@@ -11,9 +11,9 @@ import {
 } from '../../../../src/common/units.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { jsonBytes, jsonString } from '../../../../src/encoding/json-writer.ts';
-import { type AuditRecord, isJobAction } from '../../../../src/state/access/access.ts';
+import { isJobAction } from '../../../../src/state/access/access.ts';
+import type { AuditRecord } from '../../../../src/state/access/records.ts';
 import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import type { Cause, LaunchNote } from '../../../../src/state/jobs/records.ts';
 import {
   type Digits,
   type EncodedChange,
@@ -22,6 +22,7 @@ import {
   parseId,
 } from '../../../../src/state/machine/change-messages.ts';
 import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
+import type { Cause, LaunchNote } from '../../../../src/state/runs/records.ts';
 import { resultOfNote } from '../../../../src/state/runs/run-results.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { pauseJson } from '../../pauses/pause-json.ts';

@@ -1,4 +1,6 @@
 import type { Command } from 'commander';
+import { textOf } from '../../../encoding/json-object.ts';
+import { visible } from '../../../encoding/visible-text.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
@@ -11,18 +13,17 @@ import {
   parentsIn,
   refusalOf,
   sentenceOf,
-  textOf,
   withApi,
 } from '../../client/api-client.ts';
 import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
 import { type ApiOptions, addApiOptions, addSelector, answersYes } from '../../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
-import { Progress, painter, visible } from '../../show/table.ts';
+import { Progress, painter } from '../../show/table.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { refuseFormerNames } from '../rename.ts';
 import { type JobFiles, readJobs, standardInput } from './job-files.ts';
-import { countsOf, makePlan, type Plan, type PlannedWrite, planJson, planText } from './plan.ts';
-import { type Rehearsals, rehearsePlan } from './rehearsals.ts';
+import { countsOf, makePlan, type Plan, type PlannedWrite, planJson, planText, type Rehearsals } from './plan.ts';
+import { rehearsePlan } from './rehearsals.ts';
 
 interface DiffOptions extends ApiOptions {
   readonly file?: string;

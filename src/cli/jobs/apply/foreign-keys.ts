@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
+import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { findNearest } from '../../../state/jobs/definition/job-warnings.ts';
 import { namedFields } from '../../../state/jobs/job-fields.ts';
-import { isJsonObject, type JsonObject } from '../../client/api-client.ts';
 
 /** Names that keys of Carillon have in other tools. They are compared in lower case, without `-` and `_`. */
 const renames: Readonly<Record<string, string>> = {

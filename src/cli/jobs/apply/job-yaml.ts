@@ -1,5 +1,5 @@
 import { stringify } from 'yaml';
-import { isJsonObject, type JsonObject } from '../../client/api-client.ts';
+import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { isComputedKey } from './plan.ts';
 
 /** Formats the settings of a job as YAML. The result only changes if the job is changed. */

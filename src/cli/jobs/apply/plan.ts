@@ -1,4 +1,6 @@
+import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { formatInstant } from '../../../encoding/json-time.ts';
+import { visible } from '../../../encoding/visible-text.ts';
 import { unusedName } from '../../../importers/crontab/crontab-jobs.ts';
 import { decodeJob, explain, type JobDraft, submittedJob } from '../../../state/jobs/definition/job-json.ts';
 import { type JobRules, validateJob } from '../../../state/jobs/definition/job-rules.ts';
@@ -6,12 +8,11 @@ import { findAwsSchedule } from '../../../state/jobs/definition/schedule-warning
 import { definitionFields, keyOf, namedFields } from '../../../state/jobs/job-fields.ts';
 import { findParentCycle } from '../../../state/runs/chains/after.ts';
 import { describeLostSecret, JobSecrets, type SecretRestoreResult } from '../../../state/secrets/job-secrets.ts';
-import { isJsonObject, type JsonObject, parentsIn, textOf } from '../../client/api-client.ts';
+import { parentsIn } from '../../client/api-client.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { lineDifferences } from '../../show/line-differences.ts';
-import { type Paint, visible } from '../../show/table.ts';
+import type { Paint } from '../../show/table.ts';
 import type { FiledJob, JobFiles } from './job-files.ts';
-import type { Rehearsals } from './rehearsals.ts';
 import {
   crontabsMissingInFiles,
   importKeys,
@@ -26,6 +27,16 @@ import {
   type Selector,
   switchedLinesWithoutJob,
 } from './scopes.ts';
+
+/** How a change of a job affects its runs, as computed by the server. */
+export interface Rehearsal {
+  /** Sentences such as "1 → 3,600 runs a day". */
+  readonly effects: readonly string[];
+  readonly needsConfirmation: boolean;
+}
+
+/** The effects of the planned changes, by job name. */
+export type Rehearsals = ReadonlyMap<string, Rehearsal>;
 
 /** The parents of each job, by job name. */
 type Parents = ReadonlyMap<string, readonly string[]>;

@@ -1,15 +1,5 @@
 import { type ApiClient, objectIn } from '../../client/api-client.ts';
-import type { Plan, PlannedWrite } from './plan.ts';
-
-/** How a change of a job affects its runs, as computed by the server. */
-export interface Rehearsal {
-  /** Sentences such as "1 → 3,600 runs a day". */
-  readonly effects: readonly string[];
-  readonly needsConfirmation: boolean;
-}
-
-/** The effects of the planned changes, by job name. */
-export type Rehearsals = ReadonlyMap<string, Rehearsal>;
+import type { Plan, PlannedWrite, Rehearsal, Rehearsals } from './plan.ts';
 
 /**
  * If one of these keys changes, the server is asked for the effects in advance, because the keys determine how often a

@@ -1,5 +1,5 @@
+import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { crontabKey, disabledKey, hashKey, lineKey } from '../../../state/crontabs/crontab-switches.ts';
-import { isJsonObject, type JsonObject, textOf } from '../../client/api-client.ts';
 
 /** Metadata keys that connect a job to what it was imported from. */
 interface ImportKeys {

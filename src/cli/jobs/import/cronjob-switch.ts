@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { visible } from '../../../encoding/visible-text.ts';
 import { YamlText } from '../../../encoding/yaml.ts';
 import { shellQuoted } from '../../../importers/crontab/foreign-bytes.ts';
 import {
@@ -18,7 +20,7 @@ import {
   parseTags,
   tagsWithName,
 } from '../../../state/nodes/targets.ts';
-import { type ApiClient, isJsonObject, type JsonObject, objectsIn, textOf, withApi } from '../../client/api-client.ts';
+import { type ApiClient, objectsIn, withApi } from '../../client/api-client.ts';
 import {
   allDone,
   bulkCommand,
@@ -35,7 +37,6 @@ import {
   withRollback,
 } from '../../crontabs/switch-steps.ts';
 import { CliError, type CliHost, exitCodes } from '../../program/types.ts';
-import { visible } from '../../show/table.ts';
 import { type Change, changeText, planWrite } from '../apply/plan.ts';
 import { foreignKeys, lineRef, metadataOf } from '../apply/scopes.ts';
 import { jobOf, settingsHash } from './imported-jobs.ts';

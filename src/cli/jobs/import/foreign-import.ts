@@ -1,4 +1,5 @@
 import { convertCronicleExport, isCronicleExport } from '../../../importers/cronicle/cronicle.ts';
+import { type ForeignJobs, ImportError } from '../../../importers/foreign-jobs.ts';
 import {
   type CronJobDefaults,
   convertCronJobs,
@@ -12,7 +13,7 @@ import { standardInput } from '../apply/job-files.ts';
 import { type CronJobSwitchOptions, switchCronJobs } from './cronjob-switch.ts';
 import { type ImportInput, nameOfInput } from './import-inputs.ts';
 import { printImported } from './import-output.ts';
-import { combineForeignJobs, type ForeignJobs, importForeignJobs } from './imported-jobs.ts';
+import { combineForeignJobs, importForeignJobs } from './imported-jobs.ts';
 
 /** Options of `jobs import` for jobs of other schedulers than cron. */
 export interface ForeignOptions extends CronJobSwitchOptions {
@@ -100,7 +101,7 @@ async function convertAll(inputs: readonly ImportInput[], options: ForeignOption
     try {
       if (format !== undefined) found.push(await format.convert(input.text, options));
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof ImportError)) throw error;
       if (inputs.length === 1) throw new CliError(`${nameOfInput(input.file)}: ${error.message}`);
       const refused = [{ title: input.file, reason: error.message }];
       found.push({ source: cronJobSource(defaultsOf(options)), jobs: [], refused, differences: [], notes: [] });

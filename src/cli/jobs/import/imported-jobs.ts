@@ -1,50 +1,15 @@
 import { stringify } from 'yaml';
+import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { visible } from '../../../encoding/visible-text.ts';
 import { legal } from '../../../importers/crontab/cron-job-names.ts';
 import { hashOf, type ImportedJobs, unusedName } from '../../../importers/crontab/crontab-jobs.ts';
+import type { Difference, ForeignJob, ForeignJobs } from '../../../importers/foreign-jobs.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
-import { isJsonObject, type JsonObject, textOf } from '../../client/api-client.ts';
-import { visible } from '../../show/table.ts';
 import { jobsInText } from '../apply/job-files.ts';
 import { planWrite } from '../apply/plan.ts';
 import { foreignKeys } from '../apply/scopes.ts';
-
-/** A job of another scheduler than cron, converted to a job of Carillon. */
-export interface ForeignJob {
-  /** The job's ID in the other scheduler. It stays the same if the job is renamed there, if possible. */
-  readonly id: string;
-  /** How users of the other scheduler call the job. */
-  readonly title: string;
-  /** Preferred job name. Characters that Carillon doesn't allow are replaced. */
-  readonly name: string;
-  /** Whether the job is disabled in the other scheduler. */
-  readonly isStopped: boolean;
-  readonly settings: JsonObject;
-}
-
-/** A job of another scheduler that can't be converted. */
-interface RefusedJob {
-  readonly title: string;
-  readonly reason: string;
-}
-
-/** Something that the job does differently in Carillon. */
-export interface Difference {
-  readonly title: string;
-  /** A sentence without a period. It is only printed once for all jobs that it applies to. */
-  readonly text: string;
-}
-
-export interface ForeignJobs {
-  /** Where the jobs come from, such as `cronicle`. Stored in their metadata. */
-  readonly source: string;
-  readonly jobs: readonly ForeignJob[];
-  readonly refused: readonly RefusedJob[];
-  readonly differences: readonly Difference[];
-  /** Notes that concern all jobs. */
-  readonly notes: readonly string[];
-}
 
 /**
  * Combines jobs from the same source that are in several files. If a job is defined several times, the last definition

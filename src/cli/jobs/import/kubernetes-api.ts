@@ -1,9 +1,9 @@
 import { join } from 'node:path';
+import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
+import { visible } from '../../../encoding/visible-text.ts';
 import { readAccess } from '../../../executors/kubernetes/access.ts';
 import { ApiRefusal, type Call, KubernetesClient } from '../../../executors/kubernetes/client.ts';
-import { isJsonObject, type JsonObject } from '../../client/api-client.ts';
 import { CliError, type CliHost, exitCodes } from '../../program/types.ts';
-import { visible } from '../../show/table.ts';
 
 /** The Kubernetes API can't be used from here. The message doesn't say what to do instead. */
 export class NoKubernetesAccess extends CliError {

@@ -1,5 +1,5 @@
+import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
-import type { StringMap } from '../records.ts';
 import { parseMemoryLimit, parseSuccessCodes, shellWordsOf, splitCommand } from './shell-config.ts';
 
 const pullPolicies = ['missing', 'always', 'never'] as const;

@@ -1,5 +1,6 @@
 import { assertNever } from '../../../common/assert.ts';
 import { limits } from '../../../common/limits.ts';
+import type { StringMap } from '../../../common/string-map.ts';
 import { DECODED_BYTES, type TimeSliced } from '../../../common/time-slices.ts';
 import { type Instant, instantOfMs, ZERO_INSTANT } from '../../../common/units.ts';
 import { describeJsonError, type JsonKind, JsonReader, NoJson, scanDocument } from '../../../encoding/json-reader.ts';
@@ -15,13 +16,7 @@ import { goDurationOrSame } from '../../../schedule/spelled-durations.ts';
 import { withRecipientKind } from '../../notifications/recipients.ts';
 import { awaitedParents } from '../../runs/chains/after.ts';
 import { type FieldType, keyOf, type NamedField, namedFields, type Part } from '../job-fields.ts';
-import {
-  isPausedByFailures,
-  type JobDefinition,
-  type JobRecord,
-  type StringMap,
-  type SubmittedJob,
-} from '../records.ts';
+import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from '../records.ts';
 import { describeWrongValue, type WrongValue } from './wrong-values.ts';
 
 /** Returns a stored job as JSON, in Dkron's format. */

@@ -1,14 +1,14 @@
 import { assertNever } from '../../../common/assert.ts';
 import { limits } from '../../../common/limits.ts';
+import type { StringMap } from '../../../common/string-map.ts';
 import type { Instant, WallMs } from '../../../common/units.ts';
 import type { ZonedInstant } from '../../../encoding/json-time.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
-import type { CalendarRecord } from '../../calendars/calendars.ts';
+import type { CalendarRecord } from '../../calendars/records.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
 import { executorsWithEnvironment, runsOutsideNodes } from '../executors.ts';
 import { type FieldType, jobFields, keyOf, leastOf, namedFields, type Part } from '../job-fields.ts';
 import { declarationError, getParamVariableName, unattendedError } from '../params.ts';
-import type { StringMap } from '../records.ts';
 import { readContainerConfig } from './container-config.ts';
 import type { JobDraft } from './job-json.ts';
 import { readKubernetesConfig } from './kubernetes-config.ts';

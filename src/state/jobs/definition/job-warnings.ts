@@ -1,3 +1,4 @@
+import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { parseGoBool, parseGoInteger } from '../../../encoding/go-text.ts';
@@ -6,10 +7,11 @@ import { describeCaseMismatch, kubernetesProblem, matchesTags, neededTags, parse
 import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
 import { findDateMacro } from '../../runs/run-dates.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
+import type { UntaggedRule } from '../../settings/records.ts';
 import { configKeys, neededKeys, resolveConfigKey, runsOutsideNodes } from '../executors.ts';
 import { namedFields } from '../job-fields.ts';
 import { findPlaceholderNames, findUnfilledPlaceholder, getParamVariableName } from '../params.ts';
-import type { StringMap, SubmittedJob, UntaggedRule } from '../records.ts';
+import type { SubmittedJob } from '../records.ts';
 import type { JobRules } from './job-rules.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
 import { detectShellOperators, findExpansion, isUnknownShell, shellWordsOf, splitCommand } from './shell-config.ts';

@@ -1,6 +1,6 @@
+import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { YamlFault, YamlText } from '../../../encoding/yaml.ts';
-import type { StringMap } from '../records.ts';
 import { parseMemoryLimit, parseSuccessCodes } from './shell-config.ts';
 
 /** A container in a pod template, with the fields that Carillon reads or changes. */

@@ -16,8 +16,8 @@ import {
   zoneOf,
 } from '../../../schedule/schedule.ts';
 import { checkTimezone, type ZoneSource } from '../../../schedule/zone-table.ts';
-import type { CalendarRecord } from '../../calendars/calendars.ts';
-import { readTimingText } from '../../machine/reads.ts';
+import type { CalendarRecord } from '../../calendars/records.ts';
+import { readTimingText } from '../listed-job.ts';
 import type { JobRules, Preview, PreviewRange, TimedJobs, Timing, Wording } from './job-rules.ts';
 import { parseMemoryLimit, parseSuccessCodes } from './shell-config.ts';
 

@@ -1,5 +1,5 @@
+import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
-import type { StringMap } from '../records.ts';
 
 type CommandWords =
   /**

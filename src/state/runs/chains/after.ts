@@ -1,7 +1,9 @@
 import { limits } from '../../../common/limits.ts';
+import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
-import type { AfterRule, JobDefinition, JobRecord, LaunchParent, ParentEnd, StringMap } from '../../jobs/records.ts';
+import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
+import type { LaunchParent, ParentEnd } from '../records.ts';
 
 type Follower = Pick<JobDefinition, 'parentJob' | 'after'>;
 

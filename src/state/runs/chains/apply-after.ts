@@ -1,10 +1,12 @@
 import { limits } from '../../../common/limits.ts';
 import { type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
-import type { AfterRule, JobRecord, LaunchRef, OpenLaunch, ParentEnd } from '../../jobs/records.ts';
+import type { AfterRule, JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release06Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { type PlannedStep, type Rerun, stepsPrefix } from '../../reruns/reruns.ts';
+import type { PlannedStep, Rerun } from '../../reruns/records.ts';
+import { stepsPrefix } from '../../reruns/reruns.ts';
+import type { LaunchRef, OpenLaunch, ParentEnd } from '../records.ts';
 import { awaitsAll, followsStatus, getParentWaitMs, hasCompatibleOrigins, parentsOf } from './after.ts';
 import { originsOf, ParentCycles } from './parent-cycles.ts';
 

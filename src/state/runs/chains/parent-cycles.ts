@@ -1,7 +1,8 @@
 import { jobName, stamp, type WallMs, wallMs, wallMsOfInstant, wallNsOf } from '../../../common/units.ts';
-import type { ExecutionRecord, JobRecord, LaunchRef, OpenLaunch, ParentCycle, ParentEnd } from '../../jobs/records.ts';
+import type { JobRecord } from '../../jobs/records.ts';
 import { release05Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import type { ExecutionRecord, LaunchRef, OpenLaunch, ParentCycle, ParentEnd } from '../records.ts';
 import { parentsOf } from './after.ts';
 
 /** The run of a parent. */

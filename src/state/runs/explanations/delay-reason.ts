@@ -1,16 +1,10 @@
 import { limits } from '../../../common/limits.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
-import type {
-  AfterRule,
-  ExecutionRecord,
-  JobDefinition,
-  JobRecord,
-  LaunchNote,
-  UnplacedWork,
-} from '../../jobs/records.ts';
+import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import { parentsOf } from '../chains/after.ts';
 import { isPausedReason } from '../note-reasons.ts';
+import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../records.ts';
 import { isFailedResult, lastAttempts, type RunResult, resultOfNote } from '../run-results.ts';
 import { groupRuns } from '../runs.ts';
 import { describeNextAttempt, nextAttemptOf } from './next-attempt.ts';

@@ -1,5 +1,6 @@
 import type { WallMs } from '../../../common/units.ts';
-import type { ExecutionRecord, JobRecord, UnplacedWork } from '../../jobs/records.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { ExecutionRecord, UnplacedWork } from '../records.ts';
 
 /** A retry of a failed execution that is still to come. */
 export interface NextAttempt {

@@ -1,5 +1,5 @@
 import { limits } from '../../../common/limits.ts';
-import type { SchedulePause } from '../../pauses/schedule-pauses.ts';
+import type { SchedulePause } from '../../pauses/records.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import {
   disabledReason,

@@ -1,10 +1,10 @@
 import { limits } from '../../../common/limits.ts';
 import { executionId, stampOfText, type WallNs, wallMsOf } from '../../../common/units.ts';
-import type { ExecutionRecord, OpenLaunch } from '../../jobs/records.ts';
 import type { Change, DroppedEnd } from '../../machine/changes.ts';
-import type { FinishItem } from '../../machine/command-fields.ts';
 import { release06Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import type { FinishItem } from '../command-fields.ts';
+import type { ExecutionRecord, OpenLaunch } from '../records.ts';
 import { lastAttempts, resultOf, statusOfResult } from '../run-results.ts';
 import { groupRuns } from '../runs.ts';
 import { countNodes, recordPastRun } from './past-results.ts';

@@ -1,51 +1,9 @@
 import { limits } from '../../../common/limits.ts';
 import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
-import type { ExecutionRecord, LaunchNote } from '../../jobs/records.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { latenessNs } from '../../machine/reads.ts';
-
-/** A histogram of durations. */
-export interface Spread {
-  readonly count: number;
-  readonly sumMs: number;
-  readonly maxMs: number;
-  /** Number of durations per bucket. The upper bounds are in `spreadBoundsMs`; the last bucket has no upper bound. */
-  readonly histogram: readonly number[];
-}
-
-/** Upper bounds of the histogram buckets in ms. They must never change, because stored histograms depend on them. */
-export const spreadBoundsMs = [
-  5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000, 60_000, 300_000, 900_000, 3_600_000,
-] as const;
-
-/** Statistics of all jobs, or of a single job, in one minute. */
-export interface MinuteStats {
-  /** The minute as Unix time, divided by 60. */
-  readonly minute: number;
-  /** Number of runs that finished in this minute. */
-  readonly launches: number;
-  /** Number of executions whose end was recorded in this minute. Each attempt counts. */
-  readonly succeeded: number;
-  readonly failed: number;
-  readonly lost: number;
-  /**
-   * Number of due times that were skipped or missed. Due times that were recorded together all count in the minute of
-   * the last one.
-   */
-  readonly skipped: number;
-  readonly missed: number;
-  /** Delay between due time and start, for the first attempts of scheduled runs. */
-  readonly lateness: Spread;
-  /** Duration of executions, except for those whose end is unknown. */
-  readonly duration: Spread;
-}
-
-/** Statistics of one job in one minute. Only minutes with activity are stored. */
-export interface JobMinute {
-  /** Sequence number of this minute among all minutes in which the job was active. */
-  readonly ordinal: number;
-  readonly stats: MinuteStats;
-}
+import type { ExecutionRecord, LaunchNote } from '../records.ts';
+import { type JobMinute, type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';
 
 const noSpread: Spread = { count: 0, sumMs: 0, maxMs: 0, histogram: Array.from({ length: 17 }, () => 0) };
 

@@ -1,6 +1,7 @@
 import { type WallMs, wallMs } from '../../../common/units.ts';
-import type { TimeRange, WaitCause } from '../../jobs/records.ts';
 import type { PastSchedule } from '../../schedules/past-schedules.ts';
+import type { TimeRange } from '../../schedules/time-range.ts';
+import type { WaitCause } from '../records.ts';
 
 /**
  * Outcomes of a due time. `stopped`: a user stopped the run. `replaced`: a newer run replaced it. `waited` and

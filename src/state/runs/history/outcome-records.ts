@@ -1,8 +1,23 @@
 import { wallMs } from '../../../common/units.ts';
 import { DecodeError, decodePlain, encodeStored, FieldReader, type Plain } from '../../../encoding/msgpack.ts';
+import { count, record, text } from '../../../encoding/shapes.ts';
 import { pastSchedule } from '../../schedules/past-schedules.ts';
 import { type OutcomeRange, outcomeKinds } from './outcome-ranges.ts';
-import type { OutcomeRecord } from './outcomes.ts';
+
+/** A part of the stored outcomes of a job's due times. */
+export interface OutcomeRecord {
+  /** Sequence number of the record. Each job has a separate sequence. */
+  readonly ordinal: number;
+  readonly ranges: readonly OutcomeRange[];
+}
+
+/** How far the removal of expired records has progressed. */
+export const outcomeCleanup = record({
+  /** When the last step took place, in minutes since 1970. */
+  minute: count(),
+  /** Key of the next record to check. */
+  nextKey: text(),
+});
 
 /** Version of these records. It is the first field of each record. */
 const VERSION = 1;

@@ -1,11 +1,13 @@
 import { limits } from '../../../common/limits.ts';
 import { type JobName, type WallMs, wallMs } from '../../../common/units.ts';
-import { count, record, type Static, text } from '../../../encoding/shapes.ts';
+import type { Static } from '../../../encoding/shapes.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
-import type { ExecutionRecord, JobRecord, LaunchNote, TimeRange } from '../../jobs/records.ts';
+import type { JobRecord } from '../../jobs/records.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import type { StateReads } from '../../machine/reads.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
+import type { TimeRange } from '../../schedules/time-range.ts';
+import type { ExecutionRecord, LaunchNote } from '../records.ts';
 import { isStoppedResult, type RunResult, resultOfNote } from '../run-results.ts';
 import {
   addOutcome,
@@ -21,13 +23,7 @@ import {
   withoutMissed,
   withoutResult,
 } from './outcome-ranges.ts';
-
-/** A part of the stored outcomes of a job's due times. */
-export interface OutcomeRecord {
-  /** Sequence number of the record. Each job has a separate sequence. */
-  readonly ordinal: number;
-  readonly ranges: readonly OutcomeRange[];
-}
+import { type OutcomeRecord, outcomeCleanup } from './outcome-records.ts';
 
 /** A run that has ended. */
 interface EndedRun {
@@ -48,14 +44,6 @@ export const isTrial = ({ reason }: Pick<OutcomeRange, 'reason'>): boolean => re
 
 /** Several due times with the same result. */
 export type DueRange = OutcomeRange & { readonly kind: DueOutcome };
-
-/** How far the removal of expired records has progressed. */
-export const outcomeCleanup = record({
-  /** When the last step took place, in minutes since 1970. */
-  minute: count(),
-  /** Key of the next record to check. */
-  nextKey: text(),
-});
 type OutcomeCleanup = Static<typeof outcomeCleanup>;
 
 /** The executions that the ledger caches. */

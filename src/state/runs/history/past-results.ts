@@ -1,10 +1,10 @@
 import { limits } from '../../../common/limits.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
-import type { ExecutionRecord, LaunchRef, NodeCounts } from '../../jobs/records.ts';
 import { release06Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isManualRunReason, leavesOutNodesOf } from '../note-reasons.ts';
+import type { ExecutionRecord, LaunchRef, NodeCounts } from '../records.ts';
 import { lastAttempts } from '../run-results.ts';
 import { groupRuns, isRepetition, isTrialRun, type StoredRun } from '../runs.ts';
 

@@ -1,10 +1,11 @@
 import { limits } from '../../../common/limits.ts';
 import { type JobName, type WallMs, type WallNs, wallMs, wallNs, wallNsOf } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
-import type { ExecutionRecord, JobRecord } from '../../jobs/records.ts';
-import type { Prune } from '../../machine/command-fields.ts';
+import type { JobRecord } from '../../jobs/records.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import type { Prune } from '../command-fields.ts';
+import type { ExecutionRecord } from '../records.ts';
 
 type Kept = Pick<JobRecord, 'executionsKept' | 'executionsRunning' | 'retention'>;
 

@@ -1,10 +1,10 @@
 import { type JobName, jobName, type Stamp, wallNsOf } from '../../../common/units.ts';
 import type { Store, StoreReads, StoreWrite } from '../../../store/port.ts';
-import type { ExecutionRecord, LaunchNote } from '../../jobs/records.ts';
 import { type KeyRange, keysIn, keyText, singleKey, tableKey, tableRange } from '../../machine/keys.ts';
 import type { RecordChange } from '../../machine/overlay.ts';
 import { type EntryQuery, isLateExecution, type RunEntry, type RunList } from '../../machine/reads.ts';
 import { rowOf, tables } from '../../machine/tables.ts';
+import type { ExecutionRecord, LaunchNote } from '../records.ts';
 import { endStateOf, resultOfNote } from '../run-results.ts';
 
 /*

@@ -17,9 +17,9 @@ import {
   wallMs,
   wallNs,
 } from '../../../../src/common/units.ts';
-import type { UnplacedWork } from '../../../../src/state/jobs/records.ts';
 import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import type { UnplacedWork } from '../../../../src/state/runs/records.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
 const N0 = nodeName('n0');

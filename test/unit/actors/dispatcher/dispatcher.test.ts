@@ -3,6 +3,7 @@ import { definition } from '../../../../actors/dispatcher/actor.ts';
 import type { DispatcherCommand, OutputEvent } from '../../../../actors/dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../../../actors/log/protocol.ts';
 import type { MemberStatus } from '../../../../actors/membership/protocol.ts';
+import type { StringMap } from '../../../../src/common/string-map.ts';
 import {
   type ExecutionId,
   epoch,
@@ -18,14 +19,13 @@ import {
 } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
+import { decodeJob, encodeJob } from '../../../../src/state/jobs/job-codec.ts';
 import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
-import type { StringMap } from '../../../../src/state/jobs/records.ts';
 import { commandLevel, oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../../../src/state/machine/command-results.ts';
 import { tableKey } from '../../../../src/state/machine/keys.ts';
 import { decodeEntry, type Entry } from '../../../../src/state/machine/log-entries.ts';
 import { missingRecordHashes } from '../../../../src/state/machine/record-hashes.ts';
-import { decodeJob, encodeJob } from '../../../../src/state/machine/state-records.ts';
 import { memberOf } from '../../../support/cluster/members.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';

@@ -3,7 +3,7 @@ import { SecretDelivery } from '../../../../actors/dispatcher/secret-delivery.ts
 import { nodeName, wallMs } from '../../../../src/common/units.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
 import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
-import type { SecretRecord } from '../../../../src/state/secrets/stored-secrets.ts';
+import type { SecretRecord } from '../../../../src/state/secrets/records.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
 const keysOf = (byte: number): SecretKeys =>

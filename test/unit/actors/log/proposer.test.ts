@@ -4,7 +4,7 @@ import type { LogCommand, LogRefusal } from '../../../../actors/log/protocol.ts'
 import type { ProposalApplied } from '../../../../actors/state/protocol.ts';
 import { limits } from '../../../../src/common/limits.ts';
 import { jobName, logIndex, nodeName, term, wallNs } from '../../../../src/common/units.ts';
-import type { Command } from '../../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../../src/state/machine/commands.ts';
 import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 

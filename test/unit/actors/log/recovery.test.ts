@@ -3,7 +3,7 @@ import { encodeLogEntry, entryKey } from '../../../../actors/log/records.ts';
 import { entryText } from '../../../../actors/log/recovery/advice.ts';
 import { findEntry } from '../../../../actors/log/recovery/examine.ts';
 import { jobName, logIndex, nodeName, stamp, term, wallMs, wallNs } from '../../../../src/common/units.ts';
-import type { Command } from '../../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { MemoryStore } from '../../../support/fakes/memory-store.ts';
 

@@ -3,16 +3,15 @@ import { findAcknowledgements } from '../../../../actors/notifier/acknowledgemen
 import { CombinedMessages } from '../../../../actors/notifier/combined-messages.ts';
 import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
 import { mailTexts } from '../../../../src/notifications/message-texts.ts';
+import type { Notification, Run } from '../../../../src/notifications/notification.ts';
 import {
   failureNotification,
   lateNotification,
   missedNotification,
-  type Notification,
-  type Run,
   runNotification,
 } from '../../../../src/notifications/notifications.ts';
 import { causeOfDelay, causeOfMissedRun } from '../../../../src/notifications/problem-causes.ts';
-import type { Acknowledgement } from '../../../../src/state/jobs/job-changes.ts';
+import type { Acknowledgement } from '../../../../src/state/problems/records.ts';
 
 const ann = { type: 'mail', to: 'ann@b.c' } as const;
 const chat = { type: 'slackWebhook', url: 'http://chat/x' } as const;

@@ -7,8 +7,9 @@ import { epoch, instantOfMs, jobName, logIndex, term, wallMs, wallNsOf } from '.
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
 import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
-import type { ExecutionRecord, JobRecord } from '../../../../src/state/jobs/records.ts';
+import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { type Change, isTroubleChange } from '../../../../src/state/machine/changes.ts';
+import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { alarmReads } from '../../../support/state/alarm-reads.ts';

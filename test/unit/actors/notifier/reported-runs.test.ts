@@ -3,8 +3,8 @@ import { Notifier } from '../../../../actors/notifier/notifier.ts';
 import { limits } from '../../../../src/common/limits.ts';
 import { epoch, type JobName, jobName, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import { readVersion } from '../../../../src/state/jobs/job-changes.ts';
-import type { ExecutionRecord } from '../../../../src/state/jobs/records.ts';
 import { type Change, isTroubleChange } from '../../../../src/state/machine/changes.ts';
+import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { NODE, StateHarness } from '../../../support/state/state-harness.ts';
 
 type Options = ConstructorParameters<typeof Notifier>[0];

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { RetentionSchedule } from '../../../../actors/scheduler/core/retention.ts';
 import { limits } from '../../../../src/common/limits.ts';
 import { monoMs, wallMs } from '../../../../src/common/units.ts';
-import type { PruneItem } from '../../../../src/state/machine/command-results.ts';
+import type { PruneItem } from '../../../../src/state/runs/command-fields.ts';
 import { jobOf } from '../../../support/state/planner-world.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
 

@@ -1,13 +1,8 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
 import { failureReasonOf } from '../../../../src/notifications/failure-reason.ts';
-import {
-  createMessages,
-  failureNotification,
-  type Notification,
-  type Run,
-  runNotification,
-} from '../../../../src/notifications/notifications.ts';
+import type { Notification, Run } from '../../../../src/notifications/notification.ts';
+import { createMessages, failureNotification, runNotification } from '../../../../src/notifications/notifications.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import type { NotificationSettings } from '../../../../src/notifications/settings.ts';
 import { readRecipient } from '../../../../src/state/notifications/recipients.ts';

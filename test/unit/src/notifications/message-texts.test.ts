@@ -1,15 +1,14 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import { chatText, mailTexts, titleOf } from '../../../../src/notifications/message-texts.ts';
+import type { Notification, Run } from '../../../../src/notifications/notification.ts';
 import {
   createChatMessage,
   deadlineNotification,
   failureNotification,
   lateNotification,
   missedNotification,
-  type Notification,
   overdueNotification,
-  type Run,
   runNotification,
   slowNotification,
   usageNotification,

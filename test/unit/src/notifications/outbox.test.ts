@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../../../src/common/limits.ts';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
+import type { Notification } from '../../../../src/notifications/notification.ts';
 import {
   createChatMessage,
   createMails,
   createMessages,
   failureNotification,
-  type Notification,
   runNotification,
 } from '../../../../src/notifications/notifications.ts';
 import {

@@ -3,14 +3,13 @@ import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
+import type { Notification, Run } from '../../../../src/notifications/notification.ts';
 import {
   createMessages,
   deadlineNotification,
   failureNotification,
   findWebhookProblem,
-  type Notification,
   overdueNotification,
-  type Run,
   runNotification,
 } from '../../../../src/notifications/notifications.ts';
 import { senders } from '../../../../src/notifications/senders.ts';

@@ -1,19 +1,12 @@
 import { type ReactNode, type RefCallback, useId, useState } from 'react';
 import { Icon } from '../../../components/icon.tsx';
 import { fieldTime } from '../../../format/time-of-day.ts';
-import { type Draft, readLines, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
+import { readLines, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
 import type { Field } from './fields.ts';
+import type { FormState } from './form-state.ts';
 import { ParamFields } from './param-fields.tsx';
 import { focusNow } from './parts.tsx';
 import { Rows } from './rows.tsx';
-
-export interface FormState {
-  readonly draft: Draft;
-  readonly set: (path: string, value: unknown) => void;
-  /** Called when a field loses the focus. After that, errors in this field are displayed. */
-  readonly leave: (path: string) => void;
-  readonly errorAt: (path: string) => string | null;
-}
 
 interface Props {
   readonly field: Field;

@@ -8,7 +8,7 @@ import {
   writeInterval,
 } from '../../../format/schedule-text.ts';
 import { textAt } from './draft.ts';
-import type { FormState } from './field.tsx';
+import type { FormState } from './form-state.ts';
 import { FieldError, Row } from './parts.tsx';
 import { Except, Zone } from './repeat-fields.tsx';
 

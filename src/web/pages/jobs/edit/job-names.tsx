@@ -2,8 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import { request } from '../../../api/client.ts';
 import { useTeamNames } from '../../../api/team-names.ts';
 import { textAt } from './draft.ts';
-import { FieldView, type FormState } from './field.tsx';
+import { FieldView } from './field.tsx';
 import { type Field, ownerField, poolField } from './fields.ts';
+import type { FormState } from './form-state.ts';
 import { useDebounced } from './use-form.ts';
 
 const suggested = 20;

@@ -1,6 +1,6 @@
 import { valueAt } from './draft.ts';
-import type { FormState } from './field.tsx';
 import { type Param, paramsIn } from './fields.ts';
+import type { FormState } from './form-state.ts';
 
 const texts = [
   ['name', 'Name', 'day'],

@@ -1,7 +1,7 @@
 import { useId, useState } from 'react';
 import { Icon } from '../../../components/icon.tsx';
 import { type Draft, textAt, valueAt } from './draft.ts';
-import type { FormState } from './field.tsx';
+import type { FormState } from './form-state.ts';
 import { useJobNames } from './job-names.tsx';
 import { parentsIn } from './parents.ts';
 import { Chips, FieldError, Row } from './parts.tsx';

@@ -1,5 +1,6 @@
 import { type Draft, valueAt } from './draft.ts';
-import { FieldView, type FormState } from './field.tsx';
+import { FieldView } from './field.tsx';
+import type { FormState } from './form-state.ts';
 
 const known = [
   ['files', 'Write to a file on the leader'],

@@ -2,8 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import { request } from '../../../api/client.ts';
 import { DocLink } from '../../../components/doc-link.tsx';
 import { valueAt } from './draft.ts';
-import { FieldView, type FormState } from './field.tsx';
+import { FieldView } from './field.tsx';
 import { recipientsField } from './fields.ts';
+import type { FormState } from './form-state.ts';
 
 /** The recipients of notifications. Existing webhooks can be added with a click. */
 export function Recipients({ form }: { readonly form: FormState }) {

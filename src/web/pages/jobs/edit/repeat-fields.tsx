@@ -15,8 +15,9 @@ import {
 } from '../../../format/schedule-text.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { type Draft, textAt, valueAt } from './draft.ts';
-import { type FormState, Written } from './field.tsx';
+import { Written } from './field.tsx';
 import { completeCron } from './fields.ts';
+import type { FormState } from './form-state.ts';
 import { Chips, FieldError, Row, Segments } from './parts.tsx';
 
 const kinds: readonly (readonly [RepeatKind, string])[] = [

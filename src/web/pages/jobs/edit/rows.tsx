@@ -1,7 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { textAt } from './draft.ts';
-import type { FormState } from './field.tsx';
 import { type Field, type Row, readRows, writeRows } from './fields.ts';
+import type { FormState } from './form-state.ts';
 
 interface Props {
   readonly field: Field;

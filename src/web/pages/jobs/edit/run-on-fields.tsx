@@ -3,7 +3,7 @@ import { Matches } from '../../../components/matches.tsx';
 import { tagsOf } from '../../../format/member.ts';
 import { countWords, type RunOn, readRunOn, type Tags, writeRunOn } from '../../../format/run-on.ts';
 import { type Draft, isMap, readPairs, valueAt } from './draft.ts';
-import type { FormState } from './field.tsx';
+import type { FormState } from './form-state.ts';
 import { Chips, FieldError, Line, Segments } from './parts.tsx';
 
 const every = 'every';

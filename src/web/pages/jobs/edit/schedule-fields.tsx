@@ -3,7 +3,7 @@ import { usualRepeat, writeRepeat } from '../../../format/schedule-text.ts';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { type Kind, textAt } from './draft.ts';
-import type { FormState } from './field.tsx';
+import type { FormState } from './form-state.ts';
 import { IntervalFields } from './interval-fields.tsx';
 import { ParentFields } from './parent-fields.tsx';
 import { FieldError, Line, Row, Segments } from './parts.tsx';

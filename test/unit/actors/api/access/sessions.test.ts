@@ -3,7 +3,8 @@ import { LoginRefused } from '../../../../../actors/api/access/sso/provider.ts';
 import { expiredSessions } from '../../../../../actors/api/access/sso/sessions.ts';
 import { limits } from '../../../../../src/common/limits.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
-import { type Grant, type LoginSession, selectGrant } from '../../../../../src/state/access/sessions.ts';
+import type { LoginSession } from '../../../../../src/state/access/records.ts';
+import { type Grant, selectGrant } from '../../../../../src/state/access/sessions.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { type FakeLoginProvider, withSingleSignOn } from '../../../../support/api/login-provider.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { importBatches } from '../../../../../actors/api/backups/import-batches.ts';
 import { stamp } from '../../../../../src/common/units.ts';
-import type { ImportItem } from '../../../../../src/state/machine/command-results.ts';
+import type { ImportItem } from '../../../../../src/state/backups/command-fields.ts';
 
 const pool: ImportItem = { type: 'pool', name: 'db', size: 1 };
 const executionWith = (bytes: number) =>

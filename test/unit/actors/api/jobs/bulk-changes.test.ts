@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { previewEdit } from '../../../../../actors/api/jobs/bulk-edits.ts';
 import { limits } from '../../../../../src/common/limits.ts';
 import { jobName } from '../../../../../src/common/units.ts';
-import type { Role } from '../../../../../src/state/access/access.ts';
+import type { Role } from '../../../../../src/state/access/records.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';

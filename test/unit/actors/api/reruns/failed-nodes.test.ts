@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallNsOf } from '../../../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../../../src/state/jobs/records.ts';
+import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 
 type Ends = Readonly<Record<string, 'success' | 'failed' | 'lost'>>;

@@ -6,7 +6,8 @@ import type { ShareSecretKeys } from '../../../../../actors/api/protocol.ts';
 import { SecretKeySharing } from '../../../../../actors/api/secrets/secret-key-sharing.ts';
 import { type NodeName, nodeName } from '../../../../../src/common/units.ts';
 import { type SecretKeySource, SecretKeys } from '../../../../../src/security/secret-keys.ts';
-import { hasSecretKey, secretKeysTag } from '../../../../../src/state/secrets/stored-secrets.ts';
+import { secretKeysTag } from '../../../../../src/state/nodes/targets.ts';
+import { hasSecretKey } from '../../../../../src/state/secrets/stored-secrets.ts';
 import { testMember } from '../../../../support/api/api-harness.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 

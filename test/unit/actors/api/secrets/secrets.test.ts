@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { SnapshotPart, StateCommand } from '../../../../../actors/state/protocol.ts';
+import type { SnapshotPart } from '../../../../../actors/log/protocol.ts';
+import type { StateCommand } from '../../../../../actors/state/protocol.ts';
 import { SnapshotSender } from '../../../../../actors/state/snapshots.ts';
 import { jobName, nodeName } from '../../../../../src/common/units.ts';
 import type { Context, ReplyToken } from '../../../../../src/runtime/types.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Role } from '../../../../../src/state/access/access.ts';
+import type { Role } from '../../../../../src/state/access/records.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 

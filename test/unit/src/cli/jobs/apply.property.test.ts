@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnyJob } from '../../../../../src/cli/client/answer-types.ts';
-import type { JsonObject } from '../../../../../src/cli/client/api-client.ts';
 import { jobsInText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { makePlan, type Plan } from '../../../../../src/cli/jobs/apply/plan.ts';
 import { jobDocument } from '../../../../../src/cli/jobs/jobs.ts';
+import type { JsonObject } from '../../../../../src/encoding/json-object.ts';
 import { ApiHarness, testRules, textOf } from '../../../../support/api/api-harness.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 8 });

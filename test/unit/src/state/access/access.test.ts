@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../../../src/common/limits.ts';
 import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import type { Requester } from '../../../../../src/state/access/access.ts';
+import type { Requester } from '../../../../../src/state/access/records.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { ApiHarness, header, type SentRequest, textOf } from '../../../../support/api/api-harness.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { epoch, jobName, logIndex, stamp, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { applyCommand } from '../../../../../src/state/machine/apply.ts';
-import type { Command } from '../../../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';

@@ -3,11 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { epoch, jobName, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { decodePlain, FieldReader } from '../../../../../src/encoding/msgpack.ts';
 import { plainSubmittedJob, readSubmittedJob } from '../../../../../src/state/jobs/job-codec.ts';
-import type { NotifyPolicy, SubmittedJob } from '../../../../../src/state/jobs/records.ts';
-import type { Command, FinishItem } from '../../../../../src/state/machine/command-results.ts';
+import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
+import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
-import { decodeExecution, encodeExecution } from '../../../../../src/state/machine/state-records.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
+import type { NotifyPolicy } from '../../../../../src/state/notifications/notify-policy.ts';
+import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
+import { decodeExecution, encodeExecution } from '../../../../../src/state/runs/run-codec.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const FIELDS_OF_FIRST_RELEASE = 20;

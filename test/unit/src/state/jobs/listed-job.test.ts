@@ -2,10 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Instant, wallMs } from '../../../../../src/common/units.ts';
 import { decodePlain, encodePlain, type Plain } from '../../../../../src/encoding/msgpack.ts';
-import { decodeListedJob, searchedCommand } from '../../../../../src/state/jobs/job-codec.ts';
+import { decodeJob, decodeListedJob, encodeJob, searchedCommand } from '../../../../../src/state/jobs/job-codec.ts';
+import { type ListedJob, metadataPair, timingText } from '../../../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../../../src/state/jobs/records.ts';
-import { type ListedJob, metadataPair, timingText } from '../../../../../src/state/machine/reads.ts';
-import { decodeJob, encodeJob } from '../../../../../src/state/machine/state-records.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const FIELDS_OF_FIRST_RELEASE = 20;

@@ -2,7 +2,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { currentName } from '../../../../../src/state/jobs/former-names.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
-import type { Command, CommandResult } from '../../../../../src/state/machine/command-results.ts';
+import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { plannedPrefix } from '../../../../../src/state/runs/planned-runs.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 

@@ -13,9 +13,10 @@ import {
   wallNsOf,
 } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
-import type { ExecutionRecord, JobRecord, SubmittedJob, Target } from '../../../../../src/state/jobs/records.ts';
-import type { Command } from '../../../../../src/state/machine/command-results.ts';
+import type { JobRecord, SubmittedJob } from '../../../../../src/state/jobs/records.ts';
+import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { hashedRanges, isHashedKey } from '../../../../../src/state/machine/keys.ts';
+import type { ExecutionRecord, Target } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 /** The program of an earlier release, which was built by `npm run upgrade`. */

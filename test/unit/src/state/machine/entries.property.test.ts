@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { epoch, type Instant, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { DecodeError } from '../../../../../src/encoding/msgpack.ts';
-import type { Command, Origin } from '../../../../../src/state/machine/command-results.ts';
-import { commands } from '../../../../../src/state/machine/commands.ts';
+import type { Origin } from '../../../../../src/state/machine/command-results.ts';
+import { type Command, commands } from '../../../../../src/state/machine/commands.ts';
 import { decodeEntry, encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
 import { submitted } from '../../../../support/state/state-harness.ts';
 

@@ -1,8 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { epoch, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
+import type { ImportItem } from '../../../../../src/state/backups/command-fields.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
-import type { Command, ImportItem } from '../../../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { decodeEntry, encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';

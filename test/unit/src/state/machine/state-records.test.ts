@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { stamp } from '../../../../../src/common/units.ts';
 import { encodePlain } from '../../../../../src/encoding/msgpack.ts';
-import { decodeRemembered, encodeRemembered } from '../../../../../src/state/machine/state-records.ts';
+import { decodeRemembered, encodeRemembered } from '../../../../../src/state/machine/remembered-results.ts';
 import { SINGLES_CODE, tables } from '../../../../../src/state/machine/tables.ts';
 
 describe('the stored result of a manual run', () => {

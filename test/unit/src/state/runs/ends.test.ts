@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../../../src/state/jobs/records.ts';
 import { StoredOutcomes } from '../../../../../src/state/runs/history/outcomes.ts';
+import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 

@@ -1,16 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../../../src/common/limits.ts';
 import { epoch, jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import type { UnplacedWork } from '../../../../../src/state/jobs/records.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { rowOf } from '../../../../../src/state/machine/tables.ts';
-import {
-  type PlannedRun,
-  plannedPrefix,
-  plannedRunKey,
-  readPlannedRuns,
-} from '../../../../../src/state/runs/planned-runs.ts';
+import { plannedPrefix, plannedRunKey, readPlannedRuns } from '../../../../../src/state/runs/planned-runs.ts';
+import type { PlannedRun, UnplacedWork } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const a = jobName('a');

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { epoch, jobName, type NodeName, nodeName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
-import type { RunInput, SubmittedJob, UnplacedWork } from '../../../../../src/state/jobs/records.ts';
+import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
+import type { RunInput, UnplacedWork } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const day = { name: 'day', default: 'today', choices: null, help: null };

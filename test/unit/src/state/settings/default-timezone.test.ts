@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest';
 import { stamp, wallMs } from '../../../../../src/common/units.ts';
 import { decodePlain } from '../../../../../src/encoding/msgpack.ts';
-import type { ExecutionRecord, NotifiedEvent } from '../../../../../src/state/jobs/records.ts';
+import type { ImportItem } from '../../../../../src/state/backups/command-fields.ts';
 import { oldestLevel, release05Level, release06Level } from '../../../../../src/state/machine/command-levels.ts';
-import type { ImportItem } from '../../../../../src/state/machine/command-results.ts';
 import { singleKey } from '../../../../../src/state/machine/keys.ts';
 import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
+import type { NotifiedEvent } from '../../../../../src/state/notifications/notify-policy.ts';
+import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const storedFields = (state: StateHarness): readonly unknown[] =>

@@ -1,6 +1,5 @@
-import type { WallMs } from '../../common/units.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, listOf, record, type Static, text } from '../../encoding/shapes.ts';
-import type { Overlay } from '../machine/overlay.ts';
 
 /** A daily message about the runs of a period, such as the last night. */
 export const runSummary = record({
@@ -24,8 +23,24 @@ export type RunSummary = Static<typeof runSummary>;
 export const sentSummary = record({ name: text(), dueMs: amount<WallMs>() });
 export type SentSummary = Static<typeof sentSummary>;
 
-export function recordSentSummary(overlay: Overlay, { name, dueMs }: SentSummary): void {
-  const summaries = overlay.table('runSummaries');
-  const stored = summaries.get(name);
-  if (stored !== undefined && stored.sentMs < dueMs) summaries.put(name, { ...stored, sentMs: dueMs });
-}
+/**
+ * Which news people have received. The next leader, or the only server after a restart, reports the rest. All news until
+ * `untilMs` has been delivered, except about the jobs in `waiting`.
+ */
+export const notifiedMark = record({ untilMs: amount<WallMs>(), waiting: listOf(text<JobName>()) });
+export type NotifiedMark = Static<typeof notifiedMark>;
+
+/** A destination for notifications. Jobs refer to it by its name, as `webhook:NAME` in `notify.to`. */
+export const namedWebhook = record({
+  name: text(),
+  /** The URL, headers (`Name: value`) and body are templates, which can also contain secrets as `${secret.NAME}`. */
+  url: text(),
+  headers: listOf(text()),
+  /** Empty for the default JSON. */
+  body: text(),
+  /**
+   * Text that the response contains if the receiver has accepted the message. Empty if the HTTP status is sufficient.
+   */
+  accepted: text(),
+});
+export type NamedWebhook = Static<typeof namedWebhook>;

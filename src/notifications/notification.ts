@@ -1,0 +1,66 @@
+import type { JobName, Stamp } from '../common/units.ts';
+import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
+import type { ExecutionRecord } from '../state/runs/records.ts';
+import type { LocalTimes } from '../state/schedules/local-time.ts';
+import type { CauseIdentity } from './problem-causes.ts';
+
+/** An execution with its output. */
+export interface Run
+  extends Pick<ExecutionRecord, 'job' | 'node' | 'attempt' | 'startedAtNs' | 'finishedAtNs' | 'outcome' | 'measured'>,
+    Partial<Pick<ExecutionRecord, 'stop' | 'stoppedBy' | 'cause' | 'startedBy' | 'scheduledAtMs'>> {
+  readonly id: string;
+  readonly group: Stamp;
+  readonly output: string;
+  /** Number of bytes that were dropped from the beginning of the output, because it was too long. Defaults to 0. */
+  readonly droppedBytes?: number;
+  /** Whether the run had a different command or environment than the job. */
+  readonly isTrial?: boolean;
+  /** Whether the execution was recorded as lost before its node reported that it has succeeded. */
+  readonly isCorrected?: boolean;
+  /** All stored executions of the same run, including this one. */
+  readonly launch: readonly Pick<ExecutionRecord, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
+}
+
+type TellTime = (phrase: (times: LocalTimes) => string) => string;
+
+/** A notification about an event of a job, such as a failure. */
+export interface Notification {
+  readonly event: ReportedEvent;
+  readonly job: JobName;
+  /** A single line without the job's name, such as `failed on node1: exit status 3`. */
+  readonly summary: string;
+  /**
+   * Returns the summary for emails and chats, which also says when this happened. It passes phrases with times, such as
+   * `at 02:14`, to `tell`, which returns them with a space in front, or returns an empty text if no times are shown.
+   */
+  readonly headline: (tell: TellTime) => string;
+  /** An additional sentence at the end of emails. */
+  readonly hint?: string;
+  /** The output of the job. */
+  readonly output: string;
+  /** The execution that the event is about, or null if there is none. */
+  readonly run: Run | null;
+  /** Messages to people about the same cause are combined. Absent if the event itself is the cause. */
+  readonly cause?: CauseIdentity;
+  /** Messages to a recipient with the same value are delivered in order. Defaults to `job`. */
+  readonly orderedWith?: JobName;
+  /** The jobs that a combined message is about. */
+  readonly list?: JobList;
+}
+
+export interface JobList {
+  /** Replaces the name of the job, for example `12 jobs`. */
+  readonly title: string;
+  readonly jobs: readonly JobName[];
+  readonly lines: readonly string[];
+  /** What happened to each of these jobs, such as `backup failed on db1: disk full`. */
+  readonly headlines: readonly string[];
+  /** Number of jobs. The list may have fewer lines. */
+  readonly count: number;
+  /**
+   * The page of the web interface about all jobs, and those about each line, as paths that are relative to its URL. The
+   * path of a line can be empty. Default: the Problems page.
+   */
+  readonly page?: string;
+  readonly pages?: readonly string[];
+}

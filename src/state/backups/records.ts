@@ -1,0 +1,34 @@
+import type { JobName } from '../../common/units.ts';
+import { later, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { accessToken, loginGroup, tokenRules } from '../access/records.ts';
+import { namedWebhook, runSummary } from '../notifications/records.ts';
+import { untaggedRules } from '../settings/records.ts';
+import { variableRecord } from '../variables/records.ts';
+
+/** Cluster settings that are included in a backup. */
+export const backedUpSettings = record({
+  /** Where jobs without `tags` run: on all nodes or on one. */
+  untagged: oneOf(...untaggedRules),
+  tokenRule: nullable(oneOf(...tokenRules)),
+  tokens: listOf(accessToken),
+  /** Truncated hashes of revoked tokens. */
+  revoked: listOf(text()),
+  /** The default time zone. Absent in backups from older releases. */
+  timezone: later(text()),
+  /** The table of login groups. Absent in backups from older releases, and if it was never set. */
+  loginGroups: later(listOf(loginGroup)),
+  /** The stored webhooks. Absent in backups from older releases, and if there are none. */
+  webhooks: later(listOf(namedWebhook)),
+  /** Absent in backups from older releases, and if there are none. */
+  runSummaries: later(listOf(runSummary)),
+  /** Absent in backups from older releases, and if there are none. */
+  variables: later(listOf(variableRecord)),
+});
+export type BackedUpSettings = Static<typeof backedUpSettings>;
+
+/** Records that belong to a job and don't change when it is renamed. Absent in backups from older releases. */
+export const jobIdentity = {
+  id: later(text()),
+  /** See the table `firstNames`. */
+  firstName: later(text<JobName>()),
+};

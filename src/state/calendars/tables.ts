@@ -1,0 +1,8 @@
+import { fields, keyOnly, table, unhashed } from '../machine/table-row.ts';
+import { calendarRecord } from './records.ts';
+
+export const calendarTables = {
+  calendars: table(15, fields(calendarRecord)),
+  /** Which jobs use each calendar. Keys: calendar and job. */
+  calendarUsers: unhashed(16, keyOnly),
+} as const;

@@ -1,0 +1,67 @@
+import { FieldReader } from '../../encoding/msgpack.ts';
+import { amount, flag, later, listOf, nullable, record, type Shape, type Static, text } from '../../encoding/shapes.ts';
+import { job, next, wallMs } from '../machine/command-fields.ts';
+import { oldestLevel, release05Level, release06Level } from '../machine/command-levels.ts';
+import { hasNotificationFor } from '../notifications/notify-policy.ts';
+import { plainSubmittedJob, readSubmittedJob } from './job-codec.ts';
+import type { SubmittedJob } from './records.ts';
+
+export const submittedJob: Shape<SubmittedJob> = {
+  write: (value) => plainSubmittedJob(value),
+  read: (plain) => readSubmittedJob(new FieldReader(plain, 'job')),
+};
+
+/**
+ * Checksum of the job definition that the client has read. If the job has changed since, the command is refused.
+ * Undefined if the client didn't request this check, or if some servers are too old for it.
+ */
+const replaces = later(amount());
+
+/** The permanent ID of a deleted job that is restored. */
+const jobId = later(text());
+
+export const setJobFields = record({ nowMs: wallMs, job: submittedJob, next, replaces, jobId });
+export type SetJob = Static<typeof setJobFields>;
+
+export const setDisabledFields = record({ nowMs: wallMs, name: job, disabled: flag, next, replaces });
+export type SetDisabled = Static<typeof setDisabledFields>;
+
+const bulkChangeItem = record({
+  job,
+  next,
+  /** For `change` and `revert`: the new definition, and the checksum of the one that it replaces. */
+  definition: later(submittedJob),
+  replaces,
+  /** Why the job can't be changed. */
+  problem: later(text()),
+});
+export type BulkChangeItem = Static<typeof bulkChangeItem>;
+
+export const continueBulkChangeFields = record({
+  id: text(),
+  /**
+   * The bulk change's `handledTo` when this command was created. If it has changed since, the command is ignored,
+   * because its jobs were already handled.
+   */
+  after: text(),
+  /** The last job that this command handles. Null if the command completes the bulk change. */
+  handledTo: nullable(text()),
+  nowMs: wallMs,
+  items: listOf(bulkChangeItem),
+});
+export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
+
+/**
+ * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
+ * for them here.
+ */
+export function jobLevel({ notify, pauseAfterFailures, priority }: SubmittedJob): number {
+  if ((notify?.fasterThan ?? notify?.afterFailures ?? pauseAfterFailures ?? priority ?? null) !== null)
+    return release06Level;
+  return hasNotificationFor(notify, 'stopped') ? release05Level : oldestLevel;
+}
+
+export function bulkChangeItemLevel({ definition, problem }: BulkChangeItem): number {
+  if (definition !== undefined) return Math.max(release06Level, jobLevel(definition));
+  return problem === undefined ? oldestLevel : release06Level;
+}

@@ -1,0 +1,99 @@
+import { later, oneOf, record } from '../../encoding/shapes.ts';
+import { job } from '../machine/command-fields.ts';
+import { oldestLevel, release06Level } from '../machine/command-levels.ts';
+import { DONE } from '../machine/command-results.ts';
+import { command } from '../machine/command-row.ts';
+import { applyBeginBulkChange, applyContinueBulkChange } from './apply-bulk-change.ts';
+import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
+import { applyRenameJob, childrenOf, renameJobFields } from './apply-rename.ts';
+import { bulkActions, bulkChange, describeBulkChange } from './bulk-changes.ts';
+import {
+  bulkChangeItemLevel,
+  continueBulkChangeFields,
+  jobLevel,
+  setDisabledFields,
+  setJobFields,
+} from './command-fields.ts';
+import { releaseFormerName } from './former-names.ts';
+
+export const jobCommands = {
+  /** Creates or replaces a job. */
+  setJob: command({
+    code: 1,
+    fields: setJobFields,
+    level: ({ job, jobId }) => (jobId === undefined ? jobLevel(job) : release06Level),
+    purpose: 'change',
+    jobs: ({ job }) => [job.name],
+    audit: ({ job }) => ({ action: 'job_set', about: job.name }),
+    apply: applySetJob,
+  }),
+  deleteJob: command({
+    code: 2,
+    /**
+     * `running`: whether running executions are stopped, or continue and remain listed. If undefined, they continue but
+     * are no longer tracked.
+     */
+    fields: record({ name: job, running: later(oneOf('kept', 'stopped')) }),
+    purpose: 'deletion',
+    jobs: ({ name }) => [name],
+    audit: ({ name }) => ({ action: 'job_deleted', about: name }),
+    apply: (ledger, { name, running }, out) => applyDeleteJob(ledger, name, running ?? 'forgotten', out),
+  }),
+  /**
+   * Dkron's API toggles this setting. The command contains the new value instead, so that applying it twice is
+   * harmless.
+   */
+  setDisabled: command({
+    code: 3,
+    fields: setDisabledFields,
+    purpose: 'change',
+    jobs: ({ name }) => [name],
+    audit: ({ name, disabled }) => ({ action: disabled ? 'job_disabled' : 'job_enabled', about: name }),
+    apply: applySetDisabled,
+  }),
+  /** Changes, runs or deletes many jobs. The leader continues with `continueBulkChange`, even if the client is gone. */
+  beginBulkChange: command({
+    code: 35,
+    fields: record({ change: bulkChange }),
+    level: ({ change }) => (change.action === 'change' || change.action === 'revert' ? release06Level : oldestLevel),
+    purpose: 'change',
+    audit: ({ change }) => ({
+      action: change.undoes === '' ? bulkActions[change.action].audit : 'bulk_change_undone',
+      about: `${change.undoes || change.id}: ${describeBulkChange(change)}`,
+    }),
+    apply: (ledger, { change }, out) => applyBeginBulkChange(ledger, change, out),
+  }),
+  continueBulkChange: command({
+    code: 36,
+    fields: continueBulkChangeFields,
+    level: ({ items }) => Math.max(...items.map(bulkChangeItemLevel), oldestLevel),
+    purpose: 'change',
+    isRequested: false,
+    apply: applyContinueBulkChange,
+  }),
+  /** The jobs that run after this one are changed, too. */
+  renameJob: command({
+    code: 60,
+    fields: renameJobFields,
+    level: release06Level,
+    purpose: 'change',
+    jobs({ name }, ledger) {
+      const job = ledger.job(name);
+      return job === undefined ? [] : [name, ...childrenOf(ledger, job).map((child) => child.name)];
+    },
+    audit: ({ name }) => ({ action: 'job_renamed', about: name }),
+    apply: applyRenameJob,
+  }),
+  /** Allows that a new job is created with a name that another job had before. */
+  releaseName: command({
+    code: 61,
+    fields: record({ name: job }),
+    level: release06Level,
+    purpose: 'deletion',
+    audit: ({ name }) => ({ action: 'job_name_released', about: name }),
+    apply(ledger, { name }) {
+      releaseFormerName(ledger.overlay, name);
+      return DONE;
+    },
+  }),
+};

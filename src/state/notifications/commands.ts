@@ -1,0 +1,87 @@
+import { record, text } from '../../encoding/shapes.ts';
+import { release06Level } from '../machine/command-levels.ts';
+import { DONE } from '../machine/command-results.ts';
+import { command } from '../machine/command-row.ts';
+import type { Overlay } from '../machine/overlay.ts';
+import { type NotifiedMark, namedWebhook, notifiedMark, runSummary, type SentSummary, sentSummary } from './records.ts';
+
+export function recordSentSummary(overlay: Overlay, { name, dueMs }: SentSummary): void {
+  const summaries = overlay.table('runSummaries');
+  const stored = summaries.get(name);
+  if (stored !== undefined && stored.sentMs < dueMs) summaries.put(name, { ...stored, sentMs: dueMs });
+}
+
+/** A former leader may still send its last mark when the next one has stored a later one. */
+export function setNotifiedMark(overlay: Overlay, mark: NotifiedMark): void {
+  if (mark.untilMs > (overlay.single('notified')?.untilMs ?? 0)) overlay.setSingle('notified', mark);
+}
+
+export const notificationCommands = {
+  setWebhook: command({
+    code: 44,
+    fields: record({ webhook: namedWebhook }),
+    purpose: 'change',
+    audit: ({ webhook }) => ({ action: 'webhook_set', about: webhook.name }),
+    apply(ledger, { webhook }) {
+      ledger.overlay.table('webhooks').put(webhook.name, webhook);
+      return DONE;
+    },
+  }),
+  /** Records which news people have received, so that the next leader doesn't report it again. */
+  recordNotified: command({
+    code: 70,
+    fields: record({ mark: notifiedMark }),
+    level: release06Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { mark }) {
+      // The leader may still know a job by its former name.
+      setNotifiedMark(ledger.overlay, { ...mark, waiting: mark.waiting.map((name) => ledger.currentName(name)) });
+      return DONE;
+    },
+  }),
+  setRunSummary: command({
+    code: 71,
+    fields: record({ summary: runSummary }),
+    level: release06Level,
+    purpose: 'change',
+    audit: ({ summary }) => ({ action: 'summary_set', about: summary.name }),
+    apply(ledger, { summary }) {
+      ledger.overlay.table('runSummaries').put(summary.name, summary);
+      return DONE;
+    },
+  }),
+  deleteRunSummary: command({
+    code: 72,
+    fields: record({ name: text() }),
+    level: release06Level,
+    purpose: 'deletion',
+    audit: ({ name }) => ({ action: 'summary_deleted', about: name }),
+    apply(ledger, { name }) {
+      ledger.overlay.table('runSummaries').delete(name);
+      return DONE;
+    },
+  }),
+  /** Records that a summary was sent, so that the next leader doesn't send it again. */
+  recordSentSummary: command({
+    code: 73,
+    fields: record({ sent: sentSummary }),
+    level: release06Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { sent }) {
+      recordSentSummary(ledger.overlay, sent);
+      return DONE;
+    },
+  }),
+  deleteWebhook: command({
+    code: 45,
+    fields: record({ name: text() }),
+    purpose: 'deletion',
+    audit: ({ name }) => ({ action: 'webhook_deleted', about: name }),
+    apply(ledger, { name }) {
+      ledger.overlay.table('webhooks').delete(name);
+      return DONE;
+    },
+  }),
+};

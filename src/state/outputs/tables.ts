@@ -1,0 +1,6 @@
+import { rawBytes, unhashed } from '../machine/table-row.ts';
+
+export const outputTables = {
+  /** Not hashed, because servers may store different parts of an output. */
+  outputs: unhashed(4, rawBytes),
+} as const;

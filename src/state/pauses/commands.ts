@@ -1,0 +1,52 @@
+import type { WallNs } from '../../common/units.ts';
+import { count, long, record, text } from '../../encoding/shapes.ts';
+import { putAndNotify } from '../jobs/apply-job.ts';
+import { describeSelector } from '../jobs/job-selector.ts';
+import { type AuditedJobs, auditedJobs } from '../machine/audited-jobs.ts';
+import { job } from '../machine/command-fields.ts';
+import { release06Level } from '../machine/command-levels.ts';
+import { DONE, refused } from '../machine/command-results.ts';
+import { command } from '../machine/command-row.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { applyPauseSchedules, applyResumeSchedules } from './apply-pause.ts';
+import { schedulePause } from './records.ts';
+
+export function jobsOfPause(ledger: Ledger, id: string): AuditedJobs {
+  const pause = ledger.pauses.get(id);
+  return pause === undefined ? {} : auditedJobs(ledger, describeSelector(pause.selector));
+}
+
+export const pauseCommands = {
+  pauseSchedules: command({
+    code: 33,
+    fields: record({ pause: schedulePause }),
+    purpose: 'change',
+    audit: ({ pause }) => ({ action: 'schedules_paused', about: `${pause.id}: ${describeSelector(pause.selector)}` }),
+    apply: (ledger, { pause }, out) => applyPauseSchedules(ledger, pause, out),
+  }),
+  /**
+   * Ends a pause, and resumes up to `jobs` of its jobs. A client's command only ends the pause (`jobs` is 0). The
+   * leader then repeats the command until all jobs have resumed.
+   */
+  resumeSchedules: command({
+    code: 34,
+    fields: record({ id: text(), nowNs: long<WallNs>(), jobs: count() }),
+    purpose: 'end',
+    audit: ({ id }, ledger) => ({ action: 'schedules_resumed', about: id, ...jobsOfPause(ledger, id) }),
+    apply: applyResumeSchedules,
+  }),
+  /** Continues the schedule of a job that was paused because of failed runs. */
+  resumeJob: command({
+    code: 62,
+    fields: record({ name: job }),
+    level: release06Level,
+    purpose: 'end',
+    audit: ({ name }) => ({ action: 'job_resumed', about: name }),
+    apply(ledger, { name }, out) {
+      const stored = ledger.job(name);
+      if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
+      putAndNotify(ledger, { ...auditedJobs, failuresInRow: 0 }, 'updated', out);
+      return DONE;
+    },
+  }),
+};

@@ -1,0 +1,31 @@
+import { count, later, listOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { job, wallMs, wallNs } from '../machine/command-fields.ts';
+import { runInput } from '../runs/records.ts';
+import { plannedStep, rerunRequest } from './records.ts';
+
+export const backfillFields = record({
+  nowNs: wallNs,
+  name: job,
+  /** Due times in the past, in the order in which they will run. */
+  dueTimes: listOf(wallMs),
+  /** Maximum number of concurrent runs. */
+  atOnce: count(),
+  input: later(runInput),
+  /** Parameters of each run that differ from `input`, in the order of `dueTimes`. */
+  ownParams: later(listOf(sortedStringMap)),
+});
+export type StartBackfill = Static<typeof backfillFields>;
+
+export const startRerunFields = record({
+  nowNs: wallNs,
+  plan: text(),
+  who: text(),
+  request: rerunRequest,
+  /** Maximum number of concurrent steps. */
+  atOnce: count(),
+  steps: listOf(plannedStep),
+});
+export type StartRerun = Static<typeof startRerunFields>;
+
+export const stopRerunFields = record({ nowNs: wallNs, id: count() });
+export type StopRerun = Static<typeof stopRerunFields>;

@@ -1,0 +1,143 @@
+import type { JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
+import {
+  absentAsNull,
+  amount,
+  count,
+  flag,
+  later,
+  listOf,
+  long,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  sortedStringMap,
+  text,
+} from '../../encoding/shapes.ts';
+import { jobSelector } from '../jobs/job-selector.ts';
+import { parentEnd, runInput } from '../runs/records.ts';
+
+/** Outcomes of runs that a rerun can repeat. */
+export const rerunCauses = ['failed', 'lost', 'missed', 'skipped'] as const;
+export type RerunCause = (typeof rerunCauses)[number];
+
+/** Selects the runs that a user wants to repeat, by job, scheduled time (`fromMs` to `toMs`) and outcome (`causes`). */
+export const rerunRequest = record({
+  fromMs: amount<WallMs>(),
+  toMs: amount<WallMs>(),
+  causes: listOf(oneOf(...rerunCauses)),
+  selector: jobSelector,
+  /** Whether to leave out runs if their job has succeeded since, even if it was for another scheduled time. */
+  skipsRecovered: flag,
+});
+export type RerunRequest = Static<typeof rerunRequest>;
+
+/** A run that a rerun repeats. */
+export const plannedStep = record({
+  job: text<JobName>(),
+  scheduledAtMs: amount<WallMs>(),
+  /** Null in a backfill, which repeats due times regardless of their outcomes. */
+  cause: nullable(oneOf(...rerunCauses)),
+  /** The parameters and other input of the original run. In a backfill, only those that differ from the other steps. */
+  input: absentAsNull(runInput),
+  /** Positions of the steps that must end before this one starts. They all come before this step. */
+  after: listOf(count()),
+  /** The parent runs that would have triggered the job during a pause. Undefined if it was due by its own schedule. */
+  follows: later(listOf(parentEnd)),
+});
+export type PlannedStep = Static<typeof plannedStep>;
+
+/** `cancelled`: the step was not run, or its job was deleted during the run. */
+export const stepStates = ['waiting', 'running', 'succeeded', 'failed', 'partially_failed', 'cancelled'] as const;
+
+export const rerunStepRecord = record({
+  planned: plannedStep,
+  state: oneOf(...stepStates),
+  /** The run that the step has started. Null if there is none. */
+  group: nullable(long<Stamp>()),
+  endedAtMs: nullable(amount<WallMs>()),
+  /** Why the step was cancelled. */
+  reason: text(),
+});
+export type RerunStep = Static<typeof rerunStepRecord>;
+
+/**
+ * `rerun`: repeats runs of several jobs that had a certain outcome. `backfill`: runs a single job again for selected due
+ * times. It ends if one of them can't run. `plan`: a single run that was planned for a later time. `pause`: runs of jobs that
+ * were due during a pause, which has ended. `failed_nodes`: a single run on the nodes on which a job has not succeeded.
+ */
+export const rerunKinds = ['rerun', 'backfill', 'plan', 'pause', 'failed_nodes'] as const;
+
+/** A rerun of any kind. Its steps are stored separately. */
+export const rerunRecord = record({
+  id: count(),
+  /** Checksum of the plan that was started. For the kinds `plan` and `pause`, the ID of the planned run or the pause. */
+  plan: text(),
+  /** Name of the token with which the rerun was started. */
+  who: text(),
+  request: rerunRequest,
+  /** Maximum number of concurrent steps. */
+  atOnce: count(),
+  /** The longest prefix that the names of all jobs in the rerun have in common. */
+  jobsPrefix: text(),
+  startedAtMs: amount<WallMs>(),
+  /** When a user stopped the rerun, and when its last step ended. */
+  stoppedAtMs: nullable(amount<WallMs>()),
+  endedAtMs: nullable(amount<WallMs>()),
+  total: count(),
+  /** Position of the first step that is waiting. */
+  next: count(),
+  running: count(),
+  succeeded: count(),
+  failed: count(),
+  cancelled: count(),
+  kind: later(oneOf(...rerunKinds), 'rerun'),
+  /** The parameters and other input that all steps have in common. */
+  input: later(runInput),
+});
+export type Rerun = Static<typeof rerunRecord>;
+
+/** A backfill as releases before 0.6 store it. See `src/state/reruns/earlier-requested-runs.ts`. */
+export const backfillRecord = record({
+  job: text<JobName>(),
+  total: count(),
+  /** Due times for which no run has started yet, in the order in which they will run. */
+  left: listOf(amount<WallMs>()),
+  /** IDs (stamps) of the runs that have started but not finished. */
+  open: listOf(long<Stamp>()),
+  /**
+   * The parameters and other input that all runs have in common. Each run stores its input, even if it is empty. This
+   * is how `applyRewind` recognises manual runs whose due time may be in the past.
+   */
+  input: runInput,
+  /** For each due time in `left`, the parameters whose values differ from `input`. */
+  ownParams: later(listOf(sortedStringMap)),
+  /** The name of the user who has requested the backfill. Empty if it is unknown. */
+  who: later(text(), ''),
+});
+export type Backfill = Static<typeof backfillRecord>;
+
+const seriesFields = {
+  /** ID (`group`) of the run with which the series began. */
+  first: long<Stamp>(),
+  /** The nodes on which the job has succeeded since the series began. */
+  succeeded: listOf(text<NodeName>()),
+};
+
+/** The part of a series that a rerun on failed nodes continues. */
+export const seriesSoFar = record(seriesFields);
+export type SeriesSoFar = Static<typeof seriesSoFar>;
+
+/**
+ * A series consists of a run and its reruns on failed nodes, which must not repeat the job where it has succeeded. Each
+ * run begins a new series and ends the previous one. There are two exceptions: reruns on failed nodes continue the
+ * series, and runs on a node that the user has selected don't affect it.
+ *
+ * Older servers don't store this table. So for jobs without `rollout`, which these servers support, a series is only
+ * stored when its first rerun begins. Until then, its successes are known from the executions.
+ */
+export const runSeries = record({
+  ...seriesFields,
+  /** ID (`group`) of the latest run in the series. If the job has run again since, the series has ended. */
+  latest: long<Stamp>(),
+});

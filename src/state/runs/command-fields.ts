@@ -1,0 +1,147 @@
+import type { Epoch, NodeName, Stamp } from '../../common/units.ts';
+import {
+  bytes,
+  constant,
+  count,
+  later,
+  listOf,
+  long,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  text,
+} from '../../encoding/shapes.ts';
+import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
+import { oldestLevel, release06Level } from '../machine/command-levels.ts';
+import { seriesSoFar } from '../reruns/records.ts';
+import { resultDetails } from './execution-result.ts';
+import { runInput } from './records.ts';
+
+/** If there are no targets: a suitable node that is online, but cordoned. */
+const cordonedNode = later(text<NodeName>());
+
+/**
+ * The node on which an execution will run. `epoch` counts the starts of the node's process. A restarted node rejects
+ * work for an earlier epoch.
+ */
+const target = record({
+  node: text<NodeName>(),
+  epoch: count<Epoch>(),
+  /** Whether the execution has to wait, because the node already runs its maximum number of executions. */
+  waits: later(constant(true), undefined, false),
+});
+
+export const launchItem = record({
+  name: job,
+  scheduleRevision: count(),
+  scheduledAtMs: wallMs,
+  targets: listOf(target),
+  next,
+  /** Whether the run waits for a node, because all matching nodes are offline. `targets` is then empty. */
+  awaitsNode: later(constant(true), undefined, false),
+  /** Other matching nodes, which are offline. They run the job when they return. */
+  absentNodes: later(listOf(text<NodeName>())),
+});
+export type LaunchItem = Static<typeof launchItem>;
+export const launchFields = record({ nowNs: wallNs, items: listOf(launchItem) });
+export type Launch = Static<typeof launchFields>;
+
+export const runFields = record({
+  nowNs: wallNs,
+  name: job,
+  /** The nodes that run the job. If there are none, the run is refused. */
+  targets: listOf(target),
+  /** Whether a refused run is recorded as skipped. */
+  notesRefusal: later(constant(true), undefined, false),
+  /** The input as submitted. Default parameters are added when the command is applied. */
+  input: later(runInput),
+  /** The client's `Idempotency-Key`. */
+  key: later(text()),
+  /** The series that the run continues, if it is a rerun on failed nodes. */
+  series: later(seriesSoFar),
+  cordonedNode,
+});
+export type Run = Static<typeof runFields>;
+
+export const missedItem = record({
+  name: job,
+  scheduleRevision: count(),
+  fromMs: wallMs,
+  toMs: wallMs,
+  count: count(),
+  reason: text(),
+  next,
+  /** The intervals between the due times. Undefined if there are too many. */
+  gapsMs: later(listOf(count())),
+});
+export type MissedItem = Static<typeof missedItem>;
+export const missedFields = record({ items: listOf(missedItem) });
+export type Missed = Static<typeof missedFields>;
+
+export const assignItem = record({
+  job,
+  stamp: long<Stamp>(),
+  targets: listOf(target),
+  /** Whether the work waits until its node returns. `targets` is then empty. */
+  awaitsNode: later(constant(true), undefined, false),
+  cordonedNode,
+});
+export type AssignItem = Static<typeof assignItem>;
+export const assignFields = record({
+  nowNs: wallNs,
+  /** If `targets` is empty and the work doesn't wait for its node, it is recorded as skipped. */
+  items: listOf(assignItem),
+});
+export type Assign = Static<typeof assignFields>;
+
+export const reassignItem = record({ job, stamp: long<Stamp>(), node: text<NodeName>(), epoch: count<Epoch>() });
+export type ReassignItem = Static<typeof reassignItem>;
+export const reassignFields = record({ nowNs: wallNs, items: listOf(reassignItem) });
+export type Reassign = Static<typeof reassignFields>;
+
+export const finishItem = record({
+  job,
+  stamp: long<Stamp>(),
+  node: text<NodeName>(),
+  startedAtNs: wallNs,
+  finishedAtNs: wallNs,
+  outcome: oneOf('success', 'failed', 'lost'),
+  /** Error message and output, after the job's processors have changed them. */
+  output: bytes,
+  droppedBytes: count(),
+  /** When the next attempt is due, if there is one. `noRetry` prevents a retry. */
+  retryAtMs: wallMs,
+  ...resultDetails,
+});
+export type FinishItem = Static<typeof finishItem>;
+export const finishFields = record({
+  /**
+   * The time by the clock of the leader. Retries and child jobs are scheduled relative to it, because the clocks of
+   * nodes differ.
+   */
+  nowNs: wallNs,
+  items: listOf(finishItem),
+});
+export type Finish = Static<typeof finishFields>;
+
+export const pruneItem = record({
+  job,
+  /**
+   * Executions that ended before this time, by the clock of the leader, are deleted. If it is null, only executions
+   * that exceed the retention count are deleted.
+   */
+  endedBeforeMs: nullable(wallMs),
+});
+export type PruneItem = Static<typeof pruneItem>;
+export const pruneFields = record({ items: listOf(pruneItem) });
+export type Prune = Static<typeof pruneFields>;
+
+export const stopFields = record({ nowNs: wallNs, job, stamp: long<Stamp>(), node: text<NodeName>() });
+export type Stop = Static<typeof stopFields>;
+
+export const stopRunFields = record({ nowNs: wallNs, job, group: long<Stamp>() });
+export type StopRun = Static<typeof stopRunFields>;
+
+export const cordonLevel = (items: readonly Pick<AssignItem | Run, 'cordonedNode'>[]): number =>
+  items.some(({ cordonedNode }) => cordonedNode !== undefined) ? release06Level : oldestLevel;

@@ -1,0 +1,146 @@
+import type { Stamp, WallMs, WallNs } from '../../common/units.ts';
+import { amount, listOf, long, record, text } from '../../encoding/shapes.ts';
+import { applyDeleteExecutions } from '../jobs/apply-job.ts';
+import { job } from '../machine/command-fields.ts';
+import { oldestLevel, release05Level, release06Level } from '../machine/command-levels.ts';
+import { DONE } from '../machine/command-results.ts';
+import { command } from '../machine/command-row.ts';
+import { applyFinish } from './apply-finish.ts';
+import { applyAssign, applyLaunch, applyMissed, applyReassign, applyRun } from './apply-launch.ts';
+import { applyCancelPlannedRun, applyPlanRun, applyStartPlannedRuns } from './apply-planned-run.ts';
+import { applyStop, applyStopRun } from './apply-stop.ts';
+import {
+  assignFields,
+  cordonLevel,
+  finishFields,
+  launchFields,
+  missedFields,
+  pruneFields,
+  reassignFields,
+  runFields,
+  stopFields,
+  stopRunFields,
+} from './command-fields.ts';
+import { levelOfDetails } from './execution-result.ts';
+import { applyRecordPastResults } from './history/past-results.ts';
+import { applyPrune } from './history/retention.ts';
+import { plannedRun, plannedRunRef } from './records.ts';
+
+export const runCommands = {
+  deleteExecutions: command({
+    code: 4,
+    fields: record({ name: job }),
+    purpose: 'deletion',
+    jobs: ({ name }) => [name],
+    audit: ({ name }) => ({ action: 'executions_deleted', about: name }),
+    apply: (ledger, { name }) => applyDeleteExecutions(ledger, name),
+  }),
+  /** Launches scheduled jobs. All jobs that are due at the same time are in one command. */
+  launch: command({
+    code: 5,
+    fields: launchFields,
+    purpose: 'launch',
+    isRequested: false,
+    apply: applyLaunch,
+  }),
+  /** Starts a manual run. Also used if a request to save a job contains the query parameter `runoncreate`. */
+  run: command({
+    code: 6,
+    fields: runFields,
+    level: (run) => cordonLevel([run]),
+    purpose: 'change',
+    audit: ({ name }) => ({ action: 'job_run', about: name }),
+    apply: applyRun,
+  }),
+  missed: command({
+    code: 7,
+    fields: missedFields,
+    level: ({ items }) => (items.some(({ gapsMs }) => gapsMs !== undefined) ? release05Level : oldestLevel),
+    purpose: 'end',
+    isRequested: false,
+    apply: applyMissed,
+  }),
+  /** Assigns nodes to waiting work. */
+  assign: command({
+    code: 8,
+    fields: assignFields,
+    level: ({ items }) => cordonLevel(items),
+    purpose: 'launch',
+    isRequested: false,
+    apply: applyAssign,
+  }),
+  /**
+   * Assigns an execution to the new epoch of its node, if the node was restarted before the execution began (guarantee
+   * P2).
+   */
+  reassign: command({ code: 9, fields: reassignFields, purpose: 'end', isRequested: false, apply: applyReassign }),
+  finish: command({
+    code: 10,
+    fields: finishFields,
+    level: ({ items }) => Math.max(...items.map(levelOfDetails), oldestLevel),
+    purpose: 'end',
+    isRequested: false,
+    apply: applyFinish,
+  }),
+  /** Deletes executions that exceed their job's `retention`, at most `limits.executionsPerPrune` per command. */
+  prune: command({ code: 12, fields: pruneFields, purpose: 'deletion', isRequested: false, apply: applyPrune }),
+  /** Stops an execution, or cancels its pending retry. */
+  stop: command({
+    code: 14,
+    fields: stopFields,
+    purpose: 'end',
+    audit: ({ job }) => ({ action: 'execution_stopped', about: job }),
+    apply: applyStop,
+  }),
+  stopRun: command({
+    code: 82,
+    fields: stopRunFields,
+    level: release06Level,
+    purpose: 'end',
+    audit: ({ job }) => ({ action: 'execution_stopped', about: job }),
+    apply: applyStopRun,
+  }),
+  /** Records that the cluster was restored from an older copy of its data. See `Rollback`. */
+  noteRollback: command({
+    code: 20,
+    fields: record({ untilMs: amount<WallMs>(), stamp: long<Stamp>() }),
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { untilMs, stamp }, out) {
+      ledger.rollback = { untilMs, stamp };
+      out.push({ type: 'rolledBack', untilMs });
+      return DONE;
+    },
+  }),
+  /** Plans a run of a job for a later time. */
+  planRun: command({
+    code: 39,
+    fields: record({ run: plannedRun }),
+    purpose: 'change',
+    audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
+    apply: applyPlanRun,
+  }),
+  cancelPlannedRun: command({
+    code: 40,
+    fields: plannedRunRef,
+    purpose: 'deletion',
+    audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
+    apply: applyCancelPlannedRun,
+  }),
+  /** Starts planned runs that are due. Runs that are no longer planned are ignored. */
+  startPlannedRuns: command({
+    code: 41,
+    fields: record({ nowNs: long<WallNs>(), runs: listOf(plannedRunRef) }),
+    purpose: 'launch',
+    isRequested: false,
+    apply: applyStartPlannedRuns,
+  }),
+  recordPastResults: command({
+    code: 48,
+    fields: record({ after: text(), nowMs: amount<WallMs>() }),
+    level: release05Level,
+    purpose: 'end',
+    isRequested: false,
+    apply: applyRecordPastResults,
+  }),
+};

@@ -1,0 +1,79 @@
+import type { StringMap } from '../../common/string-map.ts';
+import { type WallMs, wallMs } from '../../common/units.ts';
+import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../../encoding/calendar.ts';
+import type { JobRules } from '../jobs/definition/job-rules.ts';
+import type { TimedDefinition } from '../jobs/job-changes.ts';
+import { type Zone, zoneOfJob } from '../schedules/local-time.ts';
+import { bases, conversions, found, hasRunDates, type LocalTime, numberOf, runDateError, valid } from './run-dates.ts';
+
+type Base = (typeof bases)[number];
+const step = /([+-]\d+)(h|d|w|mo|y)/g;
+
+const format = (time: LocalTime, layout: string): string =>
+  layout.replace(/%(.)/gs, (all, name: string) => conversions[name]?.(time) ?? all);
+
+/** Moves the time by the offsets of a placeholder. Hours are absolute. All other offsets keep the time of day. */
+function shifted(atMs: WallMs, offsets: string, { offsetMs }: Zone): LocalTime {
+  const steps = [...offsets.matchAll(step)].map(([, count, unit = '']) => ({ count: Number(count), unit }));
+  const hours = steps.reduce((sum, { count, unit }) => (unit === 'h' ? sum + count : sum), 0);
+  const movedMs = atMs + hours * 3_600_000;
+  const localSeconds = Math.floor((movedMs + offsetMs(movedMs)) / 1_000);
+  const date = civilDay(Math.floor(localSeconds / SECONDS_PER_DAY), { year: 0, month: 0, day: 0 });
+  for (const { count, unit } of steps) {
+    if (unit === 'd' || unit === 'w') civilDay(numberOf(date) + count * (unit === 'w' ? 7 : 1), date);
+    else if (unit !== 'h') {
+      const months = date.year * 12 + date.month - 1 + count * (unit === 'y' ? 12 : 1);
+      [date.year, date.month] = [Math.floor(months / 12), (((months % 12) + 12) % 12) + 1];
+      // One month before 31 March is the last day of February.
+      date.day = Math.min(date.day, daysInMonth(date.year, date.month));
+    }
+  }
+  return { ...date, secondOfDay: ((localSeconds % SECONDS_PER_DAY) + SECONDS_PER_DAY) % SECONDS_PER_DAY };
+}
+
+type Rules = Pick<JobRules, 'defaultTimezone' | 'offsetSeconds' | 'dueTimes'>;
+
+const MINUTE_MS = 60_000;
+/** The previous due time is searched in these periods, so that few due times are computed, however often a job runs. */
+const searchedMs = [MINUTE_MS, 60 * MINUTE_MS, 1_440 * MINUTE_MS, 32 * 1_440 * MINUTE_MS, 3_000 * 1_440 * MINUTE_MS];
+
+/** Returns the last time before `dueMs` at which the job was due by this schedule. Null if there is none. */
+function previousDueMs(rules: Rules, job: TimedDefinition, dueMs: WallMs): WallMs | null {
+  for (const periodMs of searchedMs) {
+    let latest: WallMs | null = null;
+    for (const atMs of rules.dueTimes(job, job.anchorMs, wallMs(dueMs - periodMs))) {
+      if (atMs >= dueMs) break;
+      latest = atMs;
+    }
+    if (latest !== null) return latest;
+  }
+  return null;
+}
+
+/**
+ * Replaces the dates in the values of a run's parameters. Without an earlier due time, `${run.previous}` is empty.
+ * `job`: the definition with which the run has started. `dueMs`: when the run was due, or when it was requested.
+ */
+export function fillRunDates(
+  values: StringMap,
+  rules: Rules,
+  job: TimedDefinition | undefined,
+  dueMs: WallMs,
+): StringMap {
+  if (!hasRunDates(values)) return values;
+  const zone = zoneOfJob(rules, job);
+  const fill = (all: string, inner: string): string => {
+    const [, base, offsets = '', layout = '%Y-%m-%d'] = valid.exec(inner) ?? [];
+    if (runDateError(all) !== null) return all;
+    const isPrevious = (base as Base) === 'previous';
+    const fromMs = isPrevious ? (job === undefined ? null : previousDueMs(rules, job, dueMs)) : dueMs;
+    if (fromMs === null) return '';
+    if (base !== 'month') return format(shifted(fromMs, offsets, zone), layout);
+    // The offset is counted from the first day of the month.
+    const first = shifted(fromMs, '', zone);
+    const [year, month] = [first.year, first.month];
+    const startMs = dayNumber(year, month, 1) * SECONDS_PER_DAY * 1_000;
+    return format(shifted(wallMs(startMs), offsets, { name: '', offsetMs: () => 0 }), layout);
+  };
+  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.replace(found, fill)]));
+}

@@ -1,0 +1,50 @@
+import { listOf, nullable, text } from '../../encoding/shapes.ts';
+import { field, fields, keyOnly, table, unhashed } from '../machine/table-row.ts';
+import { decodeOutcomes, encodeOutcomes, outcomeCleanup } from './history/outcome-records.ts';
+import { decodeJobMinute, decodeMinute, encodeJobMinute, encodeMinute } from './history/stats-records.ts';
+import {
+  launchNote,
+  launchParent,
+  openLaunch,
+  parentCycle,
+  plannedRun,
+  runKeyEntry,
+  runKeyRange,
+  runKeyRecord,
+} from './records.ts';
+import { decodeExecution, decodeWork, encodeExecution, encodeWork } from './run-codec.ts';
+
+export const runTables = {
+  executions: table(3, { encode: encodeExecution, decode: decodeExecution }),
+  launches: table(5, fields(openLaunch)),
+  work: table(6, { encode: encodeWork, decode: decodeWork }),
+  notes: table(7, fields(launchNote)),
+  minutes: table(10, { encode: encodeMinute, decode: decodeMinute }),
+  jobMinutes: table(11, { encode: encodeJobMinute, decode: decodeJobMinute }),
+  /** The parent runs that triggered a run, for its environment variables. Older releases don't store them. */
+  launchParents: unhashed(17, field(listOf(launchParent))),
+  /** Runs that were requested with an `Idempotency-Key`. Keys: job and key. */
+  runKeys: table(44, fields(runKeyRecord)),
+  /** The keys of the runs in `runKeys`, in the order in which they were stored. */
+  runKeyOrder: table(45, fields(runKeyEntry)),
+  /** Runs that are planned for a later time. Keys: see `plannedRunKey`. */
+  plannedRuns: table(52, fields(plannedRun)),
+  /** See `keepLost`. Keys: the ID of the execution. */
+  lostExecutions: table(82, { encode: encodeExecution, decode: decodeExecution }),
+  /** See `ParentCycles`. Keys: the job that runs after several parents. */
+  parentCycles: table(57, field(parentCycle)),
+  /** See runs-by-time.ts. */
+  runsByTime: unhashed(63, keyOnly),
+  /** See `OutcomeLedger`. Older releases don't store them. */
+  outcomes: unhashed(60, { encode: encodeOutcomes, decode: decodeOutcomes }),
+  outcomeCleanup: unhashed(61, fields(outcomeCleanup)),
+} as const;
+
+export const runSingles = {
+  /**
+   * The last job for which `recordPastResults` was applied. Null if it was applied for all jobs, and absent if it was
+   * applied for none.
+   */
+  pastResults: field(nullable(text())),
+  runKeys: fields(runKeyRange),
+} as const;

@@ -1,0 +1,34 @@
+import type { WallMs } from '../../common/units.ts';
+import { amount, nullable, oneOf, record, text } from '../../encoding/shapes.ts';
+import { DONE } from '../machine/command-results.ts';
+import { command } from '../machine/command-row.ts';
+import { adoptTimezone, changeTimezone, setUntagged } from './apply-settings.ts';
+import { untaggedRules } from './records.ts';
+
+export const settingCommands = {
+  setUntagged: command({
+    code: 17,
+    fields: record({ untagged: oneOf(...untaggedRules) }),
+    purpose: 'change',
+    audit: () => ({ action: 'settings_changed', about: 'untagged_jobs' }),
+    apply(ledger, { untagged }, out) {
+      setUntagged(ledger, untagged, out);
+      return DONE;
+    },
+  }),
+  setTimezone: command({
+    code: 31,
+    /**
+     * `changedAtMs`: when a user changed the time zone. Null if a new leader proposes its own time zone, which is
+     * ignored if the cluster already has a default.
+     */
+    fields: record({ timezone: text(), changedAtMs: nullable(amount<WallMs>()) }),
+    purpose: 'change',
+    audit: () => ({ action: 'settings_changed', about: 'timezone' }),
+    apply(ledger, { timezone, changedAtMs }, out, index) {
+      if (changedAtMs === null) adoptTimezone(ledger, index, timezone, out);
+      else changeTimezone(ledger, index, timezone, changedAtMs, out);
+      return DONE;
+    },
+  }),
+};
