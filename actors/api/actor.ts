@@ -1,5 +1,4 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { describeServedAddresses } from '../../src/config/addresses.ts';
 import type { LoginConfig } from '../../src/config/login.ts';
@@ -65,6 +64,15 @@ import type { Services, WebFile } from './server/services.ts';
 import { PacedReads } from './server/shared-reads.ts';
 import { OutputSubscription, StateSubscription } from './server/subscriptions.ts';
 import { ActorWrites } from './server/writes.ts';
+
+export const limits = {
+  /**
+   * Each turn of the event loop serves at least this many waiting requests, and further ones until it has taken
+   * `requestTurnMs`.
+   */
+  requestsPerTurn: 64,
+  requestTurnMs: 100,
+} as const;
 
 type Turns = Pick<Context<never>, 'enter'>;
 

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { limits } from '../../src/common/limits.ts';
 import {
   type Instant,
   instantOfNs,
@@ -27,7 +26,9 @@ import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts
 import type { ListedJob } from '../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { runLimits } from '../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../src/state/runs/records.ts';
+import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { type DeclaredSecrets, JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store } from '../../src/store/port.ts';
@@ -258,10 +259,10 @@ export class ApiStateReader extends StateReader {
   }
 
   #withPastEnds<Job extends Ends>(job: Job | undefined): Job | undefined {
-    const aheadMs = this.#nowMs() + limits.clockAheadMs;
+    const aheadMs = this.#nowMs() + scheduleLimits.clockAheadMs;
     const isAhead = (end: Instant | null | undefined): boolean => end != null && wallMsOfInstant(end) > aheadMs;
     if (job === undefined || (!isAhead(job.lastSuccess) && !isAhead(job.lastError))) return job;
-    const latest = this.latestExecutions(job.name, limits.executionsPerJob);
+    const latest = this.latestExecutions(job.name, runLimits.executionsPerJob);
     /**
      * Returns the end of the latest matching execution. If that time is in the future, returns the end of a later
      * execution instead, because the matching one must have ended before that.

@@ -155,7 +155,7 @@ export interface DispatcherConfig {
   readonly stopGraceMs: number;
   /**
    * Maximum number of output bytes that are stored for an execution. Its node may retain more of the output for
-   * processors. Default: `limits.outputBytes`.
+   * processors. Default: `outputLimits.outputBytes`.
    */
   readonly outputLimitBytes?: number;
   /** True if messages between nodes are encrypted. */

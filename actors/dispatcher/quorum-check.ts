@@ -1,6 +1,6 @@
-import { limits } from '../../src/common/limits.ts';
 import type { MonoMs } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
+import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import type { LogCommand, ReadIndexReply } from '../log/protocol.ts';
 import type { Effect } from './core/types.ts';
 
@@ -29,7 +29,7 @@ export class QuorumCheck {
    * decision.
    */
   observe(nowMs: MonoMs, isLeading: boolean): void {
-    const wasPaused = this.#observedAtMs !== null && nowMs - this.#observedAtMs >= limits.leaseMs;
+    const wasPaused = this.#observedAtMs !== null && nowMs - this.#observedAtMs >= nodeLimits.leaseMs;
     this.#observedAtMs = nowMs;
     if (isLeading && wasPaused) this.#held ??= [];
     if (this.#held !== null && !this.#isPending) this.#confirm();

@@ -1,5 +1,5 @@
-import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
+import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import type { AttachRefusal, RefusedAttach } from '../executor/core/leader-fence.ts';
 
 /** The result of a take-over: which nodes of another cluster now belong to this one. */
@@ -21,10 +21,10 @@ export interface TakeOverNodes {
 }
 
 /**
- * A node needs `limits.leaderSilenceMs` to detect that its old leader has stopped. Until then, the leader of this
+ * A node needs `nodeLimits.leaderSilenceMs` to detect that its old leader has stopped. Until then, the leader of this
  * cluster repeats its request every 250 ms.
  */
-const WAIT_MS = limits.leaderSilenceMs + 2_000;
+const WAIT_MS = nodeLimits.leaderSilenceMs + 2_000;
 
 /**
  * Moves the agents of another cluster to this one, which was restored from a backup of it. Agents can only be taken

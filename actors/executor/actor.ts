@@ -1,5 +1,4 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import type { StringMap } from '../../src/common/string-map.ts';
 import {
   type Epoch,
@@ -24,6 +23,7 @@ import {
 import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../src/state/jobs/executors.ts';
 import { fillPlaceholders, type PlaceholderKind, type PlaceholderLookup } from '../../src/state/jobs/params.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
 import { type AppendFiles, isStoreDamage, StoreFull, type StorePort } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
@@ -37,11 +37,23 @@ import type { OutputArchive } from './output-archive.ts';
 import type { ExecutorCommand, ExecutorEvent, RunningCount } from './protocol.ts';
 import { ExecutorStartup, type StartedEpoch } from './startup.ts';
 
+export const limits = {
+  /**
+   * Interval at which the journal's write-ahead files are merged into its store. Most records are deleted before that.
+   */
+  journalCheckpointMs: 1_000,
+  /**
+   * If the write-ahead files exceed this size in bytes, they are merged earlier. They are also held in memory, and read
+   * at startup.
+   */
+  journalCheckpointBytes: 4 << 20,
+} as const;
+
 export interface ExecutorConfig {
   readonly nodeName: NodeName;
   /**
    * Maximum number of output bytes to store for each execution. If the output is longer, only its end is stored.
-   * Default: `limits.outputBytes`.
+   * Default: `outputLimits.outputBytes`.
    */
   readonly outputLimitBytes: number;
   /** Maximum number of concurrent executions. 0: unlimited. */
@@ -137,7 +149,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     }
     if (this.#isJournalClosed) return;
     if (this.#worker === null) {
-      if (this.#waiting.length < limits.executionsPerWorker) this.#waiting.push(message);
+      if (this.#waiting.length < nodeLimits.executionsPerWorker) this.#waiting.push(message);
       return;
     }
     if (message.type === 'attach') this.#claimed(this.#worker, message);
@@ -484,7 +496,7 @@ const canWait = ({ type }: WorkerEvent): boolean => type === 'startAcknowledged'
 const HALTED: Actor<ExecutorCommand> = { receive: () => undefined };
 
 export const executorActor: ActorDefinition<ExecutorCommand, ExecutorConfig, ExecutorPorts> = {
-  mailbox: { capacity: limits.executionsPerWorker, overflow: { policy: 'credit' } },
+  mailbox: { capacity: nodeLimits.executionsPerWorker, overflow: { policy: 'credit' } },
   start: (context, config, ports) => {
     try {
       return new ExecutorActor(context, config, ports);

@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { basename } from 'node:path';
-import { limits } from '../../src/common/limits.ts';
 import type { Epoch } from '../../src/common/units.ts';
 import { SHELL_OWNER_VARIABLE } from '../../src/executors/shell/pooled-shell.ts';
 import { bashPaths } from '../../src/executors/shell/shell-pool.ts';
+import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { StoreFiles } from '../../src/store/store-files.ts';
+import { executorLimits } from './limits.ts';
 
 /**
  * Stops executions that need a lease if this process can't do it itself, because it was killed or is frozen. Otherwise,
@@ -112,7 +113,7 @@ class GuardProcess implements Guard {
 
   /** Returns null if the process can't be started. This is tried again when the lease is renewed. */
   #start(epoch: Epoch): ChildProcess | null {
-    const graceSeconds = Math.ceil((limits.leaseStopMs + limits.punctualMs) / 1_000);
+    const graceSeconds = Math.ceil((executorLimits.leaseStopMs + scheduleLimits.punctualMs) / 1_000);
     const order: StopOrder = { ...this.#settings, epoch };
     const stop = [process.execPath, this.#program, JSON.stringify(order)];
     const storeFiles = new StoreFiles();

@@ -12,14 +12,25 @@ import {
 } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { limits } from '../../src/common/limits.ts';
 import type { StringMap } from '../../src/common/string-map.ts';
+import { notificationLimits } from '../../src/notifications/limits.ts';
 import { findS3Account, outputUrl, unknownS3Account } from '../../src/notifications/s3.ts';
 import type { sendToS3 } from '../../src/notifications/s3-requests.ts';
 import type { S3Account } from '../../src/notifications/settings.ts';
 import type { Timers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { ExecutionEvents, ExecutionResult } from '../../src/state/jobs/executors.ts';
+
+const limits = {
+  /** Maximum size of an output that the processor `s3` uploads, in bytes. The storage accepts no larger requests. */
+  uploadBytes: 5_000_000_000,
+  /** Time limit for one attempt to upload an output. */
+  uploadMs: 3_600_000,
+  /** Outputs that could not be uploaded for this time are deleted. */
+  uploadAgeMs: 7 * 86_400_000,
+  /** If the disk of the data directory has less free space, in bytes, outputs are no longer written to it. */
+  uploadReserveBytes: 512 << 20,
+} as const;
 
 /** An output in a file, and where it is stored. */
 interface Upload {
@@ -226,7 +237,7 @@ export class OutputArchive {
         timeoutMs: limits.uploadMs,
       });
       if (status === 200) return null;
-      return `the storage responded with ${status}: ${text.slice(0, limits.shownAnswerCharacters)}`;
+      return `the storage responded with ${status}: ${text.slice(0, notificationLimits.shownAnswerCharacters)}`;
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
     }

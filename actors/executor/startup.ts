@@ -1,11 +1,16 @@
-import { limits } from '../../src/common/limits.ts';
 import { type Epoch, epoch, monoMs } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { Executor } from '../../src/state/jobs/executors.ts';
 import { StoreFull } from '../../src/store/port.ts';
 import type { JournalContents, JournalWrite } from './core/types.ts';
 import type { Journal } from './journal.ts';
+import { executorLimits } from './limits.ts';
 import type { ExecutorCommand } from './protocol.ts';
+
+const limits = {
+  /** Longest time that a starting node waits until processes left over from its previous run are killed. */
+  orphanKillMs: 10_000,
+} as const;
 
 /** The result of a completed startup: the new epoch is stored, and the processes of earlier epochs have been killed. */
 export interface StartedEpoch {
@@ -109,7 +114,7 @@ export class ExecutorStartup {
       this.#context.ready();
     }
     this.isDiskFull = true;
-    this.#context.arm('epoch', monoMs(this.#context.monoNow() + limits.journalRetryMs));
+    this.#context.arm('epoch', monoMs(this.#context.monoNow() + executorLimits.journalRetryMs));
   }
 
   /**

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { limits } from '../../src/common/limits.ts';
 import { ContainerEngine, defaultSockets, labels } from '../../src/executors/container/engine.ts';
+import { executionLimits } from '../../src/executors/limits.ts';
 import { findOrphan, TreeKiller } from '../../src/executors/shell/execution.ts';
 import { CachedProcessTable, openProcessTable } from '../../src/executors/shell/process-table.ts';
 import { readBootId } from '../../src/platform/boot-id.ts';
@@ -12,10 +12,11 @@ import { openAppendFiles } from './append-files.ts';
 import type { JournalEntry } from './core/types.ts';
 import type { StopOrder } from './guard.ts';
 import { Journal } from './journal.ts';
+import { executorLimits } from './limits.ts';
 
 /**
  * The guard runs this script to stop the executions that need a lease, because the node was killed or is frozen. As the node itself would, it first
- * requests them to end, and kills what is left after `limits.leaseStopMs`. If the node was restarted after `epoch`, its
+ * requests them to end, and kills what is left after `executorLimits.leaseStopMs`. If the node was restarted after `epoch`, its
  * new process has already killed them.
  */
 async function stopLeasedJobs({ dataDirectory, containerSocket, epoch }: StopOrder): Promise<void> {
@@ -49,7 +50,7 @@ async function stopProcesses(running: readonly JournalEntry[], nodeKey: string):
   await Promise.all(
     trees.map(async (tree) => {
       const gone = new Promise<void>((done) => killer.awaitGone(tree, done));
-      await Promise.race([gone, sleep(limits.leaseStopMs)]);
+      await Promise.race([gone, sleep(executorLimits.leaseStopMs)]);
       await new Promise<void>((done) => killer.kill(tree, done));
     }),
   );
@@ -64,7 +65,10 @@ async function stopContainers(executions: ReadonlySet<string>, nodeKey: string, 
       if (!executions.has(execution)) return;
       const { stopSignal } = await engine.inspect(id);
       await engine.kill(id, stopSignal || 'SIGTERM');
-      await Promise.race([engine.wait(id, AbortSignal.timeout(limits.engineCallTimeoutMs)), sleep(limits.leaseStopMs)]);
+      await Promise.race([
+        engine.wait(id, AbortSignal.timeout(executionLimits.engineCallTimeoutMs)),
+        sleep(executorLimits.leaseStopMs),
+      ]);
       await engine.kill(id, 'SIGKILL');
       await engine.remove(id);
     }),

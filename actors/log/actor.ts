@@ -1,5 +1,4 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../src/common/units.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import type { Actor, ActorDefinition, Context, ReplyToken } from '../../src/runtime/types.ts';
@@ -13,6 +12,7 @@ import type { HardState } from './core/types.ts';
 import { LogSpace } from './disk-space.ts';
 import { EtcdLogActor } from './etcd-actor.ts';
 import { Feed, SnapshotRequests } from './feed.ts';
+import { logLimits } from './limits.ts';
 import {
   createRaftCore,
   isDamageError,
@@ -97,7 +97,7 @@ class LogActor implements Actor<LogCommand> {
     if (this.#isHalted) return;
     switch (message.type) {
       case 'propose':
-        if (message.entry.length > limits.bytesPerAppend) this.#refuse(message, 'too_large');
+        if (message.entry.length > logLimits.bytesPerAppend) this.#refuse(message, 'too_large');
         else if (!this.#peers.canAllServersRead(message, this.#core)) this.#refuse(message, 'servers_too_old');
         else if (!this.#peers.forward(message, this.#core)) this.#proposals.gather(message);
         return;
@@ -269,7 +269,7 @@ class LogActor implements Actor<LogCommand> {
         return;
       case 'readEntries': {
         const { peer, from, to } = effect;
-        const entries = this.#readBack(from, to, limits.bytesPerAppend);
+        const entries = this.#readBack(from, to, logLimits.bytesPerAppend);
         if (entries !== null) this.#stepLater({ type: 'entriesRead', peer, entries });
         return;
       }
@@ -366,7 +366,7 @@ class LogActor implements Actor<LogCommand> {
   }
 
   #raiseTerm(seen: Term): void {
-    if (seen <= this.#core.term + limits.termsAhead) this.#step({ type: 'raiseTerm', term: seen });
+    if (seen <= this.#core.term + logLimits.termsAhead) this.#step({ type: 'raiseTerm', term: seen });
     else
       this.#context.log.error('ignoring the Raft term that another node has reported, because it is impossibly high', {
         term: seen,

@@ -1,8 +1,8 @@
 import { assert } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex } from '../../src/common/units.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { AppendEffect } from './core/io.ts';
+import { logLimits } from './limits.ts';
 import { type Compacted, encodeCompacted, encodeHardState, encodeLogEntry, entryKey, logKeys } from './records.ts';
 
 /** What one transaction of the log's store writes. */
@@ -112,7 +112,7 @@ export class AppendQueue {
     for (const append of this.#waiting) {
       entries += append.entries.length;
       bytes += bytesOf(append);
-      if (count > 0 && (entries > limits.entriesPerAppend || bytes > limits.bytesPerAppend)) break;
+      if (count > 0 && (entries > logLimits.entriesPerAppend || bytes > logLimits.bytesPerAppend)) break;
       count += 1;
     }
     return this.#waiting.splice(0, count);

@@ -1,8 +1,8 @@
-import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { type Context, localRef, type Ref } from '../../src/runtime/types.ts';
 import type { CommandResult, Origin } from '../../src/state/machine/command-results.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
+import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { encodeEntry, levelOf, rowOf } from '../../src/state/machine/log-entries.ts';
 import type { DispatcherCommand, ManualRun } from '../dispatcher/protocol.ts';
 import type { ProposalApplied } from '../state/protocol.ts';
@@ -264,7 +264,7 @@ export class Proposer {
 
   #sendWaiting(): void {
     const [oldest = this.#sequence] = this.#pending.keys();
-    const last = Math.min(this.#sequence, oldest + limits.rememberedResultsPerOrigin - 1);
+    const last = Math.min(this.#sequence, oldest + stateMachineLimits.rememberedResultsPerOrigin - 1);
     while (this.#lastSent < last) {
       this.#lastSent += 1;
       const pending = this.#pending.get(this.#lastSent);

@@ -1,13 +1,24 @@
 import { assert } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs } from '../../src/common/units.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { Purpose } from '../../src/state/machine/command-row.ts';
+import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import type { Store } from '../../src/store/port.ts';
 import type { Compaction, LogCommit } from './append-queue.ts';
 import type { RaftCore } from './core/raft.ts';
 import type { Entry } from './core/types.ts';
+import { logLimits } from './limits.ts';
 import type { Proposal, Proposals } from './proposals.ts';
+
+export const limits = {
+  /** Maximum size of the entries that the log retains for a snapshot that is being sent. */
+  heldLogBytes: 512 << 20,
+  /**
+   * Disk space reserved for recording runs, but at most a twentieth of the disk. If less is free, client writes get
+   * status 507.
+   */
+  diskReserveBytes: 64 << 20,
+} as const;
 
 /**
  * The share of the disk reserve that must remain free after an entry of each kind is written (guarantee P6). When the
@@ -51,7 +62,7 @@ class DiskReserve {
     this.#leftBytes = freeBytes - unappliedBytes;
     this.#missingToLogBytes = 0;
     // If there is plenty of disk space, the free space within the files of the stores doesn't need to be measured.
-    if (this.#leftBytes >= this.#reserveBytes + 2 * limits.bytesPerAppend) return;
+    if (this.#leftBytes >= this.#reserveBytes + 2 * logLimits.bytesPerAppend) return;
     const reusableBytes = this.#log.reusableBytes();
     this.#missingToLogBytes = Math.max(0, this.#reserveBytes - freeBytes - reusableBytes);
     this.#leftBytes += Math.min(this.stateReusableBytes, reusableBytes);
@@ -270,7 +281,7 @@ export class LogSpace {
    * size.
    */
   retainAfter(after: LogIndex, now: MonoMs): void {
-    this.#retained = { after, until: monoMs(now + limits.snapshotMs) };
+    this.#retained = { after, until: monoMs(now + stateMachineLimits.snapshotMs) };
   }
 
   /**

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type VoterId, voterId } from '../../src/common/servers.ts';
 import { logIndex, type MonoMs, monoMs, type NodeName, nodeName } from '../../src/common/units.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
@@ -16,6 +15,7 @@ import { decodeHead, etcdKeys, type LeaderRecord } from './etcd/records.ts';
 import { SnapshotKeeper } from './etcd/snapshots.ts';
 import { SpaceMonitor } from './etcd/space-monitor.ts';
 import { Feed, SnapshotRequests } from './feed.ts';
+import { logLimits } from './limits.ts';
 import type { LogConfig } from './log-store.ts';
 import { announceStore, LeadershipPublisher } from './peers.ts';
 import { type Proposal, Proposals } from './proposals.ts';
@@ -23,6 +23,11 @@ import type { ClockReply, LogCommand, LogRefusal, ReadIndexReply, RemovalReply, 
 import { randomId } from './records.ts';
 import { ClockMonitor } from './server-admin.ts';
 import { Servers } from './servers.ts';
+
+const limits = {
+  /** Time without contact to the leader, in seconds, after which another server may become leader. */
+  etcdLeaseSeconds: 5,
+} as const;
 
 const TIMER = 'etcd';
 /**
@@ -112,7 +117,7 @@ class ReadIndexQueue {
   }
 
   ask(token: ReplyToken): void {
-    if (this.#waiting.length < limits.pendingReads) this.#waiting.push(token);
+    if (this.#waiting.length < logLimits.pendingReads) this.#waiting.push(token);
     else this.#context.reply(token, { type: 'refused', reason: 'overloaded' } satisfies ReadIndexReply);
     this.#next();
   }
@@ -240,7 +245,7 @@ export class EtcdLogActor implements Actor<LogCommand> {
         this.#leadershipPublisher.subscribe(message.watcher, this.#core);
         return;
       case 'raiseTerm':
-        if (message.term <= this.#core.leadership.term + limits.termsAhead) this.#step(message);
+        if (message.term <= this.#core.leadership.term + logLimits.termsAhead) this.#step(message);
         return;
       case 'handOver':
         this.#isLeaving = true;
@@ -318,7 +323,7 @@ export class EtcdLogActor implements Actor<LogCommand> {
   #propose(message: Proposal): void {
     const { leader } = this.#core.leadership;
     const node = leader === null ? null : this.#nameOf(leader);
-    if (message.entry.length > limits.bytesPerAppend) this.#refuse(message, 'too_large');
+    if (message.entry.length > logLimits.bytesPerAppend) this.#refuse(message, 'too_large');
     else if (this.#commonLevel() < (message.level ?? 1)) this.#refuse(message, 'servers_too_old');
     else if (message.mayForward === true && node !== null && node !== this.#config.nodeName) {
       this.#context.send({ actor: 'log', node }, { ...message, mayForward: false });

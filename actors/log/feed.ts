@@ -1,10 +1,11 @@
 import { assert } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type MonoMs } from '../../src/common/units.ts';
 import { type Context, localRef, type Ref, type ReplyToken } from '../../src/runtime/types.ts';
+import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import type { StateCommand } from '../state/protocol.ts';
 import type { RaftEffect } from './core/io.ts';
 import type { Entry } from './core/types.ts';
+import { logLimits } from './limits.ts';
 import type { AdoptionReply, LogCommand, LogEvent, SnapshotQuestion } from './protocol.ts';
 
 /** The next entries to send: from `from` up to and including `to`, with at most `maxBytes`, but at least one entry. */
@@ -63,14 +64,14 @@ export class Feed {
 
   /** Returns the range of entries to send next. Null if there is nothing to send or a limit is reached. */
   next(commit: LogIndex): FeedRange | null {
-    const windowEnd = this.#applied + limits.unappliedEntries;
-    const to = Math.min(commit, windowEnd, this.#sent + limits.entriesPerAppend);
-    const freeBytes = limits.unappliedBytes - this.#bytes;
+    const windowEnd = this.#applied + stateMachineLimits.unappliedEntries;
+    const to = Math.min(commit, windowEnd, this.#sent + logLimits.entriesPerAppend);
+    const freeBytes = stateMachineLimits.unappliedBytes - this.#bytes;
     if (to <= this.#sent || freeBytes <= 0) return null;
     return {
       from: logIndex(this.#sent + 1),
       to: logIndex(to),
-      maxBytes: Math.min(freeBytes, limits.bytesPerAppend),
+      maxBytes: Math.min(freeBytes, logLimits.bytesPerAppend),
     };
   }
 
@@ -103,7 +104,7 @@ export class Feed {
 
   check(): void {
     assert(
-      this.#applied <= this.#sent && this.#sent - this.#applied <= limits.unappliedEntries,
+      this.#applied <= this.#sent && this.#sent - this.#applied <= stateMachineLimits.unappliedEntries,
       'too many log entries were sent to the state actor before it applied them',
     );
     assert(this.#bytes >= 0, 'the number of bytes in flight must not be negative');

@@ -1,5 +1,4 @@
 import { AssertionFailed } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type NodeName, term } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
@@ -10,6 +9,7 @@ import type { StoredLog } from './core/raft-log.ts';
 import type { Entry, HardState, RaftConfig } from './core/types.ts';
 import type { RetentionConfig } from './disk-space.ts';
 import type { Etcd } from './etcd/port.ts';
+import { logLimits } from './limits.ts';
 import {
   type Compacted,
   decodeCompacted,
@@ -23,6 +23,20 @@ import {
   logKeys,
   membersOf,
 } from './records.ts';
+
+export const limits = {
+  /**
+   * Maximum number and size of cached log entries, which are sent without reading the disk. Entries not yet on disk are
+   * always cached.
+   */
+  cachedEntries: 16_384,
+  cachedBytes: 8 << 20,
+  /** Maximum number and total size in bytes of unacknowledged append messages to one follower. */
+  appendsInFlight: 64,
+  appendBytesInFlight: 32 << 20,
+  /** Maximum number of servers in a cluster, including learners. */
+  raftServers: 15,
+} as const;
 
 /** How many entries are read from the store at a time when the log is checked at startup. */
 const CHECK_CHUNK = 1_024;
@@ -166,16 +180,16 @@ const raftConfig = (multiplier: number): RaftConfig => ({
   // More frequent heartbeats would keep idle clusters busy, because each heartbeat wakes six threads in a cluster of
   // three servers.
   heartbeatMs: 100 * multiplier,
-  entriesPerMessage: limits.entriesPerAppend,
-  bytesPerMessage: limits.bytesPerAppend,
+  entriesPerMessage: logLimits.entriesPerAppend,
+  bytesPerMessage: logLimits.bytesPerAppend,
   inflightMessages: limits.appendsInFlight,
   inflightBytes: limits.appendBytesInFlight,
-  uncommittedEntries: limits.uncommittedEntries,
-  uncommittedBytes: limits.uncommittedBytes,
+  uncommittedEntries: logLimits.uncommittedEntries,
+  uncommittedBytes: logLimits.uncommittedBytes,
   cachedEntries: limits.cachedEntries,
   cachedBytes: limits.cachedBytes,
   servers: limits.raftServers,
-  pendingReads: limits.pendingReads,
+  pendingReads: logLimits.pendingReads,
 });
 
 /** Creates the Raft core with the stored hard state and log. */

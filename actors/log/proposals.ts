@@ -1,7 +1,7 @@
-import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, type NodeName } from '../../src/common/units.ts';
 import type { Context, ReplyToken } from '../../src/runtime/types.ts';
 import type { RaftEffect } from './core/io.ts';
+import { logLimits } from './limits.ts';
 import type { LogCommand, ReadIndexReply } from './protocol.ts';
 
 export type Proposal = Extract<LogCommand, { type: 'propose' }>;
@@ -39,7 +39,7 @@ export class Proposals {
     for (const proposal of this.#gathered) {
       const slice = slices.at(-1);
       bytes += proposal.entry.length;
-      if (slice === undefined || slice.length === limits.entriesPerAppend || bytes > limits.bytesPerAppend) {
+      if (slice === undefined || slice.length === logLimits.entriesPerAppend || bytes > logLimits.bytesPerAppend) {
         slices.push([proposal]);
         bytes = proposal.entry.length;
       } else {

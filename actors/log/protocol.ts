@@ -34,7 +34,7 @@ export type LogCommand =
     }
   /**
    * Sent by the `state` actor when its store is open. Requests all committed entries after `after`, in order. At most
-   * `limits.unappliedEntries` of them are sent before they are applied.
+   * `stateMachineLimits.unappliedEntries` of them are sent before they are applied.
    */
   | {
       readonly type: 'follow';

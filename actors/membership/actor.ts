@@ -1,5 +1,4 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { describeOldRelease, hasOldRelease } from '../../src/common/old-releases.ts';
 import type { StringMap } from '../../src/common/string-map.ts';
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
@@ -42,6 +41,19 @@ import type {
   MembershipCommand,
   StayReply,
 } from './protocol.ts';
+
+const limits = {
+  /**
+   * Number of members whose addresses a node saves for its next start. The node can join again if one of them responds.
+   */
+  rememberedMembers: 32,
+  /**
+   * In clusters with more members than this, subscribers receive at most one notification about membership changes per
+   * `membersChangedEveryMs`.
+   */
+  smallClusterMembers: 32,
+  membersChangedEveryMs: 250,
+} as const;
 
 type Refusal = Extract<LeaveReply, { type: 'refused' }>['reason'];
 

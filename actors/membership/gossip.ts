@@ -1,5 +1,4 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import type { MonoMs, NodeName } from '../../src/common/units.ts';
 import { RepeatedWarnings } from '../../src/runtime/log.ts';
 import type { Context } from '../../src/runtime/types.ts';
@@ -23,6 +22,11 @@ import {
   updateBytes,
 } from './packets.ts';
 import type { MembershipCommand } from './protocol.ts';
+
+const limits = {
+  /** Maximum size of a gossip datagram, in bytes. Any network carries this without fragmentation. */
+  datagramBytes: 1_200,
+} as const;
 
 const TIMER = 'swim';
 /** Maximum size of the content of a datagram, before encryption. */

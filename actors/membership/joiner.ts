@@ -1,9 +1,13 @@
-import { limits } from '../../src/common/limits.ts';
 import { monoMs } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { Endpoint, KnownNode } from './core/types.ts';
 import type { Gossip } from './gossip.ts';
 import type { MembershipCommand } from './protocol.ts';
+
+const limits = {
+  /** Longest time that a starting node waits for the result of its first attempt to join the cluster. */
+  joinFirstMs: 3_000,
+} as const;
 
 const RETRY = 'join again';
 const PATIENCE = 'join patience';

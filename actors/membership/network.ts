@@ -2,13 +2,22 @@ import { randomBytes } from 'node:crypto';
 import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
 import { lookup } from 'node:dns';
 import { connect, createServer, isIPv6, type Server, type Socket } from 'node:net';
-import { limits } from '../../src/common/limits.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { type ClusterKey, KEY_ID_BYTES, type Keyring } from '../../src/security/keyring.ts';
 import { HANDSHAKE_RANDOM_BYTES, StreamSeal } from '../../src/security/sealing.ts';
 import type { Endpoint } from './core/types.ts';
 import { DatagramSeal, SENDER_ID_BYTES } from './datagram-seal.ts';
 import { openDatagram, packDatagram } from './packets.ts';
+
+const limits = {
+  /**
+   * Maximum size of a message with all members, in bytes. This is enough for 10,000 nodes with long tags (400 bytes
+   * each).
+   */
+  gossipStreamBytes: 16 << 20,
+  /** Maximum number of nodes that synchronise their member lists with this node concurrently. */
+  gossipStreams: 128,
+} as const;
 
 /*
  * The protocol for requests over TCP. Both sides first send: magic u8[2], version u8, code u8, key ID u8[8], random

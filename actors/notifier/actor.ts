@@ -1,7 +1,7 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type JobName, monoMs, type NodeName, type WallMs, wallMs, wallMsOf } from '../../src/common/units.ts';
 import { failureReasonOf } from '../../src/notifications/failure-reason.ts';
+import { notificationLimits } from '../../src/notifications/limits.ts';
 import { type JobLabel, titleOf } from '../../src/notifications/message-texts.ts';
 import type { Run } from '../../src/notifications/notification.ts';
 import { type WebhookSource, wasStopped } from '../../src/notifications/notifications.ts';
@@ -9,6 +9,7 @@ import { Outbox, SendRefused } from '../../src/notifications/outbox.ts';
 import type { Senders } from '../../src/notifications/senders.ts';
 import { type NotificationSettings, reportsEveryRun } from '../../src/notifications/settings.ts';
 import type { Timers } from '../../src/platform/timers.ts';
+import { runtimeLimits } from '../../src/runtime/limits.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
@@ -19,6 +20,7 @@ import type { Change } from '../../src/state/machine/changes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../src/state/nodes/targets.ts';
 import { StoredOutcomes } from '../../src/state/runs/history/outcomes.ts';
+import { runLimits } from '../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord, LaunchNote } from '../../src/state/runs/records.ts';
 import { hasSucceeded, resultOfNote } from '../../src/state/runs/run-results.ts';
@@ -39,6 +41,14 @@ import { channelsIn, Notifier } from './notifier.ts';
 import { OtherServers } from './other-servers.ts';
 import type { NotifierCommand, TestReport } from './protocol.ts';
 import { SettledClock } from './settled-clock.ts';
+
+export const limits = {
+  /**
+   * Maximum number of log lines per second about failed, missed and skipped runs. The others are summarised in one
+   * line.
+   */
+  failureLinesPerSecond: 100,
+} as const;
 
 type EndedAttempt = Pick<
   Extract<Change, { type: 'executionEnded' }>,
@@ -127,13 +137,13 @@ const DRAIN_MS = 3_000;
 const DRAIN_TIMER = 'drain';
 const SECOND_TIMER = 'second';
 const LAST_CHANGES_TIMER = 'last changes';
-const SEND_MS = 4 * limits.sendMs;
+const SEND_MS = 4 * notificationLimits.sendMs;
 
 /**
  * The `state` actor sends most changes with `sendSoon`. So the last changes that were committed under this leader
  * arrive within this time after it has stopped leading, or after the node has begun to stop.
  */
-const LAST_CHANGES_MS = 2 * limits.sendSoonMs;
+const LAST_CHANGES_MS = 2 * runtimeLimits.sendSoonMs;
 
 /** Changes that are older than this have reached this actor, unless the node is overloaded. */
 const COMMITTED_MS = 500;
@@ -190,7 +200,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     const reads = {
       job: (name: Parameters<StateReader['job']>[0]) => this.#reader.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
-      latestExecutions: (name: JobName) => this.#reader.latestExecutions(name, limits.executionsPerJob),
+      latestExecutions: (name: JobName) => this.#reader.latestExecutions(name, runLimits.executionsPerJob),
       launch: (job: ExecutionRecord['job'], group: ExecutionRecord['group']) => this.#launch(job, group),
       output: (record: ExecutionRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
@@ -203,7 +213,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       acknowledgements: (nowMs: WallMs) =>
         findAcknowledgements(this.#reader.single('acknowledged') ?? [], nowMs, (name, sinceMs) =>
           this.#reader
-            .latestExecutions(name, limits.executionsPerJob)
+            .latestExecutions(name, runLimits.executionsPerJob)
             .some((one) => hasSucceeded(one) && !isTrialRun(one) && wallMsOf(one.finishedAtNs) > sinceMs),
         ),
     };
@@ -240,7 +250,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       waitingWork: (name) => this.#reader.waitingWork(name),
       executions: (name) => this.#reader.executions(name),
       openExecutions: (name) => this.#reader.openExecutions(name),
-      latestExecutions: (name) => this.#reader.latestExecutions(name, limits.executionsPerJob),
+      latestExecutions: (name) => this.#reader.latestExecutions(name, runLimits.executionsPerJob),
       run: (record) => ({ ...record, id: `${record.stamp}-${record.node}`, output: '', launch: [record] }),
     });
     this.#eachSecond();

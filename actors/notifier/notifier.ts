@@ -1,5 +1,4 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import {
   executionId,
   type JobName,
@@ -14,6 +13,7 @@ import {
 } from '../../src/common/units.ts';
 import { parseGoDuration } from '../../src/encoding/go-text.ts';
 import { ownOutputOf } from '../../src/notifications/failure-reason.ts';
+import { notificationLimits } from '../../src/notifications/limits.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
 import { isForPeople } from '../../src/notifications/named-webhooks.ts';
 import type { Notification, Run } from '../../src/notifications/notification.ts';
@@ -66,6 +66,7 @@ import {
   resultOfNote,
 } from '../../src/state/runs/run-results.ts';
 import { groupRuns, isTrialRun } from '../../src/state/runs/runs.ts';
+import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../src/state/schedules/local-time.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import type { FindAcknowledgement } from './acknowledgements.ts';
@@ -572,7 +573,7 @@ export class Notifier {
         continue;
       const address = `${channel} of another server`;
       const send = (): Promise<void> => others.send({ type: 'run', channel, ownerEmail, run });
-      const about = { bytes: sizeOf(run.output), job: run.job, timeoutMs: limits.mailMs };
+      const about = { bytes: sizeOf(run.output), job: run.job, timeoutMs: notificationLimits.mailMs };
       this.#options.post({ address, ...about, sequence: sequenceOf(address, run, this.#options), send });
     }
   }
@@ -890,7 +891,7 @@ const idOf = ({ stamp, node }: ExecutionRecord): string => executionId(stamp, no
 /** Deletes the oldest entry if there are too many. */
 function forgetOldest(recent: Set<string> | Map<string, unknown>): void {
   const [oldest] = recent.keys();
-  if (recent.size > limits.maxPendingLaunches && oldest !== undefined) recent.delete(oldest);
+  if (recent.size > scheduleLimits.maxPendingLaunches && oldest !== undefined) recent.delete(oldest);
 }
 
 /** Returns the execution that explains the result of a run. Undefined if it is no longer stored. */

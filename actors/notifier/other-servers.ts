@@ -1,5 +1,5 @@
-import { limits } from '../../src/common/limits.ts';
 import type { NodeName } from '../../src/common/units.ts';
+import { notificationLimits } from '../../src/notifications/limits.ts';
 import type { Mail } from '../../src/notifications/mail.ts';
 import { SendLater, SendLimited, SendRefused } from '../../src/notifications/outbox.ts';
 import { type Senders, slackRequest } from '../../src/notifications/senders.ts';
@@ -17,7 +17,11 @@ interface OtherServersOptions {
 }
 
 /** How long another server may take for one attempt. */
-const answerMs = { mail: 2 * limits.mailGreetingMs, http: 1.2 * limits.sendMs, run: 2 * limits.mailGreetingMs };
+const answerMs = {
+  mail: 2 * notificationLimits.mailGreetingMs,
+  http: 1.2 * notificationLimits.sendMs,
+  run: 2 * notificationLimits.mailGreetingMs,
+};
 
 /**
  * Lets other servers send the messages that this one can't send, for example because only they have a mail server, or

@@ -1,5 +1,5 @@
-import { limits } from '../../src/common/limits.ts';
 import type { Context } from '../../src/runtime/types.ts';
+import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 
 /** Smaller differences between the wall clock and the monotonic clock are drift or rounding errors. */
 const CLOCK_JUMP_MS = 500;
@@ -21,7 +21,7 @@ export class SettledClock {
   }
 
   /**
-   * Whether the clock has not been changed for `limits.clockSettlesMs`. A start counts as a change. Must be called
+   * Whether the clock has not been changed for `scheduleLimits.clockSettlesMs`. A start counts as a change. Must be called
    * every second, because it compares the clocks.
    */
   isSettled(): boolean {
@@ -29,6 +29,6 @@ export class SettledClock {
     const offsetMs = this.#context.wallNow() - atMs;
     if (Math.abs(offsetMs - this.#offsetMs) >= CLOCK_JUMP_MS) this.#changedAtMs = atMs;
     this.#offsetMs = offsetMs;
-    return atMs - this.#changedAtMs >= limits.clockSettlesMs;
+    return atMs - this.#changedAtMs >= scheduleLimits.clockSettlesMs;
   }
 }

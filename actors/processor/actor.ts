@@ -1,14 +1,24 @@
 import { assert } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { monoMs, type NodeName, type WallNs } from '../../src/common/units.ts';
 import { compareBytewise } from '../../src/encoding/bytes.ts';
 import { type Actor, type ActorDefinition, type Context, type Logger, localRef } from '../../src/runtime/types.ts';
+import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { isLogProcessor } from '../../src/state/outputs/outputs.ts';
 import type { NotifierCommand } from '../notifier/protocol.ts';
 import type { ProcessorRun } from '../tracer/protocol.ts';
 import type { ProcessorCommand } from './protocol.ts';
 import type { NotifyChat } from './sending.ts';
 import type { ProcessedExecution, Processor } from './types.ts';
+
+export const limits = {
+  /**
+   * Maximum number of outputs that a node processes concurrently, and limits for waiting ones. Further outputs are
+   * stored unprocessed.
+   */
+  maxOutputsInProcessing: 64,
+  maxPendingOutputs: 4_096,
+  maxPendingOutputBytes: 1 << 30,
+} as const;
 
 export interface ProcessorConfig {
   /** Name of this node, which is passed to processors as `reporting_node`. */
@@ -17,7 +27,7 @@ export interface ProcessorConfig {
   readonly isTraced?: boolean;
   /**
    * Maximum number of bytes that are passed to a processor. Of a longer output, only the end is passed. Processors that
-   * write logs get the whole output. Default: `limits.outputBytes`.
+   * write logs get the whole output. Default: `outputLimits.outputBytes`.
    */
   readonly outputLimitBytes?: number;
 }
@@ -170,7 +180,7 @@ class ProcessorActor implements Actor<ProcessorCommand> {
     pipeline.called = { name, startedAtNs: this.#context.wallNowNs() };
     const { step } = pipeline;
     const given = this.#partFor(name, pipeline.output);
-    if (given.length >= limits.outputLimitBytes) {
+    if (given.length >= outputLimits.outputLimitBytes) {
       this.#context.log.warn('the output is too long, so the processor only gets the end of it', {
         processor: name,
         job,
@@ -190,7 +200,7 @@ class ProcessorActor implements Actor<ProcessorCommand> {
       finishedAtNs: command.finishedAtNs,
     };
     const config = { ...processors[name], reporting_node: this.#config.nodeName };
-    this.#context.arm(key, monoMs(this.#context.monoNow() + (processor.timeoutMs ?? limits.processorMs)));
+    this.#context.arm(key, monoMs(this.#context.monoNow() + (processor.timeoutMs ?? outputLimits.processorMs)));
     try {
       processor.process(execution, config, (output) => {
         this.#context.enter(() => {
@@ -214,7 +224,7 @@ class ProcessorActor implements Actor<ProcessorCommand> {
   }
 
   #partFor(processor: string, output: Uint8Array): Uint8Array {
-    const mostBytes = this.#config.outputLimitBytes ?? limits.outputBytes;
+    const mostBytes = this.#config.outputLimitBytes ?? outputLimits.outputBytes;
     return isLogProcessor(processor) || output.length <= mostBytes
       ? output
       : output.subarray(output.length - mostBytes);

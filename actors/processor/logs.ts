@@ -2,10 +2,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { limits } from '../../src/common/limits.ts';
 import { FileWork } from '../../src/platform/file-work.ts';
 import { systemTimers, type Timers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
+import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { outputFile } from '../../src/state/outputs/outputs.ts';
 import { encodeText, isForwarded, type ProcessedExecution, type Processor } from './types.ts';
 
@@ -109,7 +109,7 @@ const knownArguments = new Map<string, readonly string[]>();
 function argumentsOf(program: string): readonly string[] {
   let known = knownArguments.get(program);
   if (known === undefined) {
-    const { stdout } = spawnSync(program, ['--help'], { encoding: 'utf8', timeout: limits.processorMs / 4 });
+    const { stdout } = spawnSync(program, ['--help'], { encoding: 'utf8', timeout: outputLimits.processorMs / 4 });
     known = optionalArguments.filter((flag) => (stdout ?? '').includes(flag.replace(/=.*/, '')));
     knownArguments.set(program, known);
   }
@@ -158,7 +158,7 @@ function sendToLogger(
   };
   const child = spawn(program, argumentsOf(program), {
     stdio: ['pipe', 'ignore', 'ignore'],
-    timeout: limits.processorMs / 2,
+    timeout: outputLimits.processorMs / 2,
     killSignal: 'SIGKILL',
   });
   child.on('error', (error) => settle(error.message));

@@ -1,6 +1,7 @@
-import { limits } from '../../src/common/limits.ts';
+import { pluginLimits } from '../../src/executors/plugins/limits.ts';
 import type { PluginRunner, PluginSettings } from '../../src/executors/plugins/types.ts';
 import type { Logger } from '../../src/runtime/types.ts';
+import { outputLimits } from '../../src/state/outputs/limits.ts';
 import type { ProcessedExecution, Processor } from './types.ts';
 
 export interface PluginProcessorOptions {
@@ -62,7 +63,7 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
     // The ID of the execution already identifies the processes of the job itself, so the plugin's processes need a
     // different one.
     const id = `${executionId}:${name}`;
-    const outputLimitBytes = Math.max(output.length, limits.outputBytes);
+    const outputLimitBytes = Math.max(output.length, outputLimits.outputBytes);
     (await runner).run({ id, jobName, scheduledAtMs, attempt, message, outputLimitBytes }, { ended });
   };
   return {
@@ -85,4 +86,4 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
  */
 const timeoutOf = (settings: PluginSettings): number =>
   (settings.type === 'program' ? Number.parseInt(settings.config.timeout ?? '', 10) : settings.timeoutMs) +
-  limits.pluginLingerMs;
+  pluginLimits.pluginLingerMs;

@@ -20,7 +20,7 @@ export interface ProcessedExecution {
 
 /** An output processor such as `log` or `email`. It calls `done` once with the output to store, and never throws. */
 export interface Processor {
-  /** Default: `limits.processorMs`. */
+  /** Default: `outputLimits.processorMs`. */
   readonly timeoutMs?: number;
   process(
     execution: ProcessedExecution,

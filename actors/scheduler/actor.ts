@@ -1,5 +1,4 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import {
   type Instant,
   type JobName,
@@ -38,6 +37,7 @@ import { ClockTrust } from './core/clock-trust.ts';
 import { ClockRewinds, Planner } from './core/planner.ts';
 import { RetentionSchedule } from './core/retention.ts';
 import { DefaultZone } from './default-zone.ts';
+import { schedulerLimits } from './limits.ts';
 import { PlannedStarts } from './planned-starts.ts';
 import type { SchedulerCommand } from './protocol.ts';
 import { RuleAdoption } from './rule-adoption.ts';
@@ -262,17 +262,17 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#retention.scanStarted();
     this.#step({ type: 'pausesChanged', limits: this.#pauseEnds.read() });
     this.#bulkChanges.read();
-    this.#addJobs(this.#reader.jobsDueBefore(this.#context.wallNow(), limits.jobsPerSchedulerTurn));
+    this.#addJobs(this.#reader.jobsDueBefore(this.#context.wallNow(), schedulerLimits.jobsPerSchedulerTurn));
     this.#scannedUpTo = '';
     this.#continueScan();
   }
 
   #continueScan(): void {
     if (this.#scannedUpTo === null) return;
-    const jobs = this.#reader.jobsAfter(this.#scannedUpTo, limits.jobsPerSchedulerTurn);
+    const jobs = this.#reader.jobsAfter(this.#scannedUpTo, schedulerLimits.jobsPerSchedulerTurn);
     this.#addJobs(jobs);
     const last = jobs.at(-1);
-    this.#scannedUpTo = jobs.length < limits.jobsPerSchedulerTurn || last === undefined ? null : last.name;
+    this.#scannedUpTo = jobs.length < schedulerLimits.jobsPerSchedulerTurn || last === undefined ? null : last.name;
     if (this.#scannedUpTo !== null) {
       this.#context.arm(SCAN_TIMER, this.#context.monoNow());
       return;

@@ -1,4 +1,3 @@
-import { limits } from '../../src/common/limits.ts';
 import { type Instant, type JobName, jobName, type MonoMs, monoMs, type WallMs } from '../../src/common/units.ts';
 import type { ScheduleSpec } from '../../src/schedule/schedule.ts';
 import { type BulkChange, needsBulkChange } from '../../src/state/jobs/bulk-changes.ts';
@@ -10,6 +9,8 @@ import { definitionChecksum, readVersion } from '../../src/state/jobs/job-change
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import { scheduleLimits } from '../../src/state/schedules/limits.ts';
+import { schedulerLimits } from './limits.ts';
 
 /** Interval between two batches, so that they don't delay launches. */
 const BATCH_INTERVAL_MS = 50;
@@ -71,7 +72,7 @@ export class BulkChanges {
     return this.#reader.list('bulkChanges').flatMap((change) => {
       if (!this.#open.has(change.id)) return [];
       const proposed = this.#open.get(change.id) ?? null;
-      if (proposed?.after === change.handledTo && atMs - proposed.atMs < limits.dueRetryMs) return [];
+      if (proposed?.after === change.handledTo && atMs - proposed.atMs < scheduleLimits.dueRetryMs) return [];
       this.#open.set(change.id, { after: change.handledTo, atMs });
       const { items, handledTo } = this.#nextItems(change, nowMs, findNext);
       return [{ type: 'continueBulkChange', id: change.id, after: change.handledTo, handledTo, nowMs, items } as const];
@@ -133,17 +134,17 @@ export class BulkChanges {
     const isWanted = (job: JobRecord): boolean => needsBulkChange(change, job, latestBulkChange);
     if (change.names.length > 0) {
       const from = change.names.indexOf(jobName(change.handledTo)) + 1;
-      const names = change.names.slice(from, from + limits.jobsPerSchedulerTurn);
+      const names = change.names.slice(from, from + schedulerLimits.jobsPerSchedulerTurn);
       const jobs = names.map((name) => this.#reader.job(name)).filter((job) => job !== undefined);
       const isLast = from + names.length >= change.names.length;
       return { jobs: jobs.filter(isWanted), handledTo: isLast ? null : (names.at(-1) ?? null) };
     }
     let handledTo = change.handledTo;
     for (let reads = 0; reads < MAX_READS; reads += 1) {
-      const read = this.#reader.jobsAfter(handledTo, limits.jobsPerSchedulerTurn);
+      const read = this.#reader.jobsAfter(handledTo, schedulerLimits.jobsPerSchedulerTurn);
       const jobs = read.filter(isWanted);
       const last = read.at(-1);
-      if (last === undefined || read.length < limits.jobsPerSchedulerTurn) return { jobs, handledTo: null };
+      if (last === undefined || read.length < schedulerLimits.jobsPerSchedulerTurn) return { jobs, handledTo: null };
       handledTo = last.name;
       if (jobs.length > 0) return { jobs, handledTo };
     }
@@ -160,7 +161,7 @@ export class BulkChanges {
       if (record.bulkChange === undoes) deleted.push([key, record]);
       return true;
     });
-    const next = deleted.slice(-limits.jobsPerSchedulerTurn).reverse();
+    const next = deleted.slice(-schedulerLimits.jobsPerSchedulerTurn).reverse();
     const jobs = next.map(([, { former }]) => ({ ...readVersion(former), anchorMs: nowMs }));
     return { jobs, handledTo: next.length < deleted.length ? (next.at(-1)?.[0] ?? null) : null };
   }

@@ -1,4 +1,3 @@
-import { limits } from '../../src/common/limits.ts';
 import type { JobName, MonoMs, WallMs } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
 import type { ScheduleInterner } from '../../src/schedule/schedule.ts';
@@ -6,6 +5,7 @@ import { isNameOfUtc } from '../../src/schedule/zone-table.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
+import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import type { DefaultTimezone } from '../../src/state/settings/records.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import { findCorrection, NextRunCorrections } from './core/next-run-corrections.ts';
@@ -83,7 +83,7 @@ export class DefaultZone {
    */
   #proposeOwn(atMs: MonoMs): void {
     if (atMs < this.#proposeAtMs) return;
-    this.#proposeAtMs = atMs + limits.dueRetryMs;
+    this.#proposeAtMs = atMs + scheduleLimits.dueRetryMs;
     this.#send({ type: 'setTimezone', timezone: this.#localZone, changedAtMs: null });
   }
 

@@ -1,8 +1,12 @@
-import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type WallMs, wallNsOf } from '../../src/common/units.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { plannedPrefix } from '../../src/state/runs/planned-runs.ts';
+
+const limits = {
+  /** Number of planned runs that one command starts, so that it takes only some milliseconds. */
+  plannedRunsPerStart: 100,
+} as const;
 
 /** Maximum interval between two reads, so that newly planned runs are found in time. */
 const READ_INTERVAL_MS = 1_000;

@@ -1,8 +1,8 @@
-import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs, type WallMs } from '../../src/common/units.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 
 /**
  * Intervals at which the leader checks whether the cluster has adopted the rules, which may take long during an upgrade,
@@ -42,7 +42,7 @@ export class RuleAdoption {
     const key = next.type === 'recordPastResults' ? next.after : next.type;
     if (key === this.#requested && atMs < this.#repeatAtMs) return null;
     this.#requested = key;
-    this.#repeatAtMs = monoMs(atMs + limits.dueRetryMs);
+    this.#repeatAtMs = monoMs(atMs + scheduleLimits.dueRetryMs);
     return next;
   }
 

@@ -1,5 +1,4 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { jobName, type LogIndex, monoMs, type NodeName } from '../../src/common/units.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
@@ -8,6 +7,7 @@ import { applyCommand } from '../../src/state/machine/apply.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { singleKey } from '../../src/state/machine/keys.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
+import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { decodeEntry, type Entry } from '../../src/state/machine/log-entries.ts';
 import { missingRecordHashes, recordHashesIndex } from '../../src/state/machine/record-hashes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -23,10 +23,31 @@ import {
 import type { CommittedEntry, LogCommand } from '../log/protocol.ts';
 import { type CheckState, ConsistencyCheck, ConsistencyCheckSchedule } from './consistency-check.ts';
 import { type Applier, type SharedContext, StateLifecycle } from './lifecycle.ts';
+import { snapshotLimits } from './limits.ts';
 import { type ProposalResult, resultsOf } from './proposal-results.ts';
 import type { AppliedCommand, ProposalApplied, StateCommand } from './protocol.ts';
 import { RunIndexing } from './run-indexing.ts';
 import type { VisibleBatch } from './subscribers.ts';
+
+export const limits = {
+  /** How long decoded records are cached. The end of an execution needs the same records as its start. */
+  keptRecordsMs: 2_000,
+  /**
+   * Interval at which the state is flushed to disk. After a machine crash, log entries since the last flush are applied
+   * again.
+   */
+  stateFlushMs: 100,
+  /** Longest time that a starting node waits for its state to catch up with the log. */
+  stateCatchUpMs: 10_000,
+  /** After this many changes, the state actor stops applying log entries for a moment, to handle other messages. */
+  changesPerBatch: 8_192,
+  /**
+   * Number of records per step if no log entries can be applied until all are verified, and the delay before the first
+   * step.
+   */
+  urgentlyScannedRecords: 10_000,
+  scanAfterMs: 5_000,
+} as const;
 
 /**
  * Calls `onIdle` when nothing has been applied for a while (between `limits.keptRecordsMs` and twice that), so that
@@ -123,7 +144,10 @@ class AppliedReports {
   }
 
   isDue(appliedIndex: LogIndex): boolean {
-    return appliedIndex - this.#reported >= limits.unappliedEntries / 8 || this.#bytes >= limits.unappliedBytes / 8;
+    return (
+      appliedIndex - this.#reported >= stateMachineLimits.unappliedEntries / 8 ||
+      this.#bytes >= stateMachineLimits.unappliedBytes / 8
+    );
   }
 
   reported(appliedIndex: LogIndex): void {
@@ -423,7 +447,7 @@ class StateActor implements Applier {
     this.#context.stopNode(exitCodes.stateDiffers, withRecoverAdvice(difference));
   }
 
-  #armScan(pauseMs: number = limits.scanPauseMs): void {
+  #armScan(pauseMs: number = snapshotLimits.scanPauseMs): void {
     this.#context.arm(SCAN_TIMER, monoMs(this.#context.monoNow() + pauseMs));
   }
 
@@ -435,9 +459,11 @@ class StateActor implements Applier {
       return;
     }
     const isUrgent = !this.#consistency.hasRecordHashes;
-    const difference = this.#consistency.scanNext(isUrgent ? limits.urgentlyScannedRecords : limits.scannedRecords);
+    const difference = this.#consistency.scanNext(
+      isUrgent ? limits.urgentlyScannedRecords : snapshotLimits.scannedRecords,
+    );
     if (difference !== null) this.#stopForDifference(difference);
-    else if (!this.#consistency.isScanned) this.#armScan(isUrgent ? 0 : limits.scanPauseMs);
+    else if (!this.#consistency.isScanned) this.#armScan(isUrgent ? 0 : snapshotLimits.scanPauseMs);
     else if (isUrgent) this.#writeRecordHashes(missingRecordHashes(this.#store));
   }
 
@@ -450,7 +476,7 @@ class StateActor implements Applier {
     let next = missing.next();
     for (; next.done !== true; next = missing.next()) {
       writes.push(next.value);
-      if (writes.length >= limits.replacedRecords) break;
+      if (writes.length >= snapshotLimits.replacedRecords) break;
     }
     const isLast = next.done === true;
     if (isLast) writes.push(recordHashesIndex(this.#appliedIndex));

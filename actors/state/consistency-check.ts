@@ -1,4 +1,3 @@
-import { limits } from '../../src/common/limits.ts';
 import { type LogIndex, logIndex, monoMs, type NodeName } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
@@ -24,7 +23,19 @@ import {
 } from '../../src/state/machine/state-hash.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
+import { snapshotLimits } from './limits.ts';
 import type { StateCommand } from './protocol.ts';
+
+export const limits = {
+  /** The servers compare the hashes of their states after this many log entries, or after this time at the latest. */
+  entriesPerStateCheck: 4_096,
+  stateCheckMs: 5_000,
+  /**
+   * Number of recent state hashes that a server retains, because a new leader may compare the hashes at an earlier log
+   * entry.
+   */
+  stateMarks: 4,
+} as const;
 
 /** Reads all records that the hash covers, a few at a time, while the state continues to change. */
 class StateScan {
@@ -208,7 +219,7 @@ export class ConsistencyCheck {
    * Reads more records. Must not be called while a batch is being written. After the last record, returns a description
    * of the damage if the store differs from what was written. Otherwise returns null.
    */
-  scanNext(records: number = limits.scannedRecords): string | null {
+  scanNext(records: number = snapshotLimits.scannedRecords): string | null {
     if (this.#scan === null || !this.#scan.readOn(this.#store, records)) return null;
     const found = this.#scan.sum.hash;
     this.#scan = null;

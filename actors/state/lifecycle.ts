@@ -1,13 +1,18 @@
-import { limits } from '../../src/common/limits.ts';
 import type { LogIndex } from '../../src/common/units.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import type { Actor, Context, ReplyToken } from '../../src/runtime/types.ts';
 import { isPositionKey } from '../../src/state/machine/keys.ts';
 import { type Store, type StoreDirectory, StoreFull, type StoreWrite } from '../../src/store/port.ts';
 import type { SnapshotPosition } from '../log/core/io.ts';
+import { snapshotLimits } from './limits.ts';
 import type { AppliedCommand, StateCommand } from './protocol.ts';
 import { diffStores, SnapshotReceiver, SnapshotSender } from './snapshots.ts';
 import { Subscribers } from './subscribers.ts';
+
+const limits = {
+  /** Maximum number of bytes that are written without interruption when a snapshot replaces the state. */
+  replacedBytes: 4 << 20,
+} as const;
 
 /** Applies committed commands to the store. */
 export interface Applier extends Actor<AppliedCommand> {
@@ -110,7 +115,7 @@ export class StateLifecycle implements Actor<StateCommand> {
       return;
     }
     this.#applier.retire(() => {
-      this.#write(diffStores(this.#store, records, limits.snapshotPartBytes), []);
+      this.#write(diffStores(this.#store, records, snapshotLimits.snapshotPartBytes), []);
     });
   }
 
@@ -128,7 +133,7 @@ export class StateLifecycle implements Actor<StateCommand> {
       const { key, value } = next.value;
       (isPositionKey(key) ? last : chunk).push(next.value);
       bytes += key.length + (value?.length ?? 0);
-      if (bytes >= limits.replacedBytes || chunk.length >= limits.replacedRecords) break;
+      if (bytes >= limits.replacedBytes || chunk.length >= snapshotLimits.replacedRecords) break;
       next = writes.next();
     }
     try {

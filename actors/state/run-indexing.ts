@@ -1,8 +1,16 @@
-import { limits } from '../../src/common/limits.ts';
 import { monoMs } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import { isIndexComplete, missingEntries } from '../../src/state/runs/history/runs-by-time.ts';
 import { type Store, StoreFull, type StoreWrite } from '../../src/store/port.ts';
+import { snapshotLimits } from './limits.ts';
+
+const limits = {
+  /**
+   * After an upgrade, number of records that are added to the index of runs by time in one step, which takes about 5
+   * ms.
+   */
+  indexedRecords: 400,
+} as const;
 
 /** How long to wait for space on the disk. */
 const FULL_RETRY_MS = 1_000;
@@ -42,7 +50,7 @@ export class RunIndexing {
       this.#continueAfter(FULL_RETRY_MS);
       return;
     }
-    if (next.done !== true) this.#continueAfter(limits.scanPauseMs);
+    if (next.done !== true) this.#continueAfter(snapshotLimits.scanPauseMs);
   }
 
   #continueAfter(pauseMs: number): void {

@@ -1,8 +1,8 @@
-import { limits } from '../../src/common/limits.ts';
 import { decodeServers, encodeServers } from '../../src/common/servers.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, term } from '../../src/common/units.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type AskOutcome, type Context, localRef, type Ref, type ReplyToken } from '../../src/runtime/types.ts';
+import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { decodePart, encodePart, recordsAfter, SnapshotDamaged, type SnapshotRecord } from '../../src/store/parts.ts';
 import {
   type Store,
@@ -14,7 +14,13 @@ import {
 } from '../../src/store/port.ts';
 import type { SnapshotPosition } from '../log/core/io.ts';
 import type { AdoptionReply, LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../log/protocol.ts';
+import { snapshotLimits } from './limits.ts';
 import type { StateCommand } from './protocol.ts';
+
+export const limits = {
+  /** A snapshot is closed if no part of it was requested for this long. */
+  snapshotIdleMs: 30_000,
+} as const;
 
 /** Describes a snapshot that is being received. It is stored next to the records. */
 interface SnapshotManifest {
@@ -359,7 +365,7 @@ export class SnapshotSender {
       this.#context.reply(token, gone);
       return;
     }
-    const records = recordsAfter(this.#open.records, after, limits.snapshotPartBytes);
+    const records = recordsAfter(this.#open.records, after, snapshotLimits.snapshotPartBytes);
     const part: SnapshotPart = { type: 'part', records: encodePart(records) };
     this.#context.count('snapshot_sent_bytes', part.records.length);
     this.#context.reply(token, part);
@@ -384,7 +390,7 @@ export class SnapshotSender {
   #used(): void {
     if (this.#open === null) return;
     const now = this.#context.monoNow();
-    const until = Math.min(now + limits.snapshotIdleMs, this.#open.openedAt + limits.snapshotMs);
+    const until = Math.min(now + limits.snapshotIdleMs, this.#open.openedAt + stateMachineLimits.snapshotMs);
     this.#context.arm(SnapshotSender.timer, monoMs(until));
   }
 }

@@ -1,11 +1,17 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { type ExecutionId, monoMs, type NodeName } from '../../src/common/units.ts';
+import { notificationLimits } from '../../src/notifications/limits.ts';
 import type { Actor, ActorDefinition, Context } from '../../src/runtime/types.ts';
 import type { Change, ExecutionStart } from '../../src/state/machine/changes.ts';
 import { subscribeToRuns } from '../state/client.ts';
 import { type Span, spanIdOf, traceIdOf } from './otlp.ts';
 import type { ProcessorRun, TracerCommand } from './protocol.ts';
+
+export const limits = {
+  /** Maximum number of trace spans that wait to be exported, and how many are sent per request. */
+  maxPendingSpans: 16_384,
+  spansPerRequest: 512,
+} as const;
 
 export interface TracerConfig {
   readonly nodeName: NodeName;
@@ -149,7 +155,7 @@ class TracerActor implements Actor<TracerCommand> {
     this.#isSending = false;
     this.#isPaused = failure?.afterMs !== undefined;
     if (!this.#isPaused) this.#tries += 1;
-    if (failure === null || failure.isFinal || this.#tries === limits.sendTries) {
+    if (failure === null || failure.isFinal || this.#tries === notificationLimits.sendTries) {
       this.#tries = 0;
       this.#waiting.splice(0, count);
       const lost = failure === null ? 0 : Math.min(failure.rejected ?? count, count);

@@ -1,7 +1,7 @@
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from 'node:http2';
-import { limits } from '../../src/common/limits.ts';
 import { version } from '../../src/common/version.ts';
 import type { TraceServer } from '../../src/config/telemetry.ts';
+import { notificationLimits } from '../../src/notifications/limits.ts';
 import { SendLater, SendRefused } from '../../src/notifications/outbox.ts';
 import type { TracerConfig, TracerPorts } from './actor.ts';
 import {
@@ -59,10 +59,10 @@ export class GrpcCalls {
       call.on('response', keepHeaders);
       call.on('trailers', keepHeaders);
       call.on('error', reject);
-      call.setTimeout(limits.sendMs, () => {
+      call.setTimeout(notificationLimits.sendMs, () => {
         call.close(constants.NGHTTP2_CANCEL);
         this.close();
-        reject(new Error(`no response within ${limits.sendMs / 1_000} s`));
+        reject(new Error(`no response within ${notificationLimits.sendMs / 1_000} s`));
       });
       const body: Buffer[] = [];
       call.on('data', (chunk: Buffer) => body.push(chunk));

@@ -1,5 +1,4 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { describeOldRelease } from '../../src/common/old-releases.ts';
 import { monoMs, type NodeName, nodeName } from '../../src/common/units.ts';
 import { type Address, formatAddress, parseAddress } from '../../src/config/addresses.ts';
@@ -23,6 +22,7 @@ import { CertificateWatch, type CertificateWatchOptions } from '../../src/securi
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { Identity } from './connection.ts';
 import type { ChannelName } from './frames.ts';
+import { transportLimits } from './limits.ts';
 import { Links } from './links.ts';
 import { ForbiddenAgentMessage } from './message-codec.ts';
 import { messageCodec } from './message-registry.ts';
@@ -170,7 +170,7 @@ class TransportActor implements Actor<TransportCommand> {
     }
     this.#isLooking = false;
     const restMs = this.#links.maintain();
-    this.#lookMs = restMs === null ? LOOK_MS : Math.min(limits.linkPingMs, Math.max(SETTLED_LOOK_MS, restMs));
+    this.#lookMs = restMs === null ? LOOK_MS : Math.min(transportLimits.linkPingMs, Math.max(SETTLED_LOOK_MS, restMs));
   }
 
   stop(done: () => void): void {
@@ -196,7 +196,7 @@ class TransportActor implements Actor<TransportCommand> {
 
   #carry({ node, envelope }: Carry): void {
     const message = messageCodec.encode(envelope, this.#config.nodeName);
-    if (message === null || message.length > limits.frameBytes - 4) {
+    if (message === null || message.length > transportLimits.frameBytes - 4) {
       this.#context.count('link_messages_refused_total');
       this.#gateway.undeliverable(node, envelope, 'rejected');
       return;

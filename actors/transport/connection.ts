@@ -1,5 +1,4 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import type { MonoMs } from '../../src/common/units.ts';
 import type { ClusterKey, Keyring } from '../../src/security/keyring.ts';
 import { SEALED_PIECE_EXTRA_BYTES, StreamSeal } from '../../src/security/sealing.ts';
@@ -20,7 +19,13 @@ import {
   splitMessages,
   type Welcome,
 } from './frames.ts';
+import { transportLimits } from './limits.ts';
 import type { Socket, SocketListener, SocketPort } from './sockets.ts';
+
+const limits = {
+  /** Maximum size of a handshake message, in bytes. It is small because the sender isn't authenticated yet. */
+  handshakeBytes: 4 << 10,
+} as const;
 
 /** The information that a node sends about itself when a connection is opened. */
 export interface Identity {
@@ -267,7 +272,7 @@ export class Conversation {
       this.#seal = new StreamSeal({ key, callerRandom, answererRandom, handshakeTranscript }, side);
     }
     this.#state = 'authenticating';
-    this.#reader.maxBodyBytes = limits.frameBytes + SEALED_PIECE_EXTRA_BYTES;
+    this.#reader.maxBodyBytes = transportLimits.frameBytes + SEALED_PIECE_EXTRA_BYTES;
     this.ping();
   }
 }

@@ -1,10 +1,29 @@
-import { limits } from '../../src/common/limits.ts';
 import { type MonoMs, monoMs } from '../../src/common/units.ts';
 import type { Address } from '../../src/config/addresses.ts';
 import type { Envelope } from '../../src/runtime/envelope.ts';
 import { Connection, type ConnectionEnvironment, type ConnectionOwner, type ConversationEvent } from './connection.ts';
 import type { ChannelName, Hello, RefusalReason } from './frames.ts';
+import { transportLimits } from './limits.ts';
 import type { Socket, SocketListener } from './sockets.ts';
+
+export const limits = {
+  /** Target size of a frame, in bytes. Smaller messages share a frame. A larger message gets its own frame. */
+  bytesPerFrame: 1 << 20,
+  /** Maximum number of incoming connections that haven't completed their handshake. */
+  maxPendingHandshakes: 256,
+  /** Time limit to establish a TCP connection to another node. */
+  connectMs: 3_000,
+  /**
+   * Maximum number of connections that are opened in one turn of the event loop, which takes about 10 ms. A new leader
+   * connects to every node, but must also send heartbeats in the meantime.
+   */
+  maxConnectsPerTurn: 16,
+  /** A connection is closed if nothing has been received for this time. */
+  linkTimeoutMs: 7_000,
+  /** First and longest pause before the next attempt to reach a node. The pause doubles after each failure. */
+  minRedialDelayMs: 50,
+  maxRedialDelayMs: 1_000,
+} as const;
 
 /**
  * A ping may be sent up to this much too early. So the pings of several connections are sent together, and an idle node
@@ -91,7 +110,7 @@ class LinkChannel implements ConnectionOwner {
    */
   get nextCheckAt(): number | null {
     if (this.#connection === null) return this.isIdle && !this.#isMissed ? Number.POSITIVE_INFINITY : null;
-    return Math.min(this.#sentAt + limits.linkPingMs, this.#silentAt(this.#connection));
+    return Math.min(this.#sentAt + transportLimits.linkPingMs, this.#silentAt(this.#connection));
   }
 
   /** True if there is neither a connection nor an attempt to open one. */
@@ -113,7 +132,7 @@ class LinkChannel implements ConnectionOwner {
     this.#awaitsTurn = false;
     this.#call = this.#options.call(this);
     if (this.#call === null) this.#fail('the address of the node is unknown');
-    else this.#deadline = monoMs(this.#options.now() + limits.handshakeMs);
+    else this.#deadline = monoMs(this.#options.now() + transportLimits.handshakeMs);
   }
 
   send(envelope: Envelope, message: Uint8Array): void {
@@ -167,7 +186,7 @@ class LinkChannel implements ConnectionOwner {
     this.#call?.close();
     this.#call = null;
     this.#awaitsTurn = false;
-    if (this.#connection === null) this.#deadline = monoMs(this.#options.now() + limits.handshakeMs);
+    if (this.#connection === null) this.#deadline = monoMs(this.#options.now() + transportLimits.handshakeMs);
   }
 
   /** Called when the other node has not completed the connection for which this channel was waiting. */
@@ -222,7 +241,7 @@ class LinkChannel implements ConnectionOwner {
    */
   maintain(isWanted: boolean): void {
     const now = this.#options.now();
-    const earlierMs = this.#call?.isEstablished === false ? limits.handshakeMs - limits.connectMs : 0;
+    const earlierMs = this.#call?.isEstablished === false ? transportLimits.handshakeMs - limits.connectMs : 0;
     if (this.#deadline !== null && now >= this.#deadline - earlierMs) this.#fail('no response');
     if (this.#connection !== null) this.#probe(this.#connection, now);
     else if (this.#isMissed && isWanted) this.#reach();
@@ -258,7 +277,7 @@ class LinkChannel implements ConnectionOwner {
     if (now >= this.#silentAt(connection)) {
       connection.close();
       this.closed(connection, 'silent');
-    } else if (now - this.#sentAt >= limits.linkPingMs - PING_EARLY_MS) {
+    } else if (now - this.#sentAt >= transportLimits.linkPingMs - PING_EARLY_MS) {
       this.#sentAt = now;
       connection.conversation.ping();
     }
@@ -390,7 +409,7 @@ export class Links implements ConnectionOwner {
       socket.destroy();
       return null;
     }
-    const until = monoMs(this.#options.world.now() + limits.handshakeMs);
+    const until = monoMs(this.#options.world.now() + transportLimits.handshakeMs);
     const caller: UnauthenticatedCaller = { until, awaitedBy: null };
     const judge = (hello: Hello): string | null => this.#options.objectionTo(hello.node) ?? this.#judge(hello, caller);
     const { connection, listener } = Connection.answer(this.#options.world, socket, judge, this);
@@ -425,7 +444,7 @@ export class Links implements ConnectionOwner {
    */
   maintain(): number | null {
     const now = this.#options.world.now();
-    const stoodStill = this.#lookedAt !== null && now - this.#lookedAt > 2 * limits.linkPingMs;
+    const stoodStill = this.#lookedAt !== null && now - this.#lookedAt > 2 * transportLimits.linkPingMs;
     this.#lookedAt = now;
     for (const [connection, { until }] of this.#unidentified) {
       if (now < until) continue;

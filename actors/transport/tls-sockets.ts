@@ -1,6 +1,6 @@
 import { connect, createSecureContext, createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
-import { limits } from '../../src/common/limits.ts';
 import { identityIn, type JoinToken, type NodeIdentity } from '../../src/security/join-token.ts';
+import { transportLimits } from './limits.ts';
 import { attachListener, type Socket, type SocketPort, wrapSocket } from './sockets.ts';
 
 const FOREIGN =
@@ -38,7 +38,7 @@ export function tlsSockets(first: JoinToken): TlsSockets {
       const asked = {
         requestCert: true,
         rejectUnauthorized: false,
-        handshakeTimeout: limits.handshakeMs,
+        handshakeTimeout: transportLimits.handshakeMs,
         noDelay: true,
       };
       const server = createServer({ ...secrets, ...asked }, (socket) => {

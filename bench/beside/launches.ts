@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { limits } from '../../src/common/limits.ts';
+import { limits } from '../../src/executors/shell/executor.ts';
 import { ShellSlots } from '../baselines/shell-slots.ts';
 import type { Effort } from '../frame/effort.ts';
 import type { Findings, Reading } from '../frame/reading.ts';

@@ -1,4 +1,4 @@
-import { limits } from '../../src/common/limits.ts';
+import { limits } from '../../src/executors/shell/executor.ts';
 import { ShellSlots } from '../baselines/shell-slots.ts';
 import type { Effort } from '../frame/effort.ts';
 import { atMost, type Findings, type Reading } from '../frame/reading.ts';

@@ -1,6 +1,7 @@
 import type { Pool } from 'undici';
 import { assert } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
+import { limits as shellExecutorLimits } from '../../src/executors/shell/executor.ts';
+import { limits as httpClientLimits } from '../../src/http/client.ts';
 import { type ConstantServer, startConstantServer } from '../baselines/constant-server.ts';
 import { ShellSlots } from '../baselines/shell-slots.ts';
 import { runTimed } from '../baselines/timed-slots.ts';
@@ -26,7 +27,7 @@ export const launchesSuite: Suite = {
   async open(scope, effort) {
     const node = openPool(scope, (await NodeProcess.start(scope)).url, clientConnections);
     const target = await startConstantServer(scope, [{ path: '/', status: '200 OK', headers: [], body: 'done' }]);
-    const slots = new ShellSlots(scope, limits.shellPoolSize);
+    const slots = new ShellSlots(scope, shellExecutorLimits.shellPoolSize);
     return [
       burst(node, slots, effort),
       shellCase(node, slots, effort.amount(12_000, 20)),
@@ -74,9 +75,9 @@ function shellCase(node: Pool, slots: ShellSlots, count: number): Case {
     ours: { name: 'node', run: () => runDueJobs(node, count, shellWork) },
     baselines: [
       {
-        name: `${limits.shellPoolSize} pre-forked shells`,
+        name: `${shellExecutorLimits.shellPoolSize} pre-forked shells`,
         run: () =>
-          closedLoop(limits.shellPoolSize, count, async () => {
+          closedLoop(shellExecutorLimits.shellPoolSize, count, async () => {
             const { exitCode, stdout, stderr } = await slots.run(command);
             assert(exitCode === 0 && stdout === '' && stderr === '', 'a job succeeds silently');
           }),
@@ -88,7 +89,7 @@ function shellCase(node: Pool, slots: ShellSlots, count: number): Case {
 
 function httpCase(scope: Scope, node: Pool, target: ConstantServer, count: number): Case {
   // Uses as many connections as the executor may open to one host.
-  const client = openPool(scope, target.url, limits.httpConnectionsPerHost);
+  const client = openPool(scope, target.url, httpClientLimits.httpConnectionsPerHost);
   const work = { executor: 'http', executor_config: { method: 'GET', url: `${target.url}/` } };
   return {
     type: 'case',
@@ -97,9 +98,9 @@ function httpCase(scope: Scope, node: Pool, target: ConstantServer, count: numbe
     ours: { name: 'node', run: () => runDueJobs(node, count, work) },
     baselines: [
       {
-        name: `undici Pool, ${limits.httpConnectionsPerHost} connections, to a ${target.name}`,
+        name: `undici Pool, ${httpClientLimits.httpConnectionsPerHost} connections, to a ${target.name}`,
         run: () =>
-          closedLoop(limits.httpConnectionsPerHost, count, async () => {
+          closedLoop(httpClientLimits.httpConnectionsPerHost, count, async () => {
             const { body } = await ask(client, { method: 'GET', path: '/', status: 200 });
             assert(body === 'done', 'the target answers');
           }),

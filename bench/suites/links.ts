@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Member } from '../../actors/membership/protocol.ts';
 import type { TransportConfig } from '../../actors/transport/actor.ts';
-import { limits } from '../../src/common/limits.ts';
+import { limits } from '../../actors/tree.ts';
 import { epoch, nodeName } from '../../src/common/units.ts';
 import type { ThreadRow } from '../../src/runtime/threads/launchers.ts';
 import { type RunningNode, startNode } from '../../src/runtime/threads/node.ts';
@@ -89,7 +89,7 @@ async function startOne(
   members: readonly Member[],
 ): Promise<RunningNode> {
   const address = { host: '127.0.0.1', port };
-  const { linkBacklogBytes: backlogBytes } = limits;
+  const backlogBytes = limits.linkBacklogBytes;
   const transport: TransportConfig = {
     nodeName: nodeName(name),
     address,

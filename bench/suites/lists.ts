@@ -1,6 +1,6 @@
 import type { Pool } from 'undici';
+import { limits } from '../../actors/api/jobs/job-index/job-index.ts';
 import { assert } from '../../src/common/assert.ts';
-import { limits } from '../../src/common/limits.ts';
 import { jobSortFields } from '../../src/state/machine/reads.ts';
 import type { Effort } from '../frame/effort.ts';
 import { atMost, type Findings } from '../frame/reading.ts';

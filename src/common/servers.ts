@@ -1,5 +1,9 @@
 import { assert } from './assert.ts';
-import { limits } from './limits.ts';
+
+export const limits = {
+  /** Maximum length of a node name, in bytes. It is part of execution ids and of storage keys. */
+  nodeNameBytes: 128,
+} as const;
 
 /** File in the data directory that contains the name with which the node was last started. */
 export const NODE_NAME_FILE = 'node-name';

@@ -1,8 +1,8 @@
 import { lookup } from 'node:dns/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { homedir, hostname, networkInterfaces } from 'node:os';
-import { limits } from '../common/limits.ts';
 import { textOf } from '../encoding/input-text.ts';
+import { configLimits } from './limits.ts';
 
 export interface InterfaceAddress {
   readonly interfaceName: string;
@@ -66,8 +66,9 @@ function readBoundedFile(path: string): string | undefined {
   const status = statSync(path, { throwIfNoEntry: false });
   if (status === undefined) return undefined;
   if (!status.isFile()) throw new Error('it is not a regular file');
-  if (status.size > limits.configFileBytes) throw new Error(`it is larger than ${limits.configFileBytes} bytes`);
-  return textOf(readFileSync(path), limits.configFileBytes);
+  if (status.size > configLimits.configFileBytes)
+    throw new Error(`it is larger than ${configLimits.configFileBytes} bytes`);
+  return textOf(readFileSync(path), configLimits.configFileBytes);
 }
 
 function systemAddresses(): readonly InterfaceAddress[] {

@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { limits } from '../common/limits.ts';
-import { isNodeName, NODE_NAME_FILE } from '../common/servers.ts';
+import { isNodeName, limits, NODE_NAME_FILE } from '../common/servers.ts';
 import type { StringMap } from '../common/string-map.ts';
 import { nodeName } from '../common/units.ts';
 import type { LogLevel } from '../runtime/types.ts';
+import { nodeLimits } from '../state/nodes/limits.ts';
 import { isReservedTag } from '../state/nodes/targets.ts';
+import { outputLimits } from '../state/outputs/limits.ts';
 import { untaggedRules } from '../state/settings/records.ts';
 import { AccountFiles, readNotifications } from './accounts.ts';
 import {
@@ -190,8 +191,8 @@ class ConfigReader {
         namespace: settings.text('kubernetes-namespace'),
       },
       managesCrontabs: settings.boolean('manage-crontabs'),
-      outputLimitBytes: this.#integer('output-limit', 1, limits.outputLimitBytes),
-      maxExecutions: this.#integer('max-executions', 0, limits.executionsPerWorker),
+      outputLimitBytes: this.#integer('output-limit', 1, outputLimits.outputLimitBytes),
+      maxExecutions: this.#integer('max-executions', 0, nodeLimits.executionsPerWorker),
       stopGraceMs: settings.durationMs('stop-grace'),
       drainTimeoutMs: settings.durationMs('drain-timeout'),
       executors: readPlugins(this.#file, 'executors', this.#problems),

@@ -1,12 +1,18 @@
 import { accessSync, constants, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { limits } from '../common/limits.ts';
 import { goDurationMs } from '../encoding/go-text.ts';
+import { pluginLimits } from '../executors/plugins/limits.ts';
 import type { PluginSettings, PluginTable } from '../executors/plugins/types.ts';
 import { executorNames, processorNames } from '../state/jobs/executors.ts';
+import { outputLimits } from '../state/outputs/limits.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { type ConfigFile, textMap } from './file.ts';
 import type { Notice } from './values.ts';
+
+const limits = {
+  /** Default time limit for a plugin call. After that, the plugin is considered hung. */
+  pluginTimeoutMs: 3_600_000,
+} as const;
 
 type PluginKind = 'executors' | 'processors';
 
@@ -84,16 +90,16 @@ const secretsOf = (written: string | undefined): Pick<PluginSettings, 'secrets'>
 
 /** Executors that were made for Dkron get the longest possible timeout, because Dkron doesn't limit their duration. */
 function defaultTimeoutMs(kind: PluginKind, type: keyof typeof keysOf): number {
-  if (kind === 'processors') return limits.processorMs;
-  return type === 'dkron' ? limits.maxPluginTimeoutMs : limits.pluginTimeoutMs;
+  if (kind === 'processors') return outputLimits.processorMs;
+  return type === 'dkron' ? pluginLimits.maxPluginTimeoutMs : limits.pluginTimeoutMs;
 }
 
 function timeoutOf(written: string | undefined, defaultMs: number): number {
   const timeoutMs = written === undefined ? defaultMs : goDurationMs(written);
   // The timeout is limited, because timers in Node.js can't be longer than 24.8 days.
-  if (timeoutMs !== null && timeoutMs > 0 && timeoutMs <= limits.maxPluginTimeoutMs) return timeoutMs;
+  if (timeoutMs !== null && timeoutMs > 0 && timeoutMs <= pluginLimits.maxPluginTimeoutMs) return timeoutMs;
   throw new BadPlugin(
-    `timeout must be a duration such as 90s or 2h, up to ${limits.maxPluginTimeoutMs / 3_600_000}h, but is ${written}`,
+    `timeout must be a duration such as 90s or 2h, up to ${pluginLimits.maxPluginTimeoutMs / 3_600_000}h, but is ${written}`,
   );
 }
 

@@ -1,8 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import { limits } from '../common/limits.ts';
 import type { TimeSliced } from '../common/time-slices.ts';
 import { sequenceLength } from './bytes.ts';
 import { quoteAsGo } from './go-text.ts';
+
+export const limits = {
+  /** Maximum nesting depth of JSON in requests, as in Go. Deeper JSON gets status 400. */
+  jsonDepth: 10_000,
+} as const;
 
 const REPLACEMENT = '\ufffd';
 const escapedCharacters: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t' };

@@ -5,12 +5,29 @@ import { dirname, resolve } from 'node:path';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import buildConnector from 'undici/lib/core/connect.js';
 import Agent from 'undici/lib/dispatcher/agent.js';
-import { limits } from '../common/limits.ts';
 import { parseGoBool, parseGoInteger } from '../encoding/go-text.ts';
 import { type FileWork, UnresponsivePathError } from '../platform/file-work.ts';
+import { openFileLimits } from '../platform/limits.ts';
 import { FileReserve } from '../platform/open-files.ts';
+import { httpLimits } from './limits.ts';
 import { ResponseCorrector } from './response-corrector.ts';
 import { systemRoots } from './system-roots.ts';
+
+export const limits = {
+  /**
+   * Maximum number of cached HTTP clients, as in Dkron. There is one for each combination of timeout and TLS settings.
+   */
+  httpClients: 100,
+  /** Maximum number of connections to one host, as in Dkron. */
+  httpConnectionsPerHost: 20,
+  /** Time limit for the TLS handshake. */
+  httpTlsHandshakeMs: 10_000,
+  /**
+   * If a host has several addresses, the next one is tried after this time. It is long enough for TCP to retransmit
+   * lost packets.
+   */
+  httpAddressMs: 4_000,
+} as const;
 
 /** Applies `ResponseCorrector` to everything that is received on this connection. */
 function correctResponses(socket: Socket): void {
@@ -178,7 +195,7 @@ type Callback = Parameters<LookupFunction>[2];
 
 /**
  * Resolves host names with the system's resolver. If a name is already being resolved, all requests for it wait for the
- * same result. This is necessary because each lookup blocks one of a few threads (`limits.poolThreads`), for 10 s or
+ * same result. This is necessary because each lookup blocks one of a few threads (`poolThreads`), for 10 s or
  * more if no DNS server responds.
  */
 export function sharedLookup(ask: LookupFunction = lookup): LookupFunction {
@@ -352,7 +369,7 @@ export class HttpClients {
 }
 
 /**
- * Creates a connection pool. Idle connections are closed after `limits.httpIdleMs`, which is earlier than most servers
+ * Creates a connection pool. Idle connections are closed after `httpLimits.httpIdleMs`, which is earlier than most servers
  * close them. If the server closes a connection while a request is being sent, the request fails and can't safely be
  * repeated. undici's own timeouts are disabled, because the executor limits the whole request.
  */
@@ -360,11 +377,11 @@ function createAgent(settings: ClientSettings, lookup: LookupFunction): Agent {
   return new Agent({
     connections: limits.httpConnectionsPerHost,
     pipelining: 1,
-    keepAliveTimeout: limits.httpIdleMs,
-    keepAliveMaxTimeout: limits.httpIdleMs,
+    keepAliveTimeout: httpLimits.httpIdleMs,
+    keepAliveMaxTimeout: httpLimits.httpIdleMs,
     headersTimeout: 0,
     bodyTimeout: 0,
-    maxHeaderSize: limits.httpHeaderBytes,
+    maxHeaderSize: httpLimits.httpHeaderBytes,
     connect: createConnector(settings, lookup),
   });
 }
@@ -373,7 +390,7 @@ function createConnector(settings: ClientSettings, lookup: LookupFunction): buil
   let secureContext: SecureContext | null = null;
   // If a host has several addresses, Node.js would by default try the next one after only 250 ms, before TCP can
   // retransmit a lost packet.
-  const patience = { timeout: limits.httpConnectMs, autoSelectFamilyAttemptTimeout: limits.httpAddressMs };
+  const patience = { timeout: httpLimits.httpConnectMs, autoSelectFamilyAttemptTimeout: limits.httpAddressMs };
   const plain = buildConnector({ ...patience, lookup });
   const secured = (): buildConnector.connector => {
     // The TLS context is created for the first TLS connection, because parsing the system's certificates takes several
@@ -388,7 +405,7 @@ function createConnector(settings: ClientSettings, lookup: LookupFunction): buil
     return buildConnector({ ...patience, lookup, secureContext, rejectUnauthorized: settings.verifyPeer });
   };
   let tls: buildConnector.connector | null = null;
-  const reserve = new FileReserve(limits.filesReservedFromJobs);
+  const reserve = new FileReserve(openFileLimits.filesReservedFromJobs);
   return (options, connected) => {
     const callback: buildConnector.Callback = (...outcome) => {
       if (outcome[0] === null) correctResponses(outcome[1]);

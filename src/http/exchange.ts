@@ -3,11 +3,15 @@ import { getServers } from 'node:dns';
 import { createGunzip } from 'node:zlib';
 import type { Dispatcher } from 'undici';
 import errors from 'undici/lib/core/errors.js';
-import { limits } from '../common/limits.ts';
 import type { TailBuffer } from '../common/tail-buffer.ts';
 import { quoteAsGo } from '../encoding/go-text.ts';
 import { formatGoUrl, type GoUrl, parseGoUrl, resolveGoUrl } from './go-url.ts';
 import { asciiHost, type Headers, type HttpRequest, httpRequest } from './request.ts';
+
+const limits = {
+  /** Maximum number of HTTP redirects to follow, as in Go. */
+  httpRedirects: 10,
+} as const;
 
 /** Status and headers of a response. */
 export interface ResponseHead {

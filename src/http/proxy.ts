@@ -4,8 +4,8 @@ import type { Dispatcher } from 'undici';
 import connect from 'undici/lib/api/api-connect.js';
 import Pool from 'undici/lib/dispatcher/pool.js';
 import ProxyAgent from 'undici/lib/dispatcher/proxy-agent.js';
-import { limits } from '../common/limits.ts';
 import { isLoopback } from '../platform/loopback.ts';
+import { httpLimits } from './limits.ts';
 import { systemRoots } from './system-roots.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -60,15 +60,15 @@ function agentOf(proxy: string): ProxyAgent {
   const known = agents.get(proxy);
   if (known !== undefined) return known;
   const secureContext = createSecureContext({ ca: systemRoots(), allowPartialTrustChain: true });
-  const tls = { secureContext, timeout: limits.httpConnectMs };
+  const tls = { secureContext, timeout: httpLimits.httpConnectMs };
   const agent = new ProxyAgent({
     uri: proxy,
     // Only https requests use a tunnel, because many proxies don't allow tunnels to port 80.
     proxyTunnel: false,
     // undici's pools lack the `connect` method unless all of undici is imported, so it is added here.
     clientFactory: (origin, options) => Object.assign(new Pool(origin, options), { connect }),
-    keepAliveTimeout: limits.httpIdleMs,
-    keepAliveMaxTimeout: limits.httpIdleMs,
+    keepAliveTimeout: httpLimits.httpIdleMs,
+    keepAliveMaxTimeout: httpLimits.httpIdleMs,
     requestTls: tls,
     proxyTls: tls,
   });

@@ -1,4 +1,4 @@
-import { limits } from '../common/limits.ts';
+import { httpLimits } from './limits.ts';
 
 const headEnd = /\r{0,2}\n\r{0,2}\n/;
 const lineEnd = /\r{0,2}\n/;
@@ -47,11 +47,11 @@ export class ResponseCorrector {
     if (this.#head === null) return this.#chunks?.push(bytes) ?? bytes;
     let held = this.#head.length === 0 ? bytes : Buffer.concat([this.#head, bytes]);
     for (;;) {
-      const text = held.toString('latin1', 0, limits.httpHeaderBytes);
+      const text = held.toString('latin1', 0, httpLimits.httpHeaderBytes);
       if (validHead.test(text)) break;
       const end = headEnd.exec(text);
       const isAnswer = 'HTTP/'.startsWith(text.slice(0, 5));
-      if (end === null && isAnswer && held.length < limits.httpHeaderBytes) {
+      if (end === null && isAnswer && held.length < httpLimits.httpHeaderBytes) {
         this.#head = held;
         return Buffer.alloc(0);
       }

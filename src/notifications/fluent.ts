@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { decode, encode } from '@msgpack/msgpack';
-import { limits } from '../common/limits.ts';
+import { notificationLimits } from './limits.ts';
 
 export interface FluentServer {
   readonly host: string;
@@ -17,13 +17,13 @@ export function sendFluent({ host, port, tag }: FluentServer, record: Readonly<R
   const chunk = randomBytes(16).toString('base64');
   const event = encode([tag, Math.floor(Date.now() / 1_000), record, { chunk }]);
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, timeout: limits.sendMs }, () => socket.write(event));
+    const socket = connect({ host, port, timeout: notificationLimits.sendMs }, () => socket.write(event));
     let answer = Buffer.alloc(0);
     socket.on('data', (part: Buffer) => {
       answer = Buffer.concat([answer, part]);
       const acknowledged = acknowledgedChunk(answer);
       if (acknowledged === chunk) resolve();
-      else if (acknowledged !== null || answer.length > limits.shownAnswerCharacters)
+      else if (acknowledged !== null || answer.length > notificationLimits.shownAnswerCharacters)
         reject(new Error('unexpected response'));
       else return;
       socket.destroy();

@@ -1,4 +1,3 @@
-import { limits } from '../common/limits.ts';
 import { TailBuffer } from '../common/tail-buffer.ts';
 import { version } from '../common/version.ts';
 import { HttpClients } from '../http/client.ts';
@@ -15,7 +14,13 @@ import { throughProxy } from '../http/proxy.ts';
 import { httpRequest } from '../http/request.ts';
 import { FileWork } from '../platform/file-work.ts';
 import { systemTimers } from '../platform/timers.ts';
+import { notificationLimits } from './limits.ts';
 import { SendLater, SendLimited, SendRefused, SendTimeout } from './outbox.ts';
+
+const limits = {
+  /** How many bytes of a receiver's response are read. */
+  answerBytes: 64 << 10,
+} as const;
 
 export interface HttpMessage {
   readonly method: 'GET' | 'POST';
@@ -32,7 +37,7 @@ export interface HttpMessage {
   readonly ignoresProxy?: boolean;
 }
 
-const settings = { timeout: String(limits.sendMs / 1_000) };
+const settings = { timeout: String(notificationLimits.sendMs / 1_000) };
 let clients: HttpClients | null = null;
 
 /**
@@ -60,7 +65,7 @@ const dingTalkLimit = /"errcode": ?(130101|410100)\b/;
 
 /** Returns the error for a response that shows that the message was not accepted. */
 function rejectionOf({ status, retryAfter }: Pick<ResponseHead, 'status' | 'retryAfter'>, body: string): Error {
-  const text = body.trim().slice(-limits.shownAnswerCharacters);
+  const text = body.trim().slice(-notificationLimits.shownAnswerCharacters);
   if (status >= 200 && status < 300) {
     const failure = `the server did not accept the message: ${text}`;
     return dingTalkLimit.test(body) ? new SendLimited(failure) : new Error(failure);
@@ -90,8 +95,8 @@ export async function sendHttp({
   clients ??= new HttpClients(new FileWork(systemTimers));
   const { client, release } = clients.lease(settings, new Map());
   const interruption = new Interruption();
-  const cancel = systemTimers.after(limits.sendMs, () =>
-    interruption.interrupt(`no response within ${limits.sendMs / 1_000} s`),
+  const cancel = systemTimers.after(notificationLimits.sendMs, () =>
+    interruption.interrupt(`no response within ${notificationLimits.sendMs / 1_000} s`),
   );
   const answer = new TailBuffer(limits.answerBytes);
   try {

@@ -1,9 +1,17 @@
 import { createTransport } from 'nodemailer';
-import { limits } from '../common/limits.ts';
 import { fullHostName } from '../platform/full-host-name.ts';
 import { isLoopback } from '../platform/loopback.ts';
+import { notificationLimits } from './limits.ts';
 import { SendLater, SendRefused, SendTimeout } from './outbox.ts';
 import type { MailAccount } from './settings.ts';
+
+const limits = {
+  /**
+   * How long to wait for a mail server to confirm a message (RFC 5321, 4.5.3.2.6). Retrying earlier could deliver it
+   * twice.
+   */
+  mailAnswerMs: 600_000,
+} as const;
 
 export interface Mail {
   /** The recipient's address. Only one is allowed. */
@@ -32,8 +40,8 @@ export async function sendMail(account: MailAccount, mail: Mail): Promise<void> 
     ignoreTLS: isLoopback(host),
     requireTLS: auth !== undefined && !isLoopback(host),
     auth,
-    connectionTimeout: limits.mailGreetingMs,
-    greetingTimeout: limits.mailGreetingMs,
+    connectionTimeout: notificationLimits.mailGreetingMs,
+    greetingTimeout: notificationLimits.mailGreetingMs,
     socketTimeout: limits.mailAnswerMs,
     disableFileAccess: true,
     disableUrlAccess: true,

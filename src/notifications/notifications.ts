@@ -1,4 +1,3 @@
-import { limits } from '../common/limits.ts';
 import { type JobName, jobName, type NodeName, stamp, type WallMs, wallNs } from '../common/units.ts';
 import { toPlainText } from '../encoding/plain-text.ts';
 import { isLoopback } from '../platform/loopback.ts';
@@ -14,6 +13,7 @@ import { formatDuration, type LocalTimes } from '../state/schedules/local-time.t
 import { failureReasonOf } from './failure-reason.ts';
 import { GoTime } from './go-time.ts';
 import type { HttpMessage } from './http.ts';
+import { notificationLimits } from './limits.ts';
 import type { Mail } from './mail.ts';
 import {
   type ChatText,
@@ -515,8 +515,8 @@ export function createMails(
       address: `mail to ${to}`,
       queue,
       maxConcurrent: MAX_CONCURRENT_MAILS,
-      maxPerAddress: limits.deliveriesPerAddress,
-      timeoutMs: limits.mailMs,
+      maxPerAddress: notificationLimits.deliveriesPerAddress,
+      timeoutMs: notificationLimits.mailMs,
       send: () => senders.mail(account, { ...mail, text, to }),
     })),
     ...invalid.map((text) => ({ address: `mail to ${text}`, send: () => refuse('not a valid email address') })),

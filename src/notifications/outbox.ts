@@ -1,6 +1,21 @@
-import { limits } from '../common/limits.ts';
 import type { Timers } from '../platform/timers.ts';
 import type { Logger } from '../runtime/types.ts';
+import { notificationLimits } from './limits.ts';
+
+export const limits = {
+  /**
+   * Longest delay that a receiver can request with one `Retry-After`. A message that is older is dropped if it is
+   * rejected again.
+   */
+  maxPostponementMs: 3_600_000,
+  /** Pause after the first failed delivery. Later pauses grow by a factor of five. */
+  sendPauseMs: 1_000,
+  /** Maximum number of undelivered messages, and their total size. */
+  maxPendingDeliveries: 4_096,
+  maxPendingDeliveryBytes: 64 << 20,
+  /** Maximum number of messages that are sent to one address at the same time. */
+  maxConcurrentSendsPerAddress: 4,
+} as const;
 
 /** Thrown if the receiver permanently rejected the message, so that it must not be retried. */
 export class SendRefused extends Error {
@@ -58,7 +73,7 @@ export interface Message {
   readonly maxPerAddress?: number;
   /** Makes one attempt to send the message. If it takes longer than `timeoutMs`, its result is ignored. */
   readonly send: () => Promise<void>;
-  /** Time limit for one attempt. Defaults to `limits.sendMs`. */
+  /** Time limit for one attempt. Defaults to `notificationLimits.sendMs`. */
   readonly timeoutMs?: number;
   /**
    * Messages with the same `sequence` in the same queue are sent in order. Each waits until the previous one was
@@ -73,7 +88,7 @@ export interface Delivery extends Message {
   readonly job: string;
   /** Called once, with null when the message was delivered, or with the reason when it was dropped. */
   readonly settled?: (failure: string | null) => void;
-  /** Number of attempts. Defaults to `limits.sendTries`. */
+  /** Number of attempts. Defaults to `notificationLimits.sendTries`. */
   readonly tries?: number;
   /**
    * Maximum age of the message at the next attempt if the receiver requests a delay. If the message would be older than
@@ -90,7 +105,7 @@ export interface OutboxOptions {
   readonly timers: Timers;
   /** Returns the time of a monotonic clock. */
   readonly nowMs: () => number;
-  /** Time limit for one attempt, for messages without `timeoutMs`. Defaults to `limits.sendMs`. */
+  /** Time limit for one attempt, for messages without `timeoutMs`. Defaults to `notificationLimits.sendMs`. */
   readonly timeoutMs?: number;
 }
 
@@ -235,7 +250,7 @@ export class Outbox {
     entry.isSending = true;
     withinMs(
       delivery.send(),
-      delivery.timeoutMs ?? this.#options.timeoutMs ?? limits.sendMs,
+      delivery.timeoutMs ?? this.#options.timeoutMs ?? notificationLimits.sendMs,
       this.#options.timers,
     ).then(
       () => ended(null),
@@ -291,7 +306,7 @@ export class Outbox {
     const postedByMs = this.#options.nowMs() - RETRIES_MS;
     for (const entry of entries) {
       const isLate = entry.delivery.sequence === sequence && entry.postedAtMs <= postedByMs;
-      if (isLate) entry.failedTries = limits.sendTries - 1;
+      if (isLate) entry.failedTries = notificationLimits.sendTries - 1;
     }
   }
 
@@ -352,13 +367,16 @@ export class Outbox {
 }
 
 /** Returns the pause before the next attempt to send a message, after this number of unsuccessful ones. */
-const pauseAfter = (tries: number): number => limits.sendPauseMs * 5 ** (Math.min(tries, limits.sendTries - 1) - 1);
+const pauseAfter = (tries: number): number =>
+  limits.sendPauseMs * 5 ** (Math.min(tries, notificationLimits.sendTries - 1) - 1);
 
 /** Total duration of the pauses between all attempts. */
-const RETRIES_MS = Array.from({ length: limits.sendTries - 1 }, (_, at) => pauseAfter(at + 1)).reduce((a, b) => a + b);
+const RETRIES_MS = Array.from({ length: notificationLimits.sendTries - 1 }, (_, at) => pauseAfter(at + 1)).reduce(
+  (a, b) => a + b,
+);
 
 /** Maximum number of undelivered messages in one sequence, so that one job can't use up the capacity of a receiver. */
-const MAX_IN_SEQUENCE = limits.deliveriesPerAddress / 4;
+const MAX_IN_SEQUENCE = notificationLimits.deliveriesPerAddress / 4;
 
 const newQueue = (key: string, { maxConcurrent }: Delivery): Queue => ({
   key,
@@ -369,7 +387,8 @@ const newQueue = (key: string, { maxConcurrent }: Delivery): Queue => ({
   closure: null,
 });
 
-const triesLeft = ({ delivery, failedTries }: Entry): number => (delivery.tries ?? limits.sendTries) - failedTries;
+const triesLeft = ({ delivery, failedTries }: Entry): number =>
+  (delivery.tries ?? notificationLimits.sendTries) - failedTries;
 
 /** Whether the message is neither being sent nor in a pause between two attempts. */
 const isWaiting = ({ isSending, cancelRetry }: Entry): boolean => !isSending && cancelRetry === null;

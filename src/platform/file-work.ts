@@ -1,6 +1,16 @@
 import { readFileSync } from 'node:fs';
-import { limits } from '../common/limits.ts';
 import type { Timers } from './timers.ts';
+
+export const limits = {
+  /**
+   * Maximum number of concurrent file operations for jobs, in total and per mount. Each can block a thread if a network
+   * mount is unreachable. After the timeout, the folder counts as unreachable, and isn't accessed again until it
+   * responds.
+   */
+  maxConcurrentFileTasks: 16,
+  maxFileTasksPerMount: 4,
+  fileTaskTimeoutMs: 10_000,
+} as const;
 
 /** How long the list of mounts is cached, in ms. */
 const KNOWN_MS = 1_000;

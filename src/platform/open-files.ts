@@ -1,6 +1,14 @@
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { devNull } from 'node:os';
-import { limits } from '../common/limits.ts';
+import { openFileLimits } from './limits.ts';
+
+const limits = {
+  /**
+   * Number of file descriptors reserved for stores and jobs: a quarter of the process's limit, but within this range.
+   */
+  minReservedFiles: 256,
+  maxReservedFiles: 4_096,
+} as const;
 
 /** Returns how many file descriptors this process may have open, including connections and pipes. Null if not known. */
 export function openFileLimit(read = () => readFileSync('/proc/self/limits', 'latin1')): number | null {
@@ -14,9 +22,9 @@ export function openFileLimit(read = () => readFileSync('/proc/self/limits', 'la
 
 /** Returns the maximum number of API connections. It leaves enough file descriptors for stores and jobs. */
 export function connectionLimit(openFiles: number | null): number {
-  if (openFiles === null) return limits.connections;
+  if (openFiles === null) return openFileLimits.connections;
   const forOthers = Math.min(Math.max(Math.floor(openFiles / 4), limits.minReservedFiles), limits.maxReservedFiles);
-  return Math.min(limits.connections, Math.max(1, openFiles - forOthers));
+  return Math.min(openFileLimits.connections, Math.max(1, openFiles - forOthers));
 }
 
 /** Whether an error means that there are too many open files, in this process or in the whole system. */

@@ -1,5 +1,10 @@
 import { write, writeSync } from 'node:fs';
-import { limits } from '../common/limits.ts';
+
+export const limits = {
+  /** Maximum size of log lines that wait for a blocked terminal, disk or pipe, and the pause after a write error. */
+  maxPendingLogBytes: 8 << 20,
+  printRetryMs: 1_000,
+} as const;
 
 /** Error codes of a write to a full pipe. */
 const busyCodes: ReadonlySet<unknown> = new Set(['EAGAIN', 'EBUSY']);

@@ -1,10 +1,14 @@
 import { assert } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
 import type { Envelope } from './envelope.ts';
 import { Mailbox } from './mailbox.ts';
 import type { ThreadLink } from './thread-link.ts';
 import type { TimerHandle } from './timer-heap.ts';
 import type { Actor, AskOutcome, Context, MailboxOptions } from './types.ts';
+
+const limits = {
+  /** Maximum number of unanswered requests of one actor. Further ones are rejected. */
+  asksPerActor: 65_536,
+} as const;
 
 interface OpenAsk<Timer> {
   readonly to: string;

@@ -1,15 +1,23 @@
 import { assert, assertNever } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
 import { type MonoMs, monoMs } from '../common/units.ts';
 import { ActorCell, type Alarm, type SystemItem } from './actor-cell.ts';
 import { type Batch, CARRIER, type Envelope, isCarry, type Notice } from './envelope.ts';
 import { messageTypeOf } from './inspection.ts';
+import { runtimeLimits } from './limits.ts';
 import { makeLogger } from './log.ts';
 import type { Platform } from './platform.ts';
 import { MAIN, type Placement, Router } from './router.ts';
 import type { PostBatch, ThreadLink } from './thread-link.ts';
 import { TimerHeap } from './timer-heap.ts';
 import type { ActorDefinition, AskOutcome, Context, Ref, RemoteGateway, Replies, ReplyToken } from './types.ts';
+
+const limits = {
+  /**
+   * Maximum number of messages in transit from a thread to an actor that has no flow control. Each takes 450 bytes
+   * off-heap.
+   */
+  messagesInFlight: 16_384,
+} as const;
 
 /** Notifies the actor host of what happened during the turns of an actor. */
 interface TurnListener {
@@ -405,7 +413,7 @@ export class ActorHost {
   #drain(cell: ActorCell): void {
     let quota = cell.mailbox.size;
     while (quota > 0 && cell.state !== 'ended') {
-      const chunk = Math.min(quota, limits.messagesPerBatch);
+      const chunk = Math.min(quota, runtimeLimits.messagesPerBatch);
       for (let taken = 0; taken < chunk; taken += 1) this.turns.takeOne(cell);
       quota -= chunk;
       this.turns.endBatch(cell);
@@ -511,7 +519,7 @@ export class ExternalCaller {
   constructor(host: ActorHost) {
     this.#host = host;
     const definition: ActorDefinition<never, unknown, unknown> = {
-      mailbox: { capacity: limits.messagesPerBatch, overflow: { policy: 'dropOldest' } },
+      mailbox: { capacity: runtimeLimits.messagesPerBatch, overflow: { policy: 'dropOldest' } },
       start: (context) => {
         this.#context = context;
         return { receive: () => {} };

@@ -1,6 +1,11 @@
 import { assert } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
 import type { Metrics } from './platform.ts';
+
+export const limits = {
+  /** Maximum number of names in each table of the shared metrics, and the maximum length of a name. */
+  metricSlots: 512,
+  metricNameBytes: 120,
+} as const;
 
 const EMPTY = 0;
 const CLAIMED = 1;

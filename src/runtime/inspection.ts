@@ -22,7 +22,7 @@ export type DeadLetterReason =
 
 /**
  * One or more undeliverable messages. Messages with the same sender, receiver, type and reason are combined if they
- * occur within `limits.deadLetterReportMs`.
+ * occur within `deadLetterReportMs`.
  */
 export interface DeadLetter {
   readonly from: string;

@@ -1,11 +1,15 @@
 import { assert } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
 import { type MonoMs, monoMs } from '../common/units.ts';
 import { type Batch, CARRIER, type Carry, type Envelope } from './envelope.ts';
 import { DeadLetters } from './inspection.ts';
 import type { Platform } from './platform.ts';
 import { checkTable, type SupervisionTable } from './supervision.ts';
 import { type PostBatch, ThreadLink } from './thread-link.ts';
+
+export const limits = {
+  /** Minimum interval between log lines about dead letters. */
+  deadLetterReportMs: 1_000,
+} as const;
 
 /** Maps each actor of the node to its thread. */
 export type Placement = ReadonlyMap<string, string>;

@@ -1,5 +1,9 @@
 import { assert } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
+
+const limits = {
+  /** Time limit for an actor to become ready. Opening a large store takes seconds. */
+  actorStartMs: 60_000,
+} as const;
 
 /** Which actors of a group are restarted after one has failed. The names are those of Erlang/OTP. */
 export type Strategy =

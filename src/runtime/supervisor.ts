@@ -1,5 +1,4 @@
 import { assert, assertNever } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
 import { type MonoMs, monoMs } from '../common/units.ts';
 import type { Inspect, InspectionEvent, Missed } from './inspection.ts';
 import {
@@ -13,6 +12,13 @@ import {
   startOrder,
 } from './supervision.ts';
 import type { Random } from './types.ts';
+
+export const limits = {
+  /** If a killed thread still exists after this time, it is blocked in the kernel, and the whole process exits. */
+  forcedEndMs: 30_000,
+  /** Time limit for each actor to stop after a fault. It is long enough for short jobs to finish. */
+  faultStopMs: 30_000,
+} as const;
 
 /**
  * Normally down → starting → up → stopping → down. `killed`: the actor is being terminated, but its end hasn't been

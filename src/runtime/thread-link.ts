@@ -1,7 +1,17 @@
 import { assert, assertNever } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
 import type { Batch, Envelope, Notice } from './envelope.ts';
+import { runtimeLimits } from './limits.ts';
 import { Fifo } from './mailbox.ts';
+
+export const limits = {
+  /** Maximum number of messages that a sender queues for one busy actor. Further ones become dead letters. */
+  outboxMessages: 65_536,
+  /**
+   * Maximum number of bytes from other nodes that wait for one busy actor. Beyond that, messages to this actor are
+   * dropped.
+   */
+  remoteBytesWaiting: 64 << 20,
+} as const;
 
 export type PostBatch = (batch: Batch) => void;
 
@@ -42,7 +52,7 @@ export class ThreadLink {
   #isUrgent = false;
   /** When messages that aren't urgent must be sent at the latest. Null if none were added since the last flush. */
   #lazyUntil: number | null = null;
-  /** When messages were last sent. Messages that aren't urgent are sent at most `limits.sendSoonMs` later. */
+  /** When messages were last sent. Messages that aren't urgent are sent at most `runtimeLimits.sendSoonMs` later. */
   #postedAt = Number.NEGATIVE_INFINITY;
 
   constructor(peer: string) {
@@ -81,7 +91,7 @@ export class ThreadLink {
   }
 
   /**
-   * Adds a message to the queue. `canWait`: it may be delayed by up to `limits.sendSoonMs`, to be sent together with
+   * Adds a message to the queue. `canWait`: it may be delayed by up to `runtimeLimits.sendSoonMs`, to be sent together with
    * other messages. Returns false if the queue is full and the message wasn't added.
    */
   push(envelope: Envelope, canWait = false): boolean {
@@ -91,7 +101,7 @@ export class ThreadLink {
     if (wireBytes > 0 && lane.wireBytes >= limits.remoteBytesWaiting) return false;
     lane.waiting.push(envelope);
     lane.wireBytes += wireBytes;
-    if (canWait) this.#lazyUntil ??= this.#postedAt + limits.sendSoonMs;
+    if (canWait) this.#lazyUntil ??= this.#postedAt + runtimeLimits.sendSoonMs;
     else this.#isUrgent = true;
     return true;
   }
@@ -150,7 +160,7 @@ export class ThreadLink {
   }
 
   /**
-   * Sends waiting messages in batches of up to `limits.messagesPerBatch`, as far as there are credits. If none of the
+   * Sends waiting messages in batches of up to `runtimeLimits.messagesPerBatch`, as far as there are credits. If none of the
    * waiting messages is urgent, they are held back until their time is up, unless `last` is true.
    */
   flush(now: number, last = false): void {
@@ -177,7 +187,7 @@ export class ThreadLink {
         lane.credits -= 1;
         lane.wireBytes -= envelope.wireBytes ?? 0;
         envelopes.push(envelope);
-        if (envelopes.length === limits.messagesPerBatch) {
+        if (envelopes.length === runtimeLimits.messagesPerBatch) {
           this.#send(envelopes);
           envelopes = [];
         }

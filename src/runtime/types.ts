@@ -82,7 +82,7 @@ export interface Context<in out Message> {
   send<To>(to: Ref<To>, message: To): void;
   /**
    * Like `send`, for messages that aren't urgent. They are sent together with the next urgent message to the same
-   * thread, or after `limits.sendSoonMs`. This is faster, because waking up a thread usually costs more than processing
+   * thread, or after `runtimeLimits.sendSoonMs`. This is faster, because waking up a thread usually costs more than processing
    * a message.
    */
   sendSoon<To>(to: Ref<To>, message: To): void;
@@ -130,7 +130,7 @@ export type Overflow =
   /** The oldest message is dropped. */
   | { readonly policy: 'dropOldest' }
   /**
-   * The new message waits on the sender's thread until there is space. If more than `limits.outboxMessages` wait there,
+   * The new message waits on the sender's thread until there is space. If more than `outboxMessages` wait there,
    * it is dropped.
    */
   | { readonly policy: 'credit' };
@@ -158,7 +158,7 @@ export interface Actor<Message> {
   endOfBatch?(): void;
   /**
    * Requests the actor to shut down. It must finish important work and then call `done` once. It is terminated after
-   * its `shutdownMs` or, after a fault, `limits.faultStopMs`.
+   * its `shutdownMs` or, after a fault, `faultStopMs`.
    */
   stop?(done: () => void): void;
   /** Checks all invariants of the actor's state. */

@@ -1,5 +1,4 @@
 import { assertNever } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
 import { compareInstants, type Instant, instantOfMs, type WallMs, wallMs, wallMsOfInstant } from '../common/units.ts';
 import { SECONDS_PER_DAY } from '../encoding/calendar.ts';
 import { trimBlanks } from '../encoding/go-text.ts';
@@ -9,6 +8,13 @@ import { type CronFields, type DayExtensions, type ParsedSpec, parseSpec, replac
 import { explainScheduleError } from './schedule-errors.ts';
 import { nextDayInWeeks, splitWeeks } from './weeks.ts';
 import { checkTimezone, isDefaultZone, type ZoneSource, type ZoneTable } from './zone-table.ts';
+
+export const limits = {
+  /**
+   * Number of cached schedules, about 1 KiB each. Jobs with equal schedules share one, unless it contains `~` or `H`.
+   */
+  compiledSchedules: 8_192,
+} as const;
 
 /** A compiled schedule. It is immutable and shared by all jobs with the same schedule. */
 export type Schedule =

@@ -1,5 +1,9 @@
 import { assert } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
+
+const limits = {
+  /** Number of cached offset tables per time zone. Each covers 8.5 years, so together they cover five centuries. */
+  zoneChunks: 64,
+} as const;
 
 /** Returns the UTC offset of a time zone in seconds, positive east of Greenwich, at a Unix time in seconds. */
 export type OffsetProbe = (utcSeconds: number) => number;

@@ -2,8 +2,8 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statfsSync, stat
 import { join } from 'node:path';
 import { open, type RootDatabase, type RootDatabaseOptionsWithPath, type Transaction } from 'lmdb';
 import { assert } from '../common/assert.ts';
-import { limits } from '../common/limits.ts';
 import { readBootId } from '../platform/boot-id.ts';
+import { storeLimits } from './limits.ts';
 import { Checkpoint, type Pin } from './lmdb-checkpoint.ts';
 import { findMissingPages } from './lmdb-pages.ts';
 import {
@@ -329,8 +329,8 @@ class LmdbStore implements Store {
     assert(!this.#readOnly, 'a read-only store does not support commits');
     for (const { key } of writes) {
       assert(
-        key.length >= 1 && key.length <= limits.storeKeyBytes,
-        `a key must have 1 to ${limits.storeKeyBytes} bytes, but has ${key.length}`,
+        key.length >= 1 && key.length <= storeLimits.storeKeyBytes,
+        `a key must have 1 to ${storeLimits.storeKeyBytes} bytes, but has ${key.length}`,
       );
     }
   }

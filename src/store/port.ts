@@ -35,7 +35,7 @@ export interface Store extends StoreReads {
   snapshot(): StoreSnapshot;
   /**
    * Writes all entries atomically, in order, and copies their bytes. Keys must have between 1 and
-   * `limits.storeKeyBytes` bytes. An empty list only waits for earlier commits.
+   * `storeLimits.storeKeyBytes` bytes. An empty list only waits for earlier commits.
    *
    * `done(null)` is called in a later turn of the event loop, when the commit is on disk and visible. Commits of the
    * same turn may share a flush and then fail together. After an error, nothing of the commit is visible. `StoreFull`

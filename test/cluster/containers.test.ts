@@ -1,8 +1,7 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/common/limits.ts';
-import { createContainerExecutor } from '../../src/executors/container/executor.ts';
+import { createContainerExecutor, limits } from '../../src/executors/container/executor.ts';
 import { systemTimers, type Timers } from '../../src/platform/timers.ts';
 import type { ExecutionHandle, ExecutionResult, Executor } from '../../src/state/jobs/executors.ts';
 import { HeldTimers } from '../support/fakes/held-timers.ts';

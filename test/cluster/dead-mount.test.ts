@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../src/common/limits.ts';
+import { limits } from '../../actors/main.ts';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DeadMount } from './support/dead-mount.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../src/common/limits.ts';
+import { limits } from '../../actors/api/server/events/event-hub.ts';
+import { requestLimits } from '../../actors/api/server/limits.ts';
 import type { WebSocketClient } from '../support/api/web-socket-client.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { engines } from './support/engines.ts';
@@ -24,7 +25,7 @@ describe.each(engines)('events of a node with %s', (engine, options) => {
       };
       // The buffers of the operating system take the first few megabytes.
       await scene.flood(6);
-      await waitUntil(async () => (await buffered()) > limits.socketBacklogBytes, {
+      await waitUntil(async () => (await buffered()) > requestLimits.socketBacklogBytes, {
         what: "the node's buffer for the stalled client is full",
       });
       await scene.writeJobs(200);
@@ -34,7 +35,7 @@ describe.each(engines)('events of a node with %s', (engine, options) => {
       expect(await scene.gauge('event_bytes_kept')).toBeLessThanOrEqual(limits.maxRetainedEventBytes);
       await buffered();
       // The limit may be exceeded by one message, and by others that are sent together with it.
-      expect(mostBytes).toBeLessThan(limits.socketBacklogBytes + 70_000 + 32_768);
+      expect(mostBytes).toBeLessThan(requestLimits.socketBacklogBytes + 70_000 + 32_768);
       scene.endFlood();
       const ended = (client: WebSocketClient): number =>
         events(client).filter(({ topic, type }) => topic === 'launch' && type === 'ended').length;

@@ -3,7 +3,7 @@ import http from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../src/common/limits.ts';
+import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { WebSocketClient } from '../support/api/web-socket-client.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -185,7 +185,7 @@ describe.each(engines)('followed output, on a node with %s', (_engine, options) 
       let end = 0;
       for (const { offset, bytes: length } of chunks()) {
         expect(offset).toBeGreaterThanOrEqual(end);
-        expect(length).toBeLessThanOrEqual(limits.liveOutputBytes);
+        expect(length).toBeLessThanOrEqual(outputLimits.liveOutputBytes);
         end = offset + length;
       }
       expect(end).toBe(bytes + 8);

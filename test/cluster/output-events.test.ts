@@ -1,7 +1,8 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../src/common/limits.ts';
+import { limits } from '../../actors/api/server/events/event-hub.ts';
+import { requestLimits } from '../../actors/api/server/limits.ts';
 import type { WebSocketClient } from '../support/api/web-socket-client.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { engines } from './support/engines.ts';
@@ -106,7 +107,7 @@ describe.each(engines)('output events of a node with %s', (_engine, options) => 
         async () => {
           for (; heard < drain.texts.length; heard += 1) heardBytes += drain.texts[heard]?.length ?? 0;
           expect(await scene.gauge('event_output_bytes_kept')).toBeLessThanOrEqual(limits.maxRetainedOutputEventBytes);
-          const most = limits.socketBacklogBytes + 70_000 + 32_768;
+          const most = requestLimits.socketBacklogBytes + 70_000 + 32_768;
           expect(await scene.gauge('event_bytes_buffered')).toBeLessThan(most * 2);
           return heardBytes > enough;
         },

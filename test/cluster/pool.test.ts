@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { limits } from '../../src/common/limits.ts';
+import { limits } from '../../actors/main.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { withNode } from '../support/processes/node-process.ts';
 

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../src/common/limits.ts';
+import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { fewThreads } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -45,7 +45,7 @@ describe('execution retention', () => {
         const executions = await dkron.executions('aged');
         return executions.length === 1 && executions;
       },
-      { what: 'only the running execution is left', deadlineMs: limits.clockSettlesMs + 30_000 },
+      { what: 'only the running execution is left', deadlineMs: scheduleLimits.clockSettlesMs + 30_000 },
     );
     expect(left.map(isRunning)).toEqual([true]);
     expect(await dkron.job('aged')).toMatchObject({ success_count: 1, error_count: 1 });

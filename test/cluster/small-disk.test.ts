@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../src/common/limits.ts';
+import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DiskImage } from './support/disk-image.ts';
@@ -122,11 +122,11 @@ const WORDY_ROUNDS = { first: DISK_BYTES / 2, second: DISK_BYTES / 4 };
 async function fillWithHistory(node: NodeProcess, disk: SmallDisk): Promise<void> {
   const dkron = new DkronClient(node);
   const names = Array.from({ length: WORDY_JOBS }, (_, at) => `wordy-${at}`);
-  const command = `head -c ${limits.outputBytes} /dev/zero | tr '\\0' x`;
+  const command = `head -c ${outputLimits.outputBytes} /dev/zero | tr '\\0' x`;
   const acknowledged: string[] = [];
   for (const [round, outputBytes] of Object.entries(WORDY_ROUNDS)) {
     for (const name of names) await dkron.create({ name, executor_config: { command, shell: 'true' } });
-    const runs = outputBytes / limits.outputBytes / WORDY_JOBS;
+    const runs = outputBytes / outputLimits.outputBytes / WORDY_JOBS;
     const runSome = async (name: string): Promise<void> => {
       for (let run = 0; run < runs; run += 1) {
         const path = `/v1/jobs/${name}/run?wait`;

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { nodeTree } from '../../actors/tree.ts';
-import { limits } from '../../src/common/limits.ts';
 import { loadConfig } from '../../src/config/load.ts';
 import { exitCodes, lastingExitCodes } from '../../src/runtime/exit-codes.ts';
+import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { errorStatuses } from '../support/api/openapi.ts';
 import { fakeConfigHost, given } from '../support/fakes/config-host.ts';
 
@@ -50,7 +50,7 @@ describe('hanging actors', () => {
   it('are detected before the lease of the node expires, in the case of the log, the dispatcher and the executor', async () => {
     const { config } = await loadConfig(given({ server: 'true' }), fakeConfigHost());
     for (const { id, hangMs = 0 } of nodeTree(config, 'UTC').children) {
-      if (['log', 'dispatcher', 'executor'].includes(id)) expect(hangMs, id).toBeLessThan(limits.leaseMs);
+      if (['log', 'dispatcher', 'executor'].includes(id)) expect(hangMs, id).toBeLessThan(nodeLimits.leaseMs);
     }
   });
 });

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import {
   flag,
   lenient,
@@ -26,6 +25,7 @@ import { describeError } from '../server/errors.ts';
 import { Refusal, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { loginLimits } from './limits.ts';
 import { jobsSchema, roleSchema } from './tokens.ts';
 
 const callerSchema = objectOf({
@@ -91,7 +91,7 @@ const chooseJobs = route('PUT /v1/whoami', {
     const { jobs } =
       caller?.grants?.find((grant) => grant.jobs === body.jobs) ??
       reject('jobs', 'jobs must be one of the prefixes that GET /v1/whoami returns in "grants"');
-    const chosen = `${JOBS_COOKIE}=${encodeURIComponent(jobs)}; Path=/; Max-Age=${limits.sessionMs / 1_000}`;
+    const chosen = `${JOBS_COOKIE}=${encodeURIComponent(jobs)}; Path=/; Max-Age=${loginLimits.sessionMs / 1_000}`;
     return ({ answer }) => answer({ jobs }, { headers: [['Set-Cookie', `${chosen}; HttpOnly; SameSite=Strict`]] });
   },
 });
@@ -160,4 +160,4 @@ const cookie = ({ access }: Pick<Services, 'access'>, value: string, seconds: nu
 
 /** `isSecure`: whether the browser uses HTTPS. */
 export const sessionCookie = (services: Pick<Services, 'access'>, secret: string, isSecure: boolean): string =>
-  cookie(services, secret, limits.sessionMs / 1_000, isSecure);
+  cookie(services, secret, loginLimits.sessionMs / 1_000, isSecure);

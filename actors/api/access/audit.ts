@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { instantOfMs } from '../../../src/common/units.ts';
 import {
@@ -14,8 +13,14 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { AuditReads } from '../../../src/state/access/access.ts';
 import type { AuditRecord } from '../../../src/state/access/records.ts';
+import { runListLimits } from '../runs/limits.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+
+const limits = {
+  /** Maximum number of audit records in one response. */
+  auditRecordsPerPage: 1_000,
+} as const;
 
 const auditEntry = objectOf({
   at: time,
@@ -53,7 +58,7 @@ const listAudit = route('GET /v1/audit', {
     _start: { ...index, description: 'Index of the first entry of the page, starting at 0.' },
     _end: {
       ...index,
-      description: `Index after the last entry of the page. A page has up to ${limits.auditRecordsPerPage.toLocaleString('en')} entries; default: ${limits.executionsPerPage}.`,
+      description: `Index after the last entry of the page. A page has up to ${limits.auditRecordsPerPage.toLocaleString('en')} entries; default: ${runListLimits.executionsPerPage}.`,
     },
     search: {
       ...text,
@@ -66,7 +71,7 @@ const listAudit = route('GET /v1/audit', {
     { query: { _start: start = 0, _end: end, search = '' } },
     { state, after }: Pick<Services, 'state' | 'after'>,
   ) {
-    const stop = Math.min(end ?? start + limits.executionsPerPage, start + limits.auditRecordsPerPage);
+    const stop = Math.min(end ?? start + runListLimits.executionsPerPage, start + limits.auditRecordsPerPage);
     const { audit } = state.access;
     if (search.trim() !== '')
       return ({ answer }) =>

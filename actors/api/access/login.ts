@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { limits } from '../../../src/common/limits.ts';
 import {
   flag,
   lenient,
@@ -11,6 +10,7 @@ import {
   text,
 } from '../../../src/encoding/json-schema.ts';
 import type { LoginGroup } from '../../../src/state/access/records.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { escapeHtml, htmlAnswer, redirect } from '../server/answers.ts';
 import { mayAccessJob } from '../server/authentication.ts';
 import type { Call } from '../server/call.ts';
@@ -24,9 +24,19 @@ import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { publicUrlOf, sessionCookie } from './access.ts';
+import { loginLimits } from './limits.ts';
 import type { LoginAttempt } from './sso/provider.ts';
 import type { StartedSession } from './sso/sessions.ts';
 import { roleSchema } from './tokens.ts';
+
+export const limits = {
+  /** How long a person may take to log in at the provider. */
+  loginAttemptMs: 15 * 60_000,
+  /** Maximum size of a request that contains a device code, in bytes. Some providers use long codes. */
+  deviceCodeBytes: 8_192,
+  /** Maximum number of rows in the table that assigns roles to the provider's groups. */
+  loginGroups: 500,
+} as const;
 
 /** Name of the cookie that a browser has while a person logs in at the single sign-on provider. */
 const ATTEMPT_COOKIE = 'carillon_attempt';
@@ -288,12 +298,12 @@ const setLoginGroups = route('PUT /v1/login/groups', {
   handle({ body }, { state, writes }: Pick<Services, 'state' | 'writes'>) {
     if (body.length > limits.loginGroups) reject('', `the table can have at most ${limits.loginGroups} rows`);
     const groups = body.map(({ group, role, jobs = '' }, at): LoginGroup => {
-      if (group.trim() === '' || group.length > limits.groupCharacters)
+      if (group.trim() === '' || group.length > loginLimits.groupCharacters)
         reject(
           `[${at}].group`,
-          `row ${at + 1}: group must be the name of a group with at most ${limits.groupCharacters} characters, or * for everyone`,
+          `row ${at + 1}: group must be the name of a group with at most ${loginLimits.groupCharacters} characters, or * for everyone`,
         );
-      if (Buffer.byteLength(jobs) > limits.jobNameBytes)
+      if (Buffer.byteLength(jobs) > jobLimits.jobNameBytes)
         reject(
           `[${at}].jobs`,
           `row ${at + 1}: jobs must be the beginning of job names, such as billing-, or empty for all jobs`,

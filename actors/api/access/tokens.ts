@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type WallMs, wallMs } from '../../../src/common/units.ts';
 import {
   lenient,
@@ -14,11 +13,17 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { type AccessToken, roles } from '../../../src/state/access/records.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { type Caller, hashOf, mayAccessJob } from '../server/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+
+const limits = {
+  /** Maximum number of API tokens. Creating one reads all of them. */
+  tokens: 1_000,
+} as const;
 
 export const roleSchema = oneOf(roles);
 export const jobsSchema = {
@@ -100,7 +105,7 @@ const createToken = route('POST /v1/tokens', {
     { state, access, nowMs, writes }: Pick<Services, 'state' | 'access' | 'nowMs' | 'writes'>,
   ) {
     if (!/^[\w.@-]{1,64}$/.test(name)) reject('name', 'name must have 1 to 64 characters from a-z A-Z 0-9 . _ @ -');
-    if (Buffer.byteLength(jobs) > limits.jobNameBytes)
+    if (Buffer.byteLength(jobs) > jobLimits.jobNameBytes)
       reject('jobs', 'jobs must be the beginning of job names, such as billing-');
     if (caller !== null && !mayAccessJob(caller, jobs))
       reject('jobs', `jobs must start with ${caller.jobs}, because your own token is limited to these jobs`);

@@ -1,5 +1,4 @@
 import { assertNever } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { DECODED_BYTES } from '../../../src/common/time-slices.ts';
 import {
   compareInstants,
@@ -22,12 +21,14 @@ import {
   isBackup,
 } from '../../../src/state/backups/backup.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
+import { backupLimits } from '../../../src/state/backups/limits.ts';
 import type { BackedUpSettings } from '../../../src/state/backups/records.ts';
 import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
+import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';
 import { local } from '../server/authentication.ts';
@@ -42,6 +43,14 @@ import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { importBatches } from './import-batches.ts';
 import { type ListServices, restoreJobList } from './job-list.ts';
+import { restoreLimits } from './limits.ts';
+
+export const limits = {
+  /** Maximum number of parts in a multipart form that uploads a backup, as in Go. */
+  formParts: 1_000,
+  /** Maximum number of concurrent backups. While one is being read, the state's store can't reuse free space. */
+  maxConcurrentBackups: 2,
+} as const;
 
 /**
  * The current state is sent in pieces, as fast as the client reads (see `docs/api/backup.md`). Without the last piece,
@@ -274,7 +283,10 @@ export class BackupRestore {
     for (const frame of new FrameParser().push(this.#bytes)) {
       const item = this.#itemOf(decodeFrame(frame), header);
       if (item === null) continue;
-      if (items.length === limits.maxImportItemsPerCommand || bytes + frame.body.length > limits.bytesPerProposal) {
+      if (
+        items.length === restoreLimits.maxImportItemsPerCommand ||
+        bytes + frame.body.length > stateMachineLimits.bytesPerProposal
+      ) {
         yield items;
         items = [];
         bytes = 0;
@@ -394,7 +406,7 @@ const restore = route('POST /v1/restore', {
   id: 'restore',
   summary: 'Restore a backup, or create the jobs in a JSON list.',
   access: 'admin',
-  bodyBytes: limits.restoreBodyBytes,
+  bodyBytes: backupLimits.restoreBodyBytes,
   rawBody: fileContent,
   answers: {
     200: [
@@ -429,8 +441,8 @@ export const backupRoutes = [backup, restore];
  */
 function plain(sent: Uint8Array): Uint8Array | string {
   try {
-    const file = isGzip(sent) ? decompressGzip(sent, limits.restoreBodyBytes) : sent;
-    return isBackup(file) ? file : utf8Of(file, limits.restoreBodyBytes);
+    const file = isGzip(sent) ? decompressGzip(sent, backupLimits.restoreBodyBytes) : sent;
+    return isBackup(file) ? file : utf8Of(file, backupLimits.restoreBodyBytes);
   } catch (error) {
     if (error instanceof InputError) return error.message;
     throw error;

@@ -1,10 +1,18 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { Stamp } from '../../../src/common/units.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Failure } from '../server/outcomes.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
+
+const limits = {
+  /**
+   * Maximum number of uncommitted commands of one restore. The next one is prepared while the previous ones are
+   * applied.
+   */
+  importsInFlight: 32,
+  importedOutputBytesInFlight: 16 << 20,
+} as const;
 
 export type ImportServices = Pick<Services, 'after'> & { readonly writes: Pick<Writes, 'importRecords'> };
 

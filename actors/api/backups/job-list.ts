@@ -1,10 +1,10 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { jobName, stamp, wallMs, ZERO_INSTANT } from '../../../src/common/units.ts';
 import { jsonStrings } from '../../../src/encoding/json-writer.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import { decodeJobs, explain, type JobDraft, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
+import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { findWarnings, headersOf, writeDraft } from '../jobs/jobs.ts';
@@ -12,6 +12,7 @@ import { refuse } from '../server/refusals.ts';
 import type { Reply } from '../server/route.ts';
 import { computeNextRun, type Services } from '../server/services.ts';
 import { importBatches } from './import-batches.ts';
+import { restoreLimits } from './limits.ts';
 
 /** A job from the file, with its children in the order of the file. */
 interface JobTree {
@@ -76,7 +77,7 @@ function* readJobTrees(
     const tree = { draft, children: [], parentsLeft: 0 };
     trees.push(tree);
     if (!byName.has(draft.name)) byName.set(draft.name, tree);
-    if (trees.length % limits.maxImportItemsPerCommand === 0) yield;
+    if (trees.length % restoreLimits.maxImportItemsPerCommand === 0) yield;
   }
   return linkJobTrees(trees, byName);
 }
@@ -154,7 +155,9 @@ function* importItems(
   for (const tree of trees) {
     const submitted = submittedJob(tree.draft);
     const size = JSON.stringify(submitted).length;
-    const isFull = items.length === limits.maxImportItemsPerCommand || characters + size > limits.bytesPerProposal;
+    const isFull =
+      items.length === restoreLimits.maxImportItemsPerCommand ||
+      characters + size > stateMachineLimits.bytesPerProposal;
     if (isFull && items.length > 0) {
       yield items;
       items = [];

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   count,
@@ -14,6 +13,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { calendarEndWarning, dayOfDate } from '../../../src/schedule/calendars.ts';
+import { calendarLimits } from '../../../src/state/calendars/limits.ts';
 import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { filePart } from '../backups/backup.ts';
@@ -23,6 +23,11 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import { checkCapacity, type Services } from '../server/services.ts';
 import { calendarChange } from './calendar-change.ts';
+
+const limits = {
+  /** Maximum size of a request that creates or changes a calendar, in bytes. */
+  calendarBytes: 1 << 20,
+} as const;
 
 const calendar = named(
   'Calendar',
@@ -59,10 +64,15 @@ const givenDays: Schema<StringMap> = {
     const form = `${field} must be an object such as {"2026-12-25":"Christmas Day"}, or a list such as ["2026-12-25"]`;
     if (typeof given !== 'object' || given === null) return reject(field, form);
     const entries = Array.isArray(given) ? given.map((date) => [date, '']) : Object.entries(given);
-    if (entries.length > limits.calendarDays) reject(field, `${field} can contain at most ${limits.calendarDays} days`);
+    if (entries.length > calendarLimits.calendarDays)
+      reject(field, `${field} can contain at most ${calendarLimits.calendarDays} days`);
     const days: Record<string, string> = {};
     for (const [date, label] of entries) {
-      if (typeof date !== 'string' || typeof label !== 'string' || label.length > limits.calendarLabelCharacters)
+      if (
+        typeof date !== 'string' ||
+        typeof label !== 'string' ||
+        label.length > calendarLimits.calendarLabelCharacters
+      )
         return reject(field, form);
       if (dayOfDate(date) === null) reject(field, `${JSON.stringify(date)} is not a valid date such as "2026-12-25"`);
       days[date] = label;
@@ -124,7 +134,7 @@ const readCalendarFile = route('POST /v1/calendar-files', {
   query: {
     observances: { ...flag, description: "Include observances, which are named days that aren't days off." },
   },
-  bodyBytes: limits.calendarFileBytes,
+  bodyBytes: calendarLimits.calendarFileBytes,
   rawBody: fileContent,
   invalid: fileInvalid,
   answers: {
@@ -149,7 +159,10 @@ const readCalendarFile = route('POST /v1/calendar-files', {
           const { days, observances } = outcome.calendar;
           if (Object.keys(days).length === 0 && observances.length === 0)
             refuse(fileInvalid, 'the file contains no days');
-          return { days: readJson(givenDays, days, 'days'), observances: observances.slice(0, limits.calendarDays) };
+          return {
+            days: readJson(givenDays, days, 'days'),
+            observances: observances.slice(0, calendarLimits.calendarDays),
+          };
         }),
       );
     },

@@ -1,10 +1,9 @@
-import { limits } from '../../../src/common/limits.ts';
-import type { JobName, NodeName } from '../../../src/common/units.ts';
-import { jobName } from '../../../src/common/units.ts';
+import { type JobName, jobName, type NodeName } from '../../../src/common/units.ts';
 import { count, flag, listOf, objectOf, stringMap, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { quietPauseMs } from '../../../src/importers/crontab/quiet-time.ts';
 import type { MovedLines, Scheduler } from '../../../src/importers/crontab/reported-lines.ts';
 import { crontabKey } from '../../../src/state/crontabs/crontab-switches.ts';
+import { crontabLimits } from '../../../src/state/crontabs/limits.ts';
 import { matchesTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { CrontabsReply } from '../../crontabs/protocol.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -98,8 +97,8 @@ const switchHost = route('POST /v1/crontabs/:node/switch', {
   errors: [...errors, 'job_not_found', 'crontab_switch_running', 'servers_too_old', ...writeCodes],
   handle({ path, body, call }, services: Moving) {
     const node = findHost(services, path.node);
-    if (body.jobs.length === 0 || body.jobs.length > limits.crontabLines)
-      reject('jobs', `jobs must be a list of 1 to ${limits.crontabLines} names`);
+    if (body.jobs.length === 0 || body.jobs.length > crontabLimits.crontabLines)
+      reject('jobs', `jobs must be a list of 1 to ${crontabLimits.crontabLines} names`);
     const jobs = body.jobs.map((name) => {
       const job = services.state.job(jobName(name)) ?? refuse('job_not_found', `job ${name} does not exist`);
       if (job.metadata?.[crontabKey]?.startsWith(`${node}:`) !== true)

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type JobName, jobName } from '../../../src/common/units.ts';
 import {
   count,
@@ -24,6 +23,7 @@ import {
 } from '../../../src/state/jobs/bulk-changes.ts';
 import type { JobPatch } from '../../../src/state/jobs/definition/job-patch.ts';
 import { everyJob, givenSelector, type JobSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
@@ -36,6 +36,14 @@ import { findJob, type Services } from '../server/services.ts';
 import { eachSchema, editOf, patchSchema, previewEdit, previewSchema } from './bulk-edits.ts';
 import { limitSelector, maySelect, selectorJson } from './job-selection.ts';
 
+export const limits = {
+  /**
+   * Maximum number of job names in a bulk change request. At most `deletedJobs`, so that the deletion of all of them
+   * can be undone.
+   */
+  bulkChangeNames: 10_000,
+} as const;
+
 const changeSchema = objectOf({
   id: text,
   action: {
@@ -47,7 +55,7 @@ const changeSchema = objectOf({
   selector: optional(selectorSchema),
   names: optional({
     ...listOf(text),
-    description: `Names of the jobs. Omitted if there are more than ${limits.keptBulkChangeNames}.`,
+    description: `Names of the jobs. Omitted if there are more than ${jobLimits.keptBulkChangeNames}.`,
   }),
   at: time,
   by: { ...text, description: 'Name of the token that requested the change.' },
@@ -81,7 +89,7 @@ function changeJson(change: BulkChange): ValueOf<typeof changeSchema> {
     ...(change.edit === undefined ? {} : { settings: change.edit.keys }),
     jobs: describeBulkChange(change),
     ...(named === 0 ? { selector: selectorJson(selector) } : {}),
-    ...(names.length > 0 && names.length <= limits.keptBulkChangeNames ? { names } : {}),
+    ...(names.length > 0 && names.length <= jobLimits.keptBulkChangeNames ? { names } : {}),
     at: formatInstant(instantOfMs(by.atMs)),
     by: by.who,
     complete: isComplete,
@@ -249,10 +257,10 @@ function changeByName(
   const common = prefixes.find((prefix) => ordered.every((name) => name.startsWith(prefix)));
   // A long list of names isn't stored. If the names don't have a common prefix either, it would later be impossible to
   // check whether this person may undo the change.
-  if (common === undefined && ordered.length > limits.keptBulkChangeNames)
+  if (common === undefined && ordered.length > jobLimits.keptBulkChangeNames)
     reject(
       'names',
-      `to change more than ${limits.keptBulkChangeNames} jobs, select only jobs whose names start with the same prefix: ${prefixes.join(' or ')}`,
+      `to change more than ${jobLimits.keptBulkChangeNames} jobs, select only jobs whose names start with the same prefix: ${prefixes.join(' or ')}`,
     );
   const selector = { ...everyJob, jobs: common ?? '' };
   return { action, selector, names: ordered, named: ordered.length, undoes: '' };

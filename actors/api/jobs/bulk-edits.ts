@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import { isJsonObject } from '../../../src/encoding/json-object.ts';
@@ -26,6 +25,12 @@ import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import type { Services } from '../server/services.ts';
 import { settingsJson } from './job-changes.ts';
+
+const limits = {
+  /** Maximum number of different changes, and of jobs for each of them, that the preview of a bulk change lists. */
+  previewedBulkChanges: 100,
+  previewedBulkChangeNames: 20,
+} as const;
 
 /** The new settings of a job in a request. */
 export const patchSchema: Schema<JobPatch> = {

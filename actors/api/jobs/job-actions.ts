@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { executionId, instantOfMs, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import { listOf, objectOf, oneOf, optional, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
@@ -11,6 +10,11 @@ import { route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
 import { zoneOfTexts } from '../server/time-zone.ts';
 import { changedKeys, changesOf } from './job-changes.ts';
+
+const limits = {
+  /** Maximum number of actions of users that are listed for a job, and of executions that are read to find them. */
+  listedJobActions: 100,
+} as const;
 
 const actionSchema = objectOf({
   at: time,

@@ -1,5 +1,9 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { JobName } from '../../../src/common/units.ts';
+
+export const limits = {
+  /** Total length of cached job JSON, in characters: enough for several thousand jobs. */
+  jobTextCharacters: 8 << 20,
+} as const;
 
 export interface JobText {
   readonly json: string;

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { executionId, instantOfMs, type JobName, jobName, wallMs } from '../../../src/common/units.ts';
 import { InputError, utf8Of } from '../../../src/encoding/input-text.ts';
@@ -30,6 +29,7 @@ import {
   jobWarnings,
   unknownKeyWarnings,
 } from '../../../src/state/jobs/definition/job-warnings.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
 import { describeLostSecret, HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
@@ -39,6 +39,7 @@ import { type Caller, mayAccessJob } from '../server/authentication.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { codeOf, headerText } from '../server/errors.ts';
 import type { Header, HttpRequest } from '../server/http.ts';
+import { requestLimits } from '../server/limits.ts';
 import { answerList } from '../server/long-answers.ts';
 import { type Done, type Failure, type Outcome, retryWhileChanged } from '../server/outcomes.ts';
 import { order, page, parseLenientInteger, type Query } from '../server/query.ts';
@@ -57,6 +58,7 @@ import {
 import { changeHeader } from './job-changes.ts';
 import { refuseDraft } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
+import { jobListLimits } from './limits.ts';
 
 /**
  * The values that Dkron accepts for the parameter `_sort`. An empty value and the last three, which are meant for
@@ -81,7 +83,7 @@ function checkSecretsWanted(caller: Caller | null, wantsSecrets: boolean): void 
 /** The parameters that decide which data of a job is included. */
 const shownData = unchecked({
   runs: {
-    ...integer(0, limits.runsPerListedJob),
+    ...integer(0, jobListLimits.runsPerListedJob),
     description: 'Include this number of latest executions, newest first.',
   },
   secrets: {
@@ -184,7 +186,7 @@ const listOwners = route('GET /v1/owners', {
         const named = [...index.owners(caller?.jobs ?? '')]
           .filter(([owner]) => owner !== '')
           .sort(([a], [b]) => (a < b ? -1 : 1));
-        const shown = named.slice(0, limits.listedOwners).map(([owner, jobs]) => ({ owner, jobs }));
+        const shown = named.slice(0, jobListLimits.listedOwners).map(([owner, jobs]) => ({ owner, jobs }));
         answer(shown, { total: named.length });
       }),
 });
@@ -204,7 +206,7 @@ class JobTexts {
   constructor(services: Listed, { runs = '', secrets }: QueryValues<typeof shownData>) {
     this.#services = services;
     this.#wantsSecrets = secrets === 'shown';
-    this.#runs = Math.min(parseLenientInteger(runs), limits.runsPerListedJob);
+    this.#runs = Math.min(parseLenientInteger(runs), jobListLimits.runsPerListedJob);
   }
 
   /** Whether a secret was hidden in one of the jobs that were written so far. */
@@ -454,7 +456,7 @@ export function writeDraft(
 
 export function decodeBody(body: Uint8Array): ReturnType<typeof decodeJob> {
   try {
-    return decodeJob(utf8Of(body, limits.requestBodyBytes));
+    return decodeJob(utf8Of(body, requestLimits.requestBodyBytes));
   } catch (error) {
     if (error instanceof InputError) return { ok: false, error: error.message };
     throw error;
@@ -586,7 +588,7 @@ const previewSchedule = route('GET /v1/schedule/preview', {
       description: 'A schedule, in the same format as in a job. Default: the schedule of the job in `name`.',
     },
     tz: { ...text, description: "The job's timezone." },
-    n: { ...integer(1, limits.previewedDueTimes), default: 5, description: 'Number of due times.' },
+    n: { ...integer(1, jobLimits.previewedDueTimes), default: 5, description: 'Number of due times.' },
     from: { ...instant, description: 'Only due times after this time. Default: now.' },
     name: { ...text, description: "The job's name, which affects ~ and H in schedules." },
     clock_change: { ...oneOf(['once']), description: "The job's clock_change." },

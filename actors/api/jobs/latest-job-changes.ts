@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type JobName, jobName } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, oneOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
@@ -8,6 +7,14 @@ import { isListed } from '../server/authentication.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { changedKeys, changeOfRequest, type ShownChange } from './job-changes.ts';
+
+const limits = {
+  /**
+   * Maximum number of latest changes of single jobs that are listed, and of audit records that are read to find them.
+   */
+  latestJobChanges: 20,
+  scannedAuditRecords: 2_000,
+} as const;
 
 const schema = objectOf({
   job: text,

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import { count, flag, listOf, nullable, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
@@ -13,6 +12,7 @@ import {
   rehearsedDays,
 } from '../../../src/state/jobs/rehearsal.ts';
 import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import { startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
 import { jsonOf } from '../server/documentation.ts';
@@ -21,6 +21,11 @@ import { route } from '../server/route.ts';
 import { reference } from '../server/schemas.ts';
 import type { Services } from '../server/services.ts';
 import { decodeBody } from './jobs.ts';
+
+const limits = {
+  /** Number of recent runs whose durations are used for the preview of a change. */
+  rehearsedDurations: 100,
+} as const;
 
 const DAY_MS = 86_400_000;
 
@@ -148,7 +153,7 @@ function recentDurations({ state, nowMs }: Pick<Services, 'state' | 'nowMs'>, jo
     return ended.map((one) => Math.max(0, Number((one.finishedAtNs - one.startedAtNs) / 1_000_000n))).reverse();
   }
   const minute = minuteOf(nowMs());
-  const stats = state.minutesBetween(job.name, minute - limits.statMinutes, minute + 1);
+  const stats = state.minutesBetween(job.name, minute - runLimits.statMinutes, minute + 1);
   const count = stats.reduce((sum, { duration }) => sum + duration.count, 0);
   const sumMs = stats.reduce((sum, { duration }) => sum + duration.sumMs, 0);
   return count === 0 ? [] : [Math.round(sumMs / count)];

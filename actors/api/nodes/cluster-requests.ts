@@ -1,6 +1,6 @@
-import { limits } from '../../../src/common/limits.ts';
 import { voterId } from '../../../src/common/servers.ts';
 import type { NodeName } from '../../../src/common/units.ts';
+import { notificationLimits } from '../../../src/notifications/limits.ts';
 import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
 import { type AskOutcome, type Context, localRef, type Ref } from '../../../src/runtime/types.ts';
 import type { BusyExecution, RefusingNode } from '../../dispatcher/protocol.ts';
@@ -203,14 +203,14 @@ export class ActorRequests<Message> implements ClusterRequests {
   sendTest(to: string, done: Done<TestReport>): void {
     const notifier = localRef<NotifierCommand>('notifier');
     const answered = (outcome: AskOutcome<TestReport>): void => done(answerOf(outcome));
-    this.#context.ask(notifier, { type: 'sendTest', to }, limits.sendMs + SERVERS_TIMEOUT_MS, answered);
+    this.#context.ask(notifier, { type: 'sendTest', to }, notificationLimits.sendMs + SERVERS_TIMEOUT_MS, answered);
   }
 
   sendSummary(to: readonly string[], message: RunSummaryMessage, done: Done<TestReport>): void {
     const notifier = localRef<NotifierCommand>('notifier');
     const answered = (outcome: AskOutcome<TestReport>): void => done(answerOf(outcome));
     const request = { type: 'sendSummary', to, message, sent: null } as const;
-    this.#context.ask(notifier, request, limits.sendMs + SERVERS_TIMEOUT_MS, answered);
+    this.#context.ask(notifier, request, notificationLimits.sendMs + SERVERS_TIMEOUT_MS, answered);
   }
 }
 

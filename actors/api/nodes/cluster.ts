@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   constant,
@@ -35,6 +34,11 @@ import type { Services } from '../server/services.ts';
 import type { LogServer, LogServers } from './cluster-requests.ts';
 import { type ClusterMember, findMissingKeyIds } from './cluster-view.ts';
 import { cordonJson, cordonSchema } from './cordon-json.ts';
+
+const limits = {
+  /** Maximum number of job names in the list of jobs that could not run if a node were drained. */
+  listedLostJobs: 20,
+} as const;
 
 /** The numbers that Serf uses for the status of a member. */
 const statusNumbers: Readonly<Record<MemberStatus, number>> = { none: 0, alive: 1, leaving: 2, left: 3, failed: 4 };

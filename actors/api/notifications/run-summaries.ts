@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { lenient, listOf, objectOf, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { isWebhookName, readRecipient, withRecipientKind } from '../../../src/state/notifications/recipients.ts';
@@ -10,6 +9,12 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { readSummary, type SummarySources } from './summaries.ts';
+
+const limits = {
+  /** Maximum number of run summaries, and of recipients of each. A backup contains all of them in one record. */
+  runSummaries: 100,
+  summaryRecipients: 20,
+} as const;
 
 const settings = {
   at: { ...text, description: 'When the message is sent, such as `07:30`.' },

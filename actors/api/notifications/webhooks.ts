@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { lenient, listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hideWebhookSecrets, secretsIn } from '../../../src/notifications/named-webhooks.ts';
 import { findWebhookProblem } from '../../../src/notifications/notifications.ts';
@@ -11,6 +10,13 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+
+export const limits = {
+  /** Maximum number of named webhooks. A backup contains all of them in one record. */
+  webhooks: 100,
+  /** Maximum size of a named webhook with its templates, in bytes. */
+  webhookBytes: 8_192,
+} as const;
 
 const templates = {
   url: {

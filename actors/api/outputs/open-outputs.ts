@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
@@ -8,6 +7,13 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Clock } from '../server/clock.ts';
 import { errorBytesOf, storedOutput } from '../server/subscriptions.ts';
 import type { OutputSnapshots } from './output-snapshots.ts';
+
+const limits = {
+  /** Number of outputs that stay in memory while clients page through them. Each has at most `outputLimitBytes`. */
+  openOutputs: 8,
+  /** How long an output stays in memory after the last request for one of its pages. */
+  openOutputMs: 30_000,
+} as const;
 
 /**
  * Minimum time between two requests to a node for the output of the same running execution. The time is longer if the

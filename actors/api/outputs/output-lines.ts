@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { executionId, wallMs } from '../../../src/common/units.ts';
 import { count, flag, integer, type Schema, text } from '../../../src/encoding/json-schema.ts';
@@ -21,6 +20,15 @@ import { refuse, reject } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { linesSchema, matchesSchema, searchedText } from './output-schemas.ts';
+
+const limits = {
+  /** Maximum number of lines in one page of an output. */
+  linesPerPage: 1_000,
+  /** Maximum size of one page of an output, in bytes. */
+  linePageBytes: 512 << 10,
+  /** Longer lines are truncated to this size, in bytes. */
+  shownLineBytes: 32 << 10,
+} as const;
 
 const pageSizes = { bytes: limits.linePageBytes, lineBytes: limits.shownLineBytes };
 

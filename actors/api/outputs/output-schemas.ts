@@ -1,6 +1,10 @@
-import { limits } from '../../../src/common/limits.ts';
 import { count, flag, listOf, nullable, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { longerOutput } from '../runs/execution-properties.ts';
+
+const limits = {
+  /** Maximum length of the text that a client can search for in an output. */
+  searchedCharacters: 500,
+} as const;
 
 export const linesSchema = objectOf({
   first_line: { ...count, description: 'Number of the first stored line.' },

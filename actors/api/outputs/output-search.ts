@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import {
   executionId,
@@ -17,12 +16,20 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { textPattern } from '../../../src/state/outputs/output-lines.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import { stateOf } from '../runs/execution-texts.ts';
+import { runListLimits } from '../runs/limits.ts';
 import { type Caller, isListed } from '../server/authentication.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { foundOutputs, searchedText } from './output-schemas.ts';
 import { type FoundOutputs, type OutputQuery, searchOutputs } from './search.ts';
+
+export const limits = {
+  /** Maximum duration of one search in the outputs of all runs. After that, the client can continue the search. */
+  outputSearchMs: 5_000,
+  /** Maximum number of concurrent searches in the outputs of all runs. */
+  maxOutputSearches: 2,
+} as const;
 
 const DAY_SECONDS = 86_400;
 const LAUNCHED_AHEAD_MS = 1_000;
@@ -36,8 +43,8 @@ const parameters = {
   before: { ...instant, description: 'Only executions that were launched before this time. Default: now.' },
   owner: { ...text, description: 'Only jobs of this owner.' },
   limit: {
-    ...integer(1, limits.executionsPerPage),
-    default: limits.executionsPerPage,
+    ...integer(1, runListLimits.executionsPerPage),
+    default: runListLimits.executionsPerPage,
     description: 'The search ends after this number of matching executions.',
   },
 };

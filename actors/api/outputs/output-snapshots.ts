@@ -1,7 +1,11 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { ExecutionId } from '../../../src/common/units.ts';
 import type { OutputPart } from '../../executor/core/live-output.ts';
 import type { Clock } from '../server/clock.ts';
+
+const limits = {
+  /** Time limit for a node to send the output that a running execution has written so far. */
+  outputSnapshotMs: 2_000,
+} as const;
 
 /**
  * The current output of a running execution. If the output is long, only its last part is included, because the node

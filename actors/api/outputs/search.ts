@@ -1,10 +1,15 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, type JobName, type Stamp, stamp } from '../../../src/common/units.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { type RunEntry, type StateReads, timeOfEntry } from '../../../src/state/machine/reads.ts';
 import { type LinePattern, OutputLines } from '../../../src/state/outputs/output-lines.ts';
 import { type ExecutionRecord, executionKey } from '../../../src/state/runs/records.ts';
 import { storedEnd } from './open-outputs.ts';
+
+export const limits = {
+  /** Maximum length of the excerpt that a search returns for a matching line. */
+  excerptCharacters: 300,
+} as const;
 
 export interface OutputQuery {
   readonly pattern: LinePattern;
@@ -72,7 +77,7 @@ function* partsOf(state: StateReads, { since, before, jobs }: OutputQuery): Gene
   if (jobs !== null && jobs.length <= FEW_JOBS) {
     const executions: Pick<ExecutionRecord, 'job' | 'group' | 'stamp' | 'node'>[] = [];
     for (const name of jobs) {
-      for (const { job, group, stamp, node } of state.latestExecutions(name, limits.maxRetentionCount))
+      for (const { job, group, stamp, node } of state.latestExecutions(name, jobLimits.maxRetentionCount))
         if (group >= since && group < before) executions.push({ job, group, stamp, node });
       yield null;
     }

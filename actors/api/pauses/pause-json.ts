@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
 import { flag, objectOf, oneOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
@@ -6,6 +5,11 @@ import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { describeSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
 import { resumeRules, type SchedulePause } from '../../../src/state/pauses/records.ts';
 import { selectorJson } from '../jobs/job-selection.ts';
+
+export const limits = {
+  /** Maximum length of the reason for a pause or a cordon. */
+  pauseReasonCharacters: 200,
+} as const;
 
 export const pauseReason = { ...text, maxLength: limits.pauseReasonCharacters };
 export const resumeRule = {

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
@@ -7,6 +6,7 @@ import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { canSelect, limitSelector, maySelect, withVisibleNames } from '../jobs/job-selection.ts';
+import { problemListLimits } from '../problems/limits.ts';
 import { mayAccessJob } from '../server/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
@@ -39,7 +39,7 @@ const listPausedJobs = route('GET /v1/schedule-pauses/:pause/jobs', {
   id: 'getPausedJobs',
   summary: 'List the jobs that run once when a pause ends, because they were due during the pause.',
   access: 'viewer of their jobs',
-  answers: { 200: [`Names of up to ${limits.listedDueJobs} jobs.`, listOf(text)] },
+  answers: { 200: [`Names of up to ${problemListLimits.listedDueJobs} jobs.`, listOf(text)] },
   errors: ['pause_not_found'],
   handle({ path, caller }, services: Pick<Services, 'state' | 'nowMs' | 'after'>) {
     const pause =
@@ -47,7 +47,7 @@ const listPausedJobs = route('GET /v1/schedule-pauses/:pause/jobs', {
     return ({ answer }) =>
       runInSlices(readOwedJobs(services, pause), services.after, (names) => {
         const theirs = names.filter((name) => mayAccessJob(caller, name));
-        answer(theirs.slice(0, limits.listedDueJobs), { total: theirs.length });
+        answer(theirs.slice(0, problemListLimits.listedDueJobs), { total: theirs.length });
       });
   },
 });

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import {
   count,
   integer,
@@ -16,6 +15,13 @@ import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+
+const limits = {
+  /** Largest size of a pool. No cluster runs this many executions concurrently. */
+  maxPoolSize: 1_000_000,
+  /** Maximum number of pools in a list, sorted by name. */
+  listedPools: 10_000,
+} as const;
 
 const pool = named(
   'Pool',

@@ -1,7 +1,7 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { jsonString, jsonStrings } from '../../../src/encoding/json-writer.ts';
 import { type CauseIdentity, problemId } from '../../../src/notifications/problem-causes.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 import { timeJson } from '../server/answers.ts';
 import type { ProblemState } from '../server/query.ts';
@@ -130,11 +130,13 @@ interface CauseDetails {
 
 export function causeJson(cause: ProblemCause, { acknowledged, isRunning, emails }: CauseDetails): string {
   const { id, state, title, sinceMs, untilMs, problems, startedLate } = cause;
-  const jobs = problems.slice(0, limits.listedProblems).map(({ job }) => job);
+  const jobs = problems.slice(0, problemLimits.listedProblems).map(({ job }) => job);
   const owners = [...new Set(problems.map(({ owner }) => owner))].filter((owner) => owner !== '');
   const running = problems.reduce((count, { job }) => count + Number(isRunning(job)), 0);
-  const lateMs = Math.max(...problems.slice(0, limits.listedProblems).map((problem) => problem.lateMs ?? 0));
-  const nextMs = Math.min(...problems.slice(0, limits.listedProblems).map((problem) => problem.nextMs ?? Infinity));
+  const lateMs = Math.max(...problems.slice(0, problemLimits.listedProblems).map((problem) => problem.lateMs ?? 0));
+  const nextMs = Math.min(
+    ...problems.slice(0, problemLimits.listedProblems).map((problem) => problem.nextMs ?? Infinity),
+  );
   const [latest] = problems;
   return (
     `{"id":"${id}","state":"${state}","title":${jsonString(title)},"since":${timeJson(sinceMs)}` +

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import {
   executionId,
@@ -21,9 +20,11 @@ import { hasSucceeded, isFailedResult, lastAttempts } from '../../../src/state/r
 import { groupRuns, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
+import { jobListLimits } from '../jobs/limits.ts';
 import { durationMs, errorText, failureText, usualMs } from '../runs/execution-texts.ts';
 import { timeJson } from '../server/answers.ts';
 import type { JobProblem } from './causes.ts';
+import { problemListLimits } from './limits.ts';
 
 /** Number of jobs whose latest failure is read in one slice, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 10;
@@ -46,7 +47,7 @@ const latestFailures: JobQuery = {
   status: null,
   disabled: false,
   start: 0,
-  end: limits.groupedFailures,
+  end: problemListLimits.groupedFailures,
 };
 
 interface FailedJob {
@@ -109,7 +110,7 @@ export class FailureReader {
     this.#sources.jobs.index((index) => {
       const found = statuses.map((status) => failedJobs(index, status));
       const latest = found.flatMap(({ jobs }) => jobs).sort((a, b) => b.lastErrorMs - a.lastErrorMs);
-      const listed = latest.slice(0, limits.groupedFailures);
+      const listed = latest.slice(0, problemListLimits.groupedFailures);
       const total = found.reduce((sum, one) => sum + one.total, 0);
       runInSlices(this.#readAll(listed), this.#sources.after, (failures) =>
         done({ failures, left: total - listed.length }),
@@ -118,13 +119,13 @@ export class FailureReader {
   }
 
   *#readAll(jobs: readonly FailedJob[]): TimeSliced<readonly Failure[]> {
-    if (this.#known.size > 2 * limits.groupedFailures) this.#known.clear();
+    if (this.#known.size > 2 * problemListLimits.groupedFailures) this.#known.clear();
     const failures: Failure[] = [];
     let read = 0;
     for (const job of jobs) {
       let known = this.#known.get(job.name);
       if (known?.version !== job.version) {
-        const latest = this.#sources.state.latestExecutions(job.name, limits.runsPerListedJob);
+        const latest = this.#sources.state.latestExecutions(job.name, jobListLimits.runsPerListedJob);
         known = { version: job.version, failure: this.#read(job, latest) };
         this.#known.set(job.name, known);
         read += latest.length === 0 ? UNKNOWN_SHARE : 1;
@@ -170,7 +171,8 @@ export class FailureReader {
     const at = counted.findIndex((one) => one.result === 'succeeded');
     const row = at < 0 ? counted : counted.slice(0, at);
     const success = counted[at]?.executions.at(-1);
-    const isWholeRow = at >= 0 || (latest.length < limits.runsPerListedJob && !this.#hasDeletedRuns(name, latest));
+    const isWholeRow =
+      at >= 0 || (latest.length < jobListLimits.runsPerListedJob && !this.#hasDeletedRuns(name, latest));
     const firstMs = wallMsOf((row.at(-1)?.executions[0] ?? last).startedAtNs);
     const sinceMs = isWholeRow ? firstMs : this.#firstFailureMs(name);
     const failures = isWholeRow ? `,"failures":${Math.max(row.length, 1)}` : '';

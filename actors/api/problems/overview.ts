@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import {
   executionId,
   instantOfMs,
@@ -26,6 +25,7 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { latenessNs, type RecentPage, type RecentQuery, type StateReads } from '../../../src/state/machine/reads.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
 import {
   addStats,
   countAbove,
@@ -34,6 +34,7 @@ import {
   permilleMs,
 } from '../../../src/state/runs/history/minute-stats.ts';
 import type { MinuteStats, Spread } from '../../../src/state/runs/history/stats-records.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord, LaunchNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { endStates, hasSucceeded, resultOfNote } from '../../../src/state/runs/run-results.ts';
@@ -42,6 +43,7 @@ import { readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedule
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { readActivity } from '../runs/activity.ts';
 import { findEndedLast } from '../runs/ended-last.ts';
+import { runListLimits } from '../runs/limits.ts';
 import { awaitedNodeReason, awaitsNode, type HeldLaunch, type Running } from '../runs/running.ts';
 import { timeJson } from '../server/answers.ts';
 import { isListed, local, visibleJobs } from '../server/authentication.ts';
@@ -54,8 +56,23 @@ import { reference } from '../server/schemas.ts';
 import { findJob, type Services } from '../server/services.ts';
 import { settingsDifferences } from '../settings/settings-differences.ts';
 import { causeJson, findAcknowledgement, type ProblemCause } from './causes.ts';
+import { problemListLimits } from './limits.ts';
 import { findProblems } from './problems.ts';
 import { problemMembers } from './problems-json.ts';
+
+export const limits = {
+  /** The failure rates of the nodes are computed from this many of the latest executions in the cluster. */
+  countedRuns: 500,
+  /** Maximum length of the note of an acknowledgement. */
+  acknowledgementCharacters: 500,
+  /**
+   * Maximum number of job names in an acknowledgement. All acknowledgements are stored in one record, which should stay
+   * small.
+   */
+  acknowledgedJobs: 1_000,
+  /** Maximum number of data points in a response with statistics. Screens can't show more. */
+  statSteps: 1_500,
+} as const;
 
 const listProblems = route('GET /v1/problems', {
   id: 'getProblems',
@@ -65,11 +82,11 @@ const listProblems = route('GET /v1/problems', {
     owner: { ...text, default: '', description: 'Only list jobs of this owner.' },
     cause: { ...text, default: '', description: 'Only list jobs whose problem has the cause with this `id`.' },
     job: { ...text, default: '', description: 'Only list the problem of this job, with all jobs that have it.' },
-    ...pageWithin(limits.groupedFailures),
+    ...pageWithin(problemListLimits.groupedFailures),
   },
   answers: {
     200: [
-      `Up to ${limits.listedProblems} jobs for each kind of problem, or ${limits.listedProblemJobs} with \`cause\`. With \`_end=0\`, only the number of jobs.`,
+      `Up to ${problemLimits.listedProblems} jobs for each kind of problem, or ${problemListLimits.listedProblemJobs} with \`cause\`. With \`_end=0\`, only the number of jobs.`,
       reference('Problems'),
     ],
   },
@@ -77,7 +94,7 @@ const listProblems = route('GET /v1/problems', {
   handle({ query, caller, call }, services: ProblemServices) {
     const { state, cluster, nowMs } = services;
     const { owner, cause, job, _start: start = 0 } = query;
-    const last = start + (cause === '' ? limits.listedProblems : limits.listedProblemJobs);
+    const last = start + (cause === '' ? problemLimits.listedProblems : problemListLimits.listedProblemJobs);
     const view = { owner, cause, job, start, end: Math.min(query._end ?? last, last) };
     const emailOf = (job: JobName): string => state.job(job)?.ownerEmail ?? '';
     const isCounted = (job: JobName): boolean =>
@@ -257,7 +274,7 @@ const listDueJobs = route('GET /v1/due', {
     ({ answer }) =>
       forecast.jobsAt(at ?? nowMs(), (names) => {
         const theirs = names.filter((name) => isListed(caller, name));
-        answer(theirs.slice(0, limits.listedDueJobs), { total: theirs.length });
+        answer(theirs.slice(0, problemListLimits.listedDueJobs), { total: theirs.length });
       }),
 });
 
@@ -342,7 +359,7 @@ const listLaunches = route('GET /v1/launches', {
   query: {
     state: {
       ...oneOf(['missed', 'skipped', 'held', 'lost', 'late', 'queued']),
-      description: `Only runs in this state. Default: missed, skipped and held. A page has up to ${limits.executionsPerPage} entries.`,
+      description: `Only runs in this state. Default: missed, skipped and held. A page has up to ${runListLimits.executionsPerPage} entries.`,
     },
     job: { ...text, description: 'Only runs of this job.' },
     ...page,
@@ -394,7 +411,7 @@ function listNotStarted(
   { state, activeWork }: Pick<Services, 'state' | 'activeWork'>,
   { job, start, end: given }: RecentQuery,
 ): void {
-  const end = Math.min(given ?? start + limits.executionsPerPage, limits.listedLaunches);
+  const end = Math.min(given ?? start + runListLimits.executionsPerPage, runLimits.listedLaunches);
   activeWork.unstarted(job, (held) => {
     const [missed, skipped] = (['missed', 'skipped'] as const).map((kind) =>
       state.recentNotes(kind, { job, start: 0, end }),
@@ -470,7 +487,7 @@ const minutes: Schema<number> = {
     const duration = parseGoDuration(String(given));
     const ns = duration.ok ? duration.nanoseconds : 0n;
     const read = ns % NS_PER_MINUTE === 0n ? Number(ns / NS_PER_MINUTE) : 0;
-    return read >= 1 && read <= limits.statMinutes
+    return read >= 1 && read <= runLimits.statMinutes
       ? read
       : reject(field, `${field} must be a duration of whole minutes, such as 5m or 1h, up to 168h`);
   },
@@ -533,7 +550,9 @@ function minutesOf(
 ): readonly MinuteStats[] {
   if (job !== null || prefix === '') return state.minutesBetween(job, from, to);
   const names = state.job(jobName(prefix)) === undefined ? [] : [jobName(prefix)];
-  const others = state.jobNamesAfter(prefix, limits.groupedLaunches).filter((name) => name.startsWith(prefix));
+  const others = state
+    .jobNamesAfter(prefix, problemListLimits.groupedLaunches)
+    .filter((name) => name.startsWith(prefix));
   return [...names, ...others].flatMap((name) => state.minutesBetween(name, from, to));
 }
 
@@ -547,8 +566,8 @@ function statsQuery(query: QueryValues<typeof statsParameters>, nowMs: WallMs): 
   if (from >= to) reject('from', '`from` must be at least one minute before `to`');
   if ((to - from) / step > limits.statSteps) {
     const least = Math.ceil((to - from) / limits.statSteps);
-    if (least > limits.statMinutes)
-      reject('from', `\`from\` is too early: statistics are stored for ${limits.statMinutes} minutes`);
+    if (least > runLimits.statMinutes)
+      reject('from', `\`from\` is too early: statistics are stored for ${runLimits.statMinutes} minutes`);
     reject(
       'step',
       `step must be at least ${least}m for this period, because a response can have at most ${limits.statSteps} steps`,
@@ -568,7 +587,7 @@ const stepJson = ({ minute, lateness, duration, ...counts }: MinuteStats) => ({
   lost: counts.lost,
   skipped: counts.skipped,
   missed: counts.missed,
-  late: countAbove(lateness, limits.lateStartThresholdMs),
+  late: countAbove(lateness, runLimits.lateStartThresholdMs),
   lateness: spreadJson(lateness),
   duration: spreadJson(duration),
 });

@@ -1,6 +1,7 @@
-import { limits } from '../../../src/common/limits.ts';
 import { count, flag, listOf, objectOf, optional, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { problemStates } from '../server/query.ts';
+import { problemListLimits } from './limits.ts';
 
 const problem = objectOf({
   job: text,
@@ -42,7 +43,7 @@ const cause = objectOf({
   title: { ...text, description: 'The problem, such as an error that all these jobs have in common.' },
   since: { type: ['string', 'null'], format: 'date-time' },
   until: { type: ['string', 'null'], format: 'date-time', description: 'Time at which the problem last occurred.' },
-  jobs: { ...listOf(text), description: `Names of up to ${limits.listedProblems} affected jobs.` },
+  jobs: { ...listOf(text), description: `Names of up to ${problemLimits.listedProblems} affected jobs.` },
   job_count: { ...count, description: 'Number of affected jobs.' },
   running: { ...count, description: 'Number of affected jobs that are running now, or will be started by a rerun.' },
   owners: { ...listOf(text), description: 'Owners of the jobs.' },
@@ -87,7 +88,7 @@ export const problemSchemas = {
     problems: listOf(problem),
     causes: {
       ...listOf(cause),
-      description: `The causes of the problems, each listed once. At most ${limits.listedCauses} causes whose problems are not acknowledged are included.`,
+      description: `The causes of the problems, each listed once. At most ${problemListLimits.listedCauses} causes whose problems are not acknowledged are included.`,
     },
     open: objectOf({
       causes: { ...count, description: 'Number of causes whose problems are not acknowledged.' },

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { JobName, WallMs } from '../../../src/common/units.ts';
 import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 import type { Activity } from '../runs/activity.ts';
@@ -11,6 +10,7 @@ import {
   type JobProblem,
   type ProblemCause,
 } from './causes.ts';
+import { problemListLimits } from './limits.ts';
 import { noProblems, type Problems } from './problems.ts';
 
 /** The part of the problems that a client requests. */
@@ -50,7 +50,10 @@ export function problemMembers(found: Problems, view: ProblemView, situation: Si
     return own === null ? [] : [{ cause: own, acknowledged }];
   });
   const open = shown.filter(({ acknowledged }) => acknowledged === undefined);
-  const listed = [...open.slice(0, limits.listedCauses), ...shown.filter(({ acknowledged }) => acknowledged)];
+  const listed = [
+    ...open.slice(0, problemListLimits.listedCauses),
+    ...shown.filter(({ acknowledged }) => acknowledged),
+  ];
   const causes = (end === 0 ? [] : listed).map(({ cause, acknowledged }) =>
     causeJson(cause, { acknowledged, isRunning, emails: id === '' ? null : emailsOf(cause.problems, emailOf) }),
   );

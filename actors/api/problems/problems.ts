@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import {
   executionId,
@@ -18,6 +17,7 @@ import { capital, causeOfLateStart } from '../../../src/notifications/problem-ca
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isLateExecution, latenessNs, type StateReads } from '../../../src/state/machine/reads.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { describeReason, explainSkip } from '../../../src/state/runs/explanations/skip-reasons.ts';
 import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
@@ -27,6 +27,7 @@ import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
+import { jobListLimits } from '../jobs/limits.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import { type ActiveWork, type HeldLaunch, hasNode, type LiveTags, liveTags, noNodeReason } from '../runs/running.ts';
@@ -36,6 +37,7 @@ import type { ProblemState } from '../server/query.ts';
 import type { PacedReads } from '../server/shared-reads.ts';
 import { causesOf, type JobProblem, type ProblemCause } from './causes.ts';
 import type { FailureReader, Failures } from './failures.ts';
+import { problemListLimits } from './limits.ts';
 import { findBlockedRuns, isUnresolved, RECENT_MS, recentNotes } from './unwanted-skips.ts';
 
 /** A run counts as slow if it takes at least this many times as long as usual, and at least this much longer. */
@@ -328,12 +330,12 @@ class ProblemList implements Omit<Problems, 'causes'> {
   /** Adds jobs whose latest scheduled launch began late. */
   *addLate(): TimeSliced<void> {
     const { state, rules } = this.#services;
-    const latest = { job: null, prefix: this.#prefix, start: 0, end: limits.listedProblems };
+    const latest = { job: null, prefix: this.#prefix, start: 0, end: problemLimits.listedProblems };
     for (const [index, record] of state.recentLates(latest).records.entries()) {
       if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
       const { job: name, stamp, node, startedAtNs, scheduledAtMs } = record;
       if (scheduledAtMs < this.#sinceMs || this.#seen.has(name)) continue;
-      const executions = state.latestExecutions(name, limits.runsPerListedJob);
+      const executions = state.latestExecutions(name, jobListLimits.runsPerListedJob);
       const latest = executions.find(({ cause }) => cause === 'schedule');
       const job = state.job(name);
       if (latest?.group !== record.group || job?.disabled !== false) continue;
@@ -360,7 +362,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
     const { state, nowMs } = this.#services;
     const usualMs = usualDurations(state);
     const own = executions.filter(({ job }) => job.startsWith(this.#prefix));
-    for (const { job: name, stamp, node, startedAtNs, attempt } of own.slice(-limits.listedProblems)) {
+    for (const { job: name, stamp, node, startedAtNs, attempt } of own.slice(-problemLimits.listedProblems)) {
       const ranMs = nowMs() - wallMsOf(startedAtNs);
       if (ranMs < SLOW_MS || this.#seen.has(name)) continue;
       const usual = usualMs(name);
@@ -393,7 +395,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
         ...{ job: job.name, owner: job.owner, state: 'never_runs', sinceMs: null, untilMs: null },
         json: problemJson(job.name, 'never_runs', `,"error":${jsonString(why)}`),
       });
-      return this.problems.length < limits.listedProblemJobs;
+      return this.problems.length < problemListLimits.listedProblemJobs;
     });
   }
 
@@ -406,7 +408,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
     const canRun = (tagPairs: string): boolean => hasNode(tagsOf(tagPairs), this.#live);
     const isWanted = (name: JobName, lacks: 'node' | 'dueTime'): boolean =>
       name.startsWith(this.#prefix) && !this.#seen.has(name) && (lacks === 'node' || !open.has(name));
-    const { total, jobs } = index.stuck(canRun, isWanted, limits.listedProblemJobs);
+    const { total, jobs } = index.stuck(canRun, isWanted, problemListLimits.listedProblemJobs);
     this.counts.never_runs += total - jobs.length;
     for (const [read, { name, lacks }] of jobs.entries()) {
       if (read % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;

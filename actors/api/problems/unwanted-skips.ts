@@ -1,8 +1,8 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { overlapReason } from '../../../src/state/runs/launch-rules.ts';
 import type { LaunchNote } from '../../../src/state/runs/records.ts';
+import { problemListLimits } from './limits.ts';
 
 /** How long missed, skipped and late runs are listed as problems. */
 export const RECENT_MS = 24 * 3_600_000;
@@ -33,7 +33,7 @@ export const recentNotes = (
   prefix = '',
 ): readonly LaunchNote[] =>
   state.recentNotes(kind, {
-    ...{ job: null, prefix, start: 0, end: limits.groupedLaunches },
+    ...{ job: null, prefix, start: 0, end: problemListLimits.groupedLaunches },
     fromMs: wallMs(nowMs - RECENT_MS),
   }).records;
 

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   compareInstants,
@@ -40,6 +39,13 @@ import { reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
 import { Repetitions } from './repetitions.ts';
+
+export const limits = {
+  /** Maximum number of due times in one backfill. */
+  backfillDueTimes: 1_000,
+  /** Maximum number of concurrent runs in one backfill. */
+  maxConcurrentBackfillRuns: 20,
+} as const;
 
 type Reads = Pick<Services, 'state' | 'rules' | 'nowMs'>;
 

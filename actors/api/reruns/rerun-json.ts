@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
 import {
   count,
@@ -31,6 +30,11 @@ import { isRerunActive, stepKey, stepsPrefix, stoppedReason } from '../../../src
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
 import { launchKey } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
+
+const limits = {
+  /** Maximum number of concurrent steps of a rerun. */
+  maxConcurrentRerunSteps: 50,
+} as const;
 
 const outcome = { ...oneOf(rerunCauses), description: 'What happened to the original run.' };
 

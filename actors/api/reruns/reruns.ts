@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import {
@@ -14,6 +13,7 @@ import {
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import { type Planner, planChosenRuns, planRerun, type RerunPlan } from '../../../src/state/reruns/plan.ts';
 import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../../../src/state/reruns/records.ts';
 import { isRerunActive, rerunKey } from '../../../src/state/reruns/reruns.ts';
@@ -54,7 +54,7 @@ const wish = {
     selector: optional(givenSelector),
     runs: optional({
       ...listOf(objectOf({ job: text, scheduled_at: moment })),
-      maxItems: limits.rerunSteps,
+      maxItems: rerunLimits.rerunSteps,
       description: 'List of the runs to repeat, instead of a selection. Jobs that are running are left out.',
       example: '[{"job":"backup","scheduled_at":"2026-12-24T01:00:00Z"}]',
     }),
@@ -100,7 +100,7 @@ const startRerun = route('POST /v1/reruns', {
     if (body.plan === undefined && body.runs === undefined)
       reject('plan', 'plan must be the id of a plan from POST /v1/reruns/plan');
     return planned(services, caller, body, request, ({ id: plan, steps, leftOut }) => {
-      const { plan: shown = plan, at_once: atOnce = limits.concurrentRerunSteps } = body;
+      const { plan: shown = plan, at_once: atOnce = rerunLimits.concurrentRerunSteps } = body;
       // A client that has received no response may repeat its request. It then gets the rerun that its first request
       // has started.
       const known = rerunsOf(state, 'rerun').find((rerun) => rerun.plan === shown && isRerunActive(rerun));

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { executionId, instantOfMs, type WallMs } from '../../../src/common/units.ts';
 import {
@@ -22,6 +21,7 @@ import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { zoneOfTexts } from '../server/time-zone.ts';
+import { runListLimits } from './limits.ts';
 import { shownAttempt } from './next-attempts.ts';
 import { type Chain, type ChainRun, chainStates, readChain } from './read-chain.ts';
 import { runNotFound } from './run-details.ts';
@@ -51,7 +51,7 @@ const chainSchema = objectOf({
   answer: { ...text, description: 'How the chain ended, or where it stopped, in one sentence.' },
   from: time,
   to: time,
-  complete: { ...flag, description: `False if the chain has more than ${limits.chainRuns} runs.` },
+  complete: { ...flag, description: `False if the chain has more than ${runListLimits.chainRuns} runs.` },
   runs: {
     ...listOf(chainRun),
     description: 'All runs, in the order in which they were triggered, and then the jobs that have not run.',

@@ -1,7 +1,7 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, instantOfNs, type JobName, wallMsOf, wallNsOf } from '../../../src/common/units.ts';
 import type { RunEntry, StateReads, TimeRange } from '../../../src/state/machine/reads.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { type EndState, endStateOf } from '../../../src/state/runs/run-results.ts';
 import type { EndedJob, JobIndex } from '../jobs/job-index/job-index.ts';
@@ -115,7 +115,7 @@ function* readJob(
 }
 
 /** Most jobs have no more executions than this. */
-const EXECUTIONS_PER_READ = 1.2 * limits.executionsPerJob;
+const EXECUTIONS_PER_READ = 1.2 * runLimits.executionsPerJob;
 
 const latestOf = (executions: readonly ExecutionRecord[], count: number): ExecutionRecord[] =>
   executions

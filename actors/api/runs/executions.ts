@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import {
   type ExecutionId,
   executionId,
@@ -28,6 +27,7 @@ import {
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
 import { fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
 import { endStates, hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
@@ -58,10 +58,19 @@ import { OutputFollower, storedOutput } from '../server/subscriptions.ts';
 import { findEndedLast } from './ended-last.ts';
 import { resultMembers } from './execution-properties.ts';
 import { errorMembers, stateOf, usualDurations } from './execution-texts.ts';
+import { runListLimits } from './limits.ts';
 import { nextAttemptMembers, shownAttempt } from './next-attempts.ts';
 import { inputJson } from './run-input.ts';
 import { runMembers, type TriggerSources } from './run-members.ts';
 import { type HeldLaunch, type HeldTimes, heldTimes } from './running.ts';
+
+export const limits = {
+  /**
+   * Maximum total size of the outputs in one list of executions, in bytes. This is enough for 100 outputs of the
+   * default maximum size.
+   */
+  listedOutputBytes: 32 << 20,
+} as const;
 
 /**
  * Returns a function that replaces the dates in the parameters of an execution in the same way as when it started. The job
@@ -491,7 +500,7 @@ const listedParameters = {
       'Only executions that ended at this time or later: a time in RFC 3339, the last `22:00` in the time zone of the cluster, or a period before now, such as `12h`. With state=late, the time of the launch counts; with state=missed or state=skipped, the last due time.',
   },
   to: { ...localTime, description: 'The same for the end of the period.' },
-  ...pageWithin(limits.listedLaunches),
+  ...pageWithin(runLimits.listedLaunches),
 };
 
 interface ExecutionsQuery extends Omit<RecentQuery, keyof TimeRange>, TimeRange {
@@ -523,7 +532,7 @@ const listAllExecutions = route('GET /v1/executions', {
   query: listedParameters,
   answers: {
     200: [
-      `One page of the list. Without \`_end\`, the page has up to ${limits.executionsPerPage} entries.`,
+      `One page of the list. Without \`_end\`, the page has up to ${runListLimits.executionsPerPage} entries.`,
       listOf({ oneOf: [reference('RecentExecution'), reference('UnrunLaunch'), reference('WaitingExecution')] }),
     ],
   },
@@ -576,7 +585,7 @@ function executionsQuery(
     owner: owner ?? null,
     isOldestFirst,
     start,
-    end: Math.min(_end ?? start + limits.executionsPerPage, limits.listedLaunches),
+    end: Math.min(_end ?? start + runListLimits.executionsPerPage, runLimits.listedLaunches),
     prefix: job === undefined ? (caller?.jobs ?? '') : '',
   };
 }
@@ -638,7 +647,7 @@ function answerWithEnded(
   const answer = (ended: readonly ExecutionRecord[]): void =>
     answerExecutions(call, services, open.length + ended.length, [...open, ...ended].slice(start, end), job);
   // Reads one more execution than requested, to find out whether there are further pages.
-  const count = job === null ? end + 1 - open.length : limits.listedLaunches;
+  const count = job === null ? end + 1 - open.length : runLimits.listedLaunches;
   if (state === 'running' || count <= 0) {
     answer([]);
     return;

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -18,6 +17,12 @@ import { type RunResult, resultOf, resultOfNote, statusOfResult } from '../../..
 import { groupRuns, isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { runStates } from '../server/query.ts';
 import { usualDurations } from './execution-texts.ts';
+import { runListLimits } from './limits.ts';
+
+const limits = {
+  /** Number of executions of a job that are read to find the one that another run has triggered. */
+  searchedFollowers: 100,
+} as const;
 
 export const chainStates = [...runStates, 'not_started'] as const;
 export type ChainState = (typeof chainStates)[number];
@@ -87,7 +92,7 @@ class ChainSearch {
   /** Returns false if there are too many runs. */
   *run(): TimeSliced<boolean> {
     for (let read = 1; this.#open.length > 0; read += 1) {
-      if (this.found.size >= limits.chainRuns) return false;
+      if (this.found.size >= runListLimits.chainRuns) return false;
       const next = this.#open.shift();
       if (next !== undefined && 'child' in next) this.#addFollower(next);
       else if (next !== undefined) this.#read(next);
@@ -239,7 +244,7 @@ function* addIdleJobs(
     for (const name of search.followersOf(run.job)) {
       const child = present.has(name) || !isVisible(name) ? undefined : state.job(name);
       if (child === undefined) continue;
-      if (runs.length >= limits.chainRuns) return;
+      if (runs.length >= runListLimits.chainRuns) return;
       const known = search.skipped.get(child.name);
       const idle = known ?? (parentsOf(child).includes(run.job) ? whyIdle(child, run) : null);
       if (idle === null) continue;

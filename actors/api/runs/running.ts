@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { runToCompletion, type TimeSliced } from '../../../src/common/time-slices.ts';
 import {
@@ -22,12 +21,15 @@ import {
   parseTags,
   tagsWithName,
 } from '../../../src/state/nodes/targets.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { ClusterMember, ClusterView } from '../nodes/cluster-view.ts';
 import { secondOf } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';
 import { CoalescedRead } from '../server/shared-reads.ts';
+import { runListLimits } from './limits.ts';
 
 /** Number of jobs whose running and waiting executions are read in one slice, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 100;
@@ -47,7 +49,7 @@ interface NodeLoad {
 }
 
 export interface Running {
-  /** The running executions, most recent first. The list has at most `limits.listedLaunches` entries. */
+  /** The running executions, most recent first. The list has at most `runLimits.listedLaunches` entries. */
   readonly executions: readonly ExecutionRecord[];
   /** The load of each node, including executions that are not in the list. */
   readonly loads: ReadonlyMap<NodeName, NodeLoad>;
@@ -92,7 +94,7 @@ export class ActiveWork {
 
   /**
    * The executions that wait for a node or for capacity, ordered by due time. If `job` is null, includes those of all
-   * jobs, but at most `limits.listedLaunches`.
+   * jobs, but at most `runLimits.listedLaunches`.
    */
   waiting(job: JobName | null, done: (work: readonly UnplacedWork[]) => void): void {
     if (job === null) this.#waiting.get(done);
@@ -132,7 +134,7 @@ function* readRunning(state: StateReads): TimeSliced<Running> {
       continue;
     }
     for (const record of jobs.flatMap((job) => state.openExecutions(job))) {
-      if (executions.length < limits.listedLaunches) executions.push(record);
+      if (executions.length < runLimits.listedLaunches) executions.push(record);
       const load = loads.get(record.node) ?? { running: 0, jobs: [] };
       loads.set(record.node, load);
       load.running += 1;
@@ -147,9 +149,9 @@ function* readWaiting(state: StateReads): TimeSliced<readonly UnplacedWork[]> {
   for (const jobs of slicesOf((after) => state.jobsWith('work', after, JOBS_PER_SLICE))) {
     if (jobs === null) yield;
     else work.push(...jobs.flatMap((job) => state.waitingWork(job)));
-    if (work.length >= limits.listedLaunches) break;
+    if (work.length >= runLimits.listedLaunches) break;
   }
-  return inOrder(work).slice(0, limits.listedLaunches);
+  return inOrder(work).slice(0, runLimits.listedLaunches);
 }
 
 /** Yields the names of jobs page by page. Between two pages, yields null, so that the caller can pause there. */
@@ -181,13 +183,13 @@ export interface HeldLaunch {
 
 /**
  * Returns launches that should have begun, ordered by due time. If `only` is null, includes those of all jobs, but at
- * most `limits.listedLaunches`.
+ * most `runLimits.listedLaunches`.
  */
 function* readHeldLaunches(sources: Omit<Sources, 'after'>, only: JobName | null): TimeSliced<readonly HeldLaunch[]> {
   const { state, rules, cluster, nowMs } = sources;
   // Launches that were due after `beforeMs` don't count as late yet.
-  const beforeMs = wallMs(nowMs() - limits.lateStartThresholdMs);
-  const names = only === null ? state.namesDueBefore(beforeMs, limits.listedLaunches) : [only];
+  const beforeMs = wallMs(nowMs() - runLimits.lateStartThresholdMs);
+  const names = only === null ? state.namesDueBefore(beforeMs, runLimits.listedLaunches) : [only];
   const live = liveTags(cluster.regionMembers());
   const held: HeldLaunch[] = [];
   for (const [index, name] of names.entries()) {
@@ -225,7 +227,7 @@ export interface HeldTimes {
   readonly launches: number;
 }
 
-/** Counts the due times of a delayed job. Both numbers are at most `limits.maxCountedHeldDueTimes`. */
+/** Counts the due times of a delayed job. Both numbers are at most `runListLimits.maxCountedHeldDueTimes`. */
 export function heldTimes(
   { state, rules, nowMs }: Omit<Sources, 'cluster'>,
   { job: name, dueAtMs }: HeldLaunch,
@@ -236,7 +238,7 @@ export function heldTimes(
   const { windowMs, cap } = lateLaunches(job.catchup);
   const dueAfter = (afterMs: number): number => {
     let count = 0;
-    for (let atMs = wallMs(afterMs); count < limits.maxCountedHeldDueTimes; count += 1) {
+    for (let atMs = wallMs(afterMs); count < runListLimits.maxCountedHeldDueTimes; count += 1) {
       const due = rules.next({ ...job, startsAt: null }, job.anchorMs, atMs);
       if (due === null || wallMsOfInstant(due) > untilMs) break;
       if (job.expiresAt !== null && compareInstants(due, job.expiresAt) > 0) break;
@@ -268,7 +270,7 @@ export const awaitedNodeReason = 'waiting for a running node with the tags of th
  * work that has waited for longer needs an offline node.
  */
 export const awaitsNode = ({ reason, dueAtMs, waits }: UnplacedWork, nowMs: WallMs): boolean =>
-  waits === null && reason !== 'retry' && nowMs - dueAtMs > limits.punctualMs;
+  waits === null && reason !== 'retry' && nowMs - dueAtMs > scheduleLimits.punctualMs;
 
 /**
  * The tags of each node that can start executions. `byNode` groups them by the value of the tag `node`, which is

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { nodeName, type Stamp } from '../../../src/common/units.ts';
 import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
 import { flag, readJson, text } from '../../../src/encoding/json-schema.ts';
@@ -7,6 +6,7 @@ import { findNearest } from '../../../src/state/jobs/definition/job-warnings.ts'
 import { configKeys } from '../../../src/state/jobs/executors.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import { findFailedNodes } from '../reruns/failed-nodes.ts';
 import { refusedSecret } from '../secrets/secrets.ts';
@@ -50,7 +50,7 @@ const givenInput = {
   headers: [
     {
       name: 'Idempotency-Key',
-      description: `Unique key for this request. If the request is repeated with the same key within ${limits.runKeyMs / 3_600_000} hours, no second run starts, and the response is about the first one.`,
+      description: `Unique key for this request. If the request is repeated with the same key within ${runLimits.runKeyMs / 3_600_000} hours, no second run starts, and the response is about the first one.`,
       schema: text,
     },
   ],

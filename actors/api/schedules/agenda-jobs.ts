@@ -1,6 +1,6 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import type { JobColumns, Slot } from '../jobs/job-index/columns.ts';
+import { agendaLimits } from './limits.ts';
 
 /** Selects the jobs of an agenda. */
 export interface AgendaFilter {
@@ -29,9 +29,9 @@ export interface ScheduledJobs {
 export interface AgendaJobs {
   /** Enabled jobs with a schedule. */
   readonly scheduled: readonly ScheduledJobs[];
-  /** Enabled jobs that are started by other jobs. There are at most `limits.agendaPastJobs` of them. */
+  /** Enabled jobs that are started by other jobs. There are at most `agendaLimits.agendaPastJobs` of them. */
   readonly triggered: readonly JobName[];
-  /** The jobs whose latest executions ended most recently, at most `limits.agendaPastJobs`. */
+  /** The jobs whose latest executions ended most recently, at most `agendaLimits.agendaPastJobs`. */
   readonly ended: readonly JobName[];
   /** Whether `ended` is incomplete, because there are more such jobs. */
   readonly isCut: boolean;
@@ -70,7 +70,7 @@ function upcomingJobs(
     if (disabled.get(slot) || !isSelected(slot) || !canRun(tags.get(slot))) continue;
     const name = jobName(names.get(slot));
     if (timing === '') {
-      if (triggered.length < limits.agendaPastJobs) triggered.push(name);
+      if (triggered.length < agendaLimits.agendaPastJobs) triggered.push(name);
       continue;
     }
     const isNamed = /[~H]/.test(timing.split('\0', 2)[1] ?? '');
@@ -94,7 +94,7 @@ function endedJobs(
     const second = Math.max(lastSuccesses.get(slot)?.[0] ?? 0, lastErrors.get(slot)?.[0] ?? 0);
     if (second < since) break;
     if (!isSelected(slot)) continue;
-    if (ended.length === limits.agendaPastJobs) return { ended, isCut: true };
+    if (ended.length === agendaLimits.agendaPastJobs) return { ended, isCut: true };
     ended.push(jobName(names.get(slot)));
   }
   return { ended, isCut: false };

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { flag, integer, moment, text } from '../../../src/encoding/json-schema.ts';
@@ -22,6 +21,18 @@ import { type QueryValues, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { type Agenda, type AgendaEntry, type AgendaQuery, readAgenda } from './agenda.ts';
 import { agendaSchema } from './agenda-schema.ts';
+import { agendaLimits } from './limits.ts';
+
+export const limits = {
+  /** Longest period of an agenda: 25 hours, the length of a day on which clocks are set back. */
+  agendaMs: 25 * 3_600_000,
+  /** Maximum number of jobs that are listed with details in one agenda. */
+  agendaJobs: 1_000,
+  /** Default number of jobs that are listed in one entry of an agenda. */
+  agendaJobsPerEntry: 20,
+  /** Largest number of jobs per entry of an agenda that a client can request. */
+  maxAgendaJobsPerEntry: 500,
+} as const;
 
 const HOUR_MS = 3_600_000;
 
@@ -57,7 +68,7 @@ const parameters = {
   },
   frequent: {
     ...flag,
-    description: `Include jobs that are due more than ${limits.agendaRunsPerHour} times an hour.`,
+    description: `Include jobs that are due more than ${agendaLimits.agendaRunsPerHour} times an hour.`,
   },
   jobs: {
     ...integer(1, limits.maxAgendaJobsPerEntry),

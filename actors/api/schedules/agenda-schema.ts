@@ -1,9 +1,9 @@
-import { limits } from '../../../src/common/limits.ts';
 import { count, flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { afterRules, awaitedEnds } from '../../../src/state/jobs/records.ts';
 import { nextAttempt, repeatedBy } from '../runs/execution-properties.ts';
 import { trigger } from '../server/schemas.ts';
 import { agendaStates } from './agenda.ts';
+import { agendaLimits } from './limits.ts';
 
 const job = objectOf({
   job: text,
@@ -45,7 +45,7 @@ export const agendaSchema = objectOf({
   hidden: { ...count, description: 'Number of jobs that are left out because they are due every few minutes.' },
   incomplete: {
     ...flag,
-    description: `True if some runs are not listed, because more than ${limits.agendaPastJobs} jobs have run since \`from\`.`,
+    description: `True if some runs are not listed, because more than ${agendaLimits.agendaPastJobs} jobs have run since \`from\`.`,
   },
   entries: listOf(
     objectOf({

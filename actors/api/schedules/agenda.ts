@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, startOfMinute, type WallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { ListedJob } from '../../../src/state/jobs/listed-job.ts';
@@ -6,6 +5,7 @@ import type { RunEntry } from '../../../src/state/machine/reads.ts';
 import { findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
 import { minutesOfRange } from '../../../src/state/runs/history/outcome-ranges.ts';
 import { isTrial, StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import { upcomingPlannedRuns } from '../../../src/state/runs/planned-runs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { groupRuns, type StoredRun } from '../../../src/state/runs/runs.ts';
@@ -180,7 +180,7 @@ function* addTriggered(
   }
 }
 
-/** Adds the runs that users have planned for a certain time. There are at most `limits.plannedRuns` of them. */
+/** Adds the runs that users have planned for a certain time. There are at most `plannedRuns` of them. */
 function addPlanned({ state }: Sources, query: AgendaQuery, { entries, nowMs }: Found): void {
   for (const { job: name, atMs } of upcomingPlannedRuns(state)) {
     if (atMs < Math.max(query.fromMs, nowMs) || atMs >= query.toMs) continue;
@@ -203,7 +203,7 @@ function* notedJobs({ state }: Sources, { fromMs }: AgendaQuery): TimeSliced<Rea
   const jobs = new Set<JobName>();
   for (const kind of ['missed', 'skipped'] as const) {
     let before: RunEntry | undefined;
-    for (let read = 0; read < limits.listedLaunches; read += NOTES_PER_SLICE) {
+    for (let read = 0; read < runLimits.listedLaunches; read += NOTES_PER_SLICE) {
       const entries = state.latestEntries(kind, { from: wallNsOf(fromMs), before, limit: NOTES_PER_SLICE });
       for (const { job } of entries) jobs.add(job);
       if (entries.length < NOTES_PER_SLICE) break;
@@ -256,7 +256,7 @@ function addRunsOf(
   const outcomes = new StoredOutcomes(state, name, rules);
   const isInPeriod = (atMs: WallMs): boolean => atMs >= fromMs && atMs < toMs;
   const waiting = state.waitingWork(name).filter(({ scheduledAtMs }) => isInPeriod(scheduledAtMs));
-  const latest = state.latestExecutions(name, limits.executionsPerJob).filter(({ wiped }) => !wiped);
+  const latest = state.latestExecutions(name, runLimits.executionsPerJob).filter(({ wiped }) => !wiped);
   const stored = groupRuns(latest.toReversed());
   const runs = new Map<WallMs, StoredRun>();
   // If a run was repeated, the agenda shows the first result.

@@ -1,7 +1,7 @@
-import { limits } from '../../../src/common/limits.ts';
 import { startOfMinute, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { readTimingText } from '../../../src/state/jobs/listed-job.ts';
+import { agendaLimits } from './limits.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -32,11 +32,11 @@ export class DueMinutes {
   }
 
   /**
-   * Whether there is an hour in which the jobs are due more than `limits.agendaRunsPerHour` times. Checks the next due
+   * Whether there is an hour in which the jobs are due more than `agendaLimits.agendaRunsPerHour` times. Checks the next due
    * times within 24 hours, so that a schedule that is only due during the day is also recognised at night.
    */
   isFrequentAt(nowMs: WallMs): boolean {
-    const { agendaRunsPerHour: most } = limits;
+    const most = agendaLimits.agendaRunsPerHour;
     const due: WallMs[] = [];
     for (let atMs = this.firstFrom(nowMs); atMs !== null && atMs < nowMs + DAY_MS; ) {
       due.push(atMs);

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { instantOfMs, type JobName, jobName, startOfMinute, type WallMs, wallMs } from '../../../src/common/units.ts';
 import {
@@ -24,6 +23,15 @@ import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { JobLoad } from './job-loads.ts';
 import { type Forecast, firstStart, forecastLoad, inPeriod, PERIOD_MINUTES } from './planned-load.ts';
+
+export const limits = {
+  /** Maximum number of jobs that can be moved together. Finding new times for them takes up to a second. */
+  movedJobs: 1_000,
+  /** Maximum number of jobs in the list of those that run in a period, and of those that are getting slower. */
+  listedLoads: 200,
+  /** Maximum number of pools whose load is returned. */
+  listedPoolLoads: 20,
+} as const;
 
 const MINUTE_MS = 60_000;
 const STEP_MINUTES = 5;

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs } from '../../../src/common/units.ts';
 import { count, lenient, listOf, named, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
@@ -10,6 +9,7 @@ import { findPlaceholderNames } from '../../../src/state/jobs/params.ts';
 import { refusedInUse } from '../../../src/state/machine/command-results.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { RefusalCode } from '../../../src/state/machine/refusals.ts';
+import { secretLimits } from '../../../src/state/secrets/limits.ts';
 import type { SecretRecord } from '../../../src/state/secrets/records.ts';
 import { findReferencedSecrets, type SecretUser } from '../../../src/state/secrets/stored-secrets.ts';
 import { type Caller, local, mayAccessJob } from '../server/authentication.ts';
@@ -18,6 +18,11 @@ import type { Failure } from '../server/outcomes.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import { checkCapacity, type Services } from '../server/services.ts';
+
+const limits = {
+  /** Maximum number of jobs that are named as users of a secret or variable. */
+  listedSecretUsers: 20,
+} as const;
 
 /** No route ever returns the value of a secret. */
 const secretSchema = named(
@@ -101,7 +106,7 @@ const setSecret = route('PUT /v1/secrets/:secret', {
   summary: 'Set the value of a secret, which jobs use from their next run.',
   access: 'operator of their jobs',
   // In JSON, a single character of the secret can take up to six bytes, because it may be escaped.
-  bodyBytes: 6 * limits.secretBytes + 100,
+  bodyBytes: 6 * secretLimits.secretBytes + 100,
   body: { ...lenient(objectOf({ value: text })), example: '{"value":"…"}' },
   invalid: 'secret_invalid',
   answers: { 200: ['The secret.', secretSchema] },
@@ -191,13 +196,13 @@ function rekeyNext(
 }
 
 function checkValue(value: string): void {
-  if ([...value.trim()].length < limits.minSecretCharacters)
+  if ([...value.trim()].length < secretLimits.minSecretCharacters)
     reject(
       'value',
-      `the value must have at least ${limits.minSecretCharacters} characters, because shorter values can't be hidden in outputs`,
+      `the value must have at least ${secretLimits.minSecretCharacters} characters, because shorter values can't be hidden in outputs`,
     );
-  if (Buffer.byteLength(value) > limits.secretBytes)
-    reject('value', `the value can have at most ${limits.secretBytes} bytes`);
+  if (Buffer.byteLength(value) > secretLimits.secretBytes)
+    reject('value', `the value can have at most ${secretLimits.secretBytes} bytes`);
   if (value.includes('\0'))
     reject('value', "the value must not contain NUL characters, because environment variables can't contain them");
 }

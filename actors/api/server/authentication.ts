@@ -1,16 +1,28 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { isIP } from 'node:net';
-import { limits } from '../../../src/common/limits.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { hasExpired } from '../../../src/state/access/access.ts';
 import type { AccessToken, LoginSession, Role, TokenRule } from '../../../src/state/access/records.ts';
 import { grantsOf, hasRole, type Permissions, selectGrant } from '../../../src/state/access/sessions.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { loginLimits } from '../access/limits.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { Clock } from './clock.ts';
 import type { Exchange, HttpRequest, RequestHeaders } from './http.ts';
 import { failure, type Outcome } from './outcomes.ts';
 import { decodePercent } from './query.ts';
+
+export const limits = {
+  /** Number of invalid tokens that one address may send before its next requests are rejected (429). */
+  maxInvalidTokenAttempts: 20,
+  /** After `maxInvalidTokenAttempts`, an address has to wait this long after each further invalid token. */
+  invalidTokenPenaltyMs: 3_000,
+  /**
+   * Maximum number of addresses whose invalid tokens are counted. Also the maximum number of valid tokens that are
+   * remembered, so that their requests are never rejected for this reason.
+   */
+  knownClients: 10_000,
+} as const;
 
 /** Decides whether this server requires tokens. */
 export interface AccessView {
@@ -85,7 +97,7 @@ function tokenOf({ state, nowMs }: AuthServices, hash: string): AccessToken | un
 
 /** Whether the single sign-on provider has confirmed the login recently. Otherwise, the session is no longer valid. */
 export const isConfirmed = ({ confirmedAtMs }: LoginSession, now: WallMs): boolean =>
-  now < confirmedAtMs + limits.unconfirmedSessionMs;
+  now < confirmedAtMs + loginLimits.unconfirmedSessionMs;
 
 /** Finds a valid session by the hash of its secret. */
 function sessionOf({ state, nowMs }: AuthServices, hash: string): LoginSession | undefined {
@@ -126,7 +138,7 @@ function proxiedPerson(services: AuthServices, exchange: Sender): Outcome<Caller
   const groups = forwardedGroups.split(',').map((group) => group.trim());
   const person = personOf(
     services,
-    name.slice(0, limits.groupCharacters),
+    name.slice(0, loginLimits.groupCharacters),
     groups.filter((group) => group !== ''),
   );
   return person.ok ? { ok: true, value: { ...person.value, isProxied: true } } : person;
@@ -142,7 +154,7 @@ export function lackOfRole(services: AuthServices, exchange: Sender): string {
 
 /** Explains to a person which groups they have, and what an administrator has to do. */
 export function withoutRole(name: string, groups: readonly string[], hasTooManyGroups = false): string {
-  const shown = groups.slice(0, limits.groupsPerPerson).join(', ');
+  const shown = groups.slice(0, loginLimits.groupsPerPerson).join(', ');
   if (hasTooManyGroups)
     return `You are logged in as ${name}, but the provider has not sent your groups, because you are a member of too many (in Entra ID, more than 200). An administrator can let the provider send roles instead of groups, such as app roles in Entra ID, and set --oidc-groups-claim.`;
   const found =

@@ -1,5 +1,9 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type ErrorTexts, refusals } from '../../../src/state/machine/refusals.ts';
+
+export const limits = {
+  /** Maximum length of the `Carillon-Error` header, in bytes. Longer messages are truncated. */
+  errorHeaderBytes: 400,
+} as const;
 
 /**
  * Errors that several handlers return, by their code, with the HTTP status and a message that says what to do. An error

@@ -77,7 +77,7 @@ export interface WebSocketPort {
   /** Number of bytes that wait in memory for the client. */
   readonly bufferedBytes: number;
   /**
-   * True if more than `limits.socketBacklogBytes` bytes wait for the client. When they are sent, `drained` is called.
+   * True if more than `requestLimits.socketBacklogBytes` bytes wait for the client. When they are sent, `drained` is called.
    */
   readonly isBehind: boolean;
   /** Closes the connection with a status from RFC 6455. Waiting messages are sent first if the client still reads. */

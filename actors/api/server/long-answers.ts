@@ -1,9 +1,20 @@
-import { limits } from '../../../src/common/limits.ts';
 import { indentJson } from '../../../src/encoding/json-writer.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { jsonAnswer } from './answers.ts';
 import type { Call } from './call.ts';
 import type { Clock } from './clock.ts';
 import type { AnswerHead, Header } from './http.ts';
+
+export const limits = {
+  /**
+   * A backup or long list is aborted if its client reads nothing for `responseStallTimeoutMs`, or after
+   * `responseTimeoutMs` in total.
+   */
+  responseStallTimeoutMs: 30_000,
+  responseTimeoutMs: 3_600_000,
+  /** Length of job JSON, in characters, that a list produces without interruption. */
+  listingTurnCharacters: 256 << 10,
+} as const;
 
 /** Produces a response body while it is being sent. */
 export interface ChunkSource {
@@ -88,7 +99,7 @@ export function answerList(
   sendChunks(call, clock, answer, { next, finished: () => undefined });
 }
 
-/** Writes a JSON list in chunks of `limits.jobsPerListingTurn` items, or fewer if they are large. */
+/** Writes a JSON list in chunks of `jobLimits.jobsPerListingTurn` items, or fewer if they are large. */
 class ListText {
   readonly #items: Iterator<string>;
   readonly #isPretty: boolean;
@@ -109,7 +120,7 @@ class ListText {
   next(): string {
     const texts: string[] = [];
     let left: number = limits.listingTurnCharacters;
-    while (texts.length < limits.jobsPerListingTurn && left > 0 && this.#upcoming.done !== true) {
+    while (texts.length < jobLimits.jobsPerListingTurn && left > 0 && this.#upcoming.done !== true) {
       texts.push(this.#upcoming.value);
       left -= this.#upcoming.value.length;
       this.#upcoming = this.#items.next();

@@ -1,10 +1,10 @@
-import { limits } from '../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/run-results.ts';
 import { groupRuns, isTrialRun } from '../../../src/state/runs/runs.ts';
@@ -14,6 +14,11 @@ import { plainAnswer } from './answers.ts';
 import { answered, jsonOf, textContent } from './documentation.ts';
 import { route } from './route.ts';
 import type { Services } from './services.ts';
+
+export const limits = {
+  /** Maximum number of jobs with separate metrics in `/metrics`. Those with the most failures are chosen. */
+  jobsInMetrics: 1_000,
+} as const;
 
 /** Metrics of the process, with the usual names of Prometheus clients. */
 interface ProcessFacts {
@@ -150,7 +155,7 @@ function findLastFailure(state: StateReads, job: EndedJob, nowMs: WallMs): Ended
   if (nowMs / 1_000 - job.at > CHECKED_SECONDS) return job;
   const endOf = ({ finishedAtNs }: ExecutionRecord): number => Math.floor(Number(finishedAtNs) / 1e9);
   let latest: readonly ExecutionRecord[] = [];
-  for (const count of [USUALLY_READ, limits.executionsPerJob]) {
+  for (const count of [USUALLY_READ, runLimits.executionsPerJob]) {
     latest = state.latestExecutions(job.name, count);
     const failure = groupRuns(latest).findLast(
       ({ result, executions }) => isFailedResult(result) && !executions.some(isTrialRun),

@@ -3,8 +3,9 @@ import { createServer as createTlsServer, type Server as TlsServer } from 'node:
 import { createRequire } from 'node:module';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { limits } from '../../../src/common/limits.ts';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
+import { httpLimits } from '../../../src/http/limits.ts';
+import { openFileLimits } from '../../../src/platform/limits.ts';
 import { FileReserve } from '../../../src/platform/open-files.ts';
 import { type KeyPairPaths, loadKeyPair } from '../../../src/security/tls-files.ts';
 import type {
@@ -17,6 +18,7 @@ import type {
   WebSocketListener,
   WebSocketPort,
 } from './http.ts';
+import { requestLimits } from './limits.ts';
 import { type BodySink, type PendingResponse, RequestIntake, type ResponseTransport } from './request-intake.ts';
 
 /** The part of the package `ws` that is used here. The package has no types. */
@@ -52,7 +54,7 @@ interface WsSocket {
 const loadWs = (): WsModule => createRequire(import.meta.url)('ws') as WsModule;
 
 /** Time between two pings. A dead connection is detected after one to two of these intervals. */
-const PING_MS = limits.socketIdleMs / 2;
+const PING_MS = requestLimits.socketIdleMs / 2;
 
 const GOING_AWAY = 1001;
 
@@ -99,7 +101,7 @@ function makeServer(): WsServer {
     noServer: true,
     clientTracking: false,
     perMessageDeflate: false,
-    maxPayload: limits.receivedMessageBytes,
+    maxPayload: requestLimits.receivedMessageBytes,
     skipUTF8Validation: true,
   });
 }
@@ -132,7 +134,7 @@ class NodeSocketPort implements WebSocketPort {
   }
 
   get isBehind(): boolean {
-    return this.bufferedBytes > limits.socketBacklogBytes;
+    return this.bufferedBytes > requestLimits.socketBacklogBytes;
   }
 
   close(status: number, reason: string): void {
@@ -200,7 +202,7 @@ export class NodeServer implements HttpServer {
 
   constructor(
     handler: HttpHandler,
-    mostConnections: number = limits.connections,
+    mostConnections: number = openFileLimits.connections,
     { tls = null, proxyHeaders = defaultProxyHeaders }: HttpServerOptions = {},
   ) {
     this.#handler = handler;
@@ -211,7 +213,7 @@ export class NodeServer implements HttpServer {
       keepAliveTimeout: IDLE_TIMEOUT_MS,
       headersTimeout: HEADERS_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,
-      maxHeaderSize: limits.requestHeaderBytes,
+      maxHeaderSize: httpLimits.requestHeaderBytes,
     };
     const serve = (request: IncomingMessage, response: ServerResponse): void => {
       const pending = this.#open(request, response, null);
@@ -220,7 +222,7 @@ export class NodeServer implements HttpServer {
     this.#server =
       tls === null ? createServer(options, serve) : createTlsServer({ ...options, ...secrets(tls) }, serve);
     this.#server.maxConnections = mostConnections;
-    const reserve = new FileReserve(limits.filesReservedFromClients);
+    const reserve = new FileReserve(requestLimits.filesReservedFromClients);
     this.#server.on('connection', (socket) => {
       if (reserve.isTouched()) socket.destroy();
     });

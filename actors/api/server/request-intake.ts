@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type {
   AnswerHead,
   AnswerStream,
@@ -8,6 +7,15 @@ import type {
   HttpRequest,
   WebSocketListener,
 } from './http.ts';
+
+export const limits = {
+  /** Maximum total size of request bodies in memory, in bytes. Beyond that, requests get status 503. */
+  bufferedBodyBytes: 512 << 20,
+  /**
+   * How much of an oversized request body is read and discarded after the 413 response. Then the connection is closed.
+   */
+  discardedBodyBytes: 64 << 20,
+} as const;
 
 /**
  * If `SMALL_TOGETHER` chunks in a row have less than `SMALL_BYTES` bytes, they are joined, because each chunk needs

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import {
   InvalidValue,
   readJson,
@@ -23,6 +22,7 @@ import {
 } from './documentation.ts';
 import type { ApiError } from './errors.ts';
 import type { Header, HttpRequest } from './http.ts';
+import { requestLimits } from './limits.ts';
 import type { Done, Failure } from './outcomes.ts';
 import { type Query, withPlus } from './query.ts';
 import { Refusal } from './refusals.ts';
@@ -261,7 +261,7 @@ export function route<
   };
   return {
     ...{ method, pattern, access, operation, serve, target, answers, handle },
-    bodyBytes: content === undefined ? 0 : limits.requestBodyBytes,
+    bodyBytes: content === undefined ? 0 : requestLimits.requestBodyBytes,
     hasNodeHeader: true,
     isVital: false,
     needsCurrentState: true,

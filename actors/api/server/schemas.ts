@@ -1,5 +1,4 @@
 import { assertNever } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import {
   allOptional,
   count,
@@ -15,8 +14,10 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { problemSchemas } from '../problems/problem-schemas.ts';
 import { droppedBytes, longerOutput, recentProperties } from '../runs/execution-properties.ts';
+import { runListLimits } from '../runs/limits.ts';
 import { runInput } from '../runs/run-input.ts';
 
 const described = (schema: Schema, about: string): Schema => ({ ...schema, description: about });
@@ -146,7 +147,7 @@ const overviewSchemas = {
     }),
     due_times: optional({
       type: 'integer',
-      description: `Number of past due times for which the job has not started yet, at most ${limits.maxCountedHeldDueTimes}.`,
+      description: `Number of past due times for which the job has not started yet, at most ${runListLimits.maxCountedHeldDueTimes}.`,
     }),
     launches: optional({
       type: 'integer',
@@ -327,8 +328,8 @@ export const schemas = {
     failed: listOf(objectOf({ job: text, code: text, message: text })),
   }),
   Preview: objectOf({
-    next: { ...listOf(time), maxItems: limits.previewedDueTimes },
-    left_out: optional({ ...listOf(objectOf({ time, why: text })), maxItems: limits.previewedDueTimes }),
+    next: { ...listOf(time), maxItems: jobLimits.previewedDueTimes },
+    left_out: optional({ ...listOf(objectOf({ time, why: text })), maxItems: jobLimits.previewedDueTimes }),
   }),
   NotedLaunch: objectOf({
     job: text,

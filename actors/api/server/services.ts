@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type ExecutionId, type Instant, type JobName, jobName, type NodeName } from '../../../src/common/units.ts';
 import type { CalendarReader } from '../../../src/importers/calendars/calendar-reader.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
@@ -34,6 +33,14 @@ import { Refusal, refuse } from './refusals.ts';
 import type { PacedReads } from './shared-reads.ts';
 import type { FollowOptions } from './subscriptions.ts';
 import type { Writes } from './writes.ts';
+
+export const limits = {
+  /**
+   * Maximum number of records in a table to which clients add records one by one, such as calendars or secrets. Some
+   * tables have a lower limit. A list of the records reads all of them.
+   */
+  recordsPerTable: 10_000,
+} as const;
 
 interface NodeFacts {
   readonly name: NodeName;

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import {
   type ExecutionId,
   type JobName,
@@ -10,6 +9,7 @@ import {
 import type { Context } from '../../../src/runtime/types.ts';
 import { decodeChanges, type EncodedChange } from '../../../src/state/machine/change-messages.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { marksOf, type OutputMark, TimedLines, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { DispatcherCommand, OutputEvent } from '../../dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
@@ -23,6 +23,16 @@ import type { JobLoads } from '../schedules/job-loads.ts';
 import type { Clock } from './clock.ts';
 import type { EventHub } from './events/event-hub.ts';
 import type { AnswerStream } from './http.ts';
+
+export const limits = {
+  /** Maximum number of clients that receive live output. */
+  outputFollowers: 1_024,
+  /**
+   * Maximum number of unread bytes that are buffered for a client that receives live output. If the client reads too
+   * slowly, it is notified how many bytes it has missed.
+   */
+  followerBytes: 512 << 10,
+} as const;
 
 interface StateSubscribers {
   readonly listing: JobListing;
@@ -167,7 +177,7 @@ export class OutputSubscription {
     this.snapshots.arrived(event);
     if (event.part === 'soFar' || event.chunk.length === 0) return;
     // The last part contains all remaining output. If that is more than an event can hold, only its end is sent.
-    const cutBytes = Math.max(0, event.chunk.length - limits.liveOutputBytes);
+    const cutBytes = Math.max(0, event.chunk.length - outputLimits.liveOutputBytes);
     events.output({ ...event, offset: event.offset + cutBytes, chunk: event.chunk.subarray(cutBytes) });
   }
 

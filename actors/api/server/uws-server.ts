@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
-import { limits } from '../../../src/common/limits.ts';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
+import { openFileLimits } from '../../../src/platform/limits.ts';
 import { FileReserve } from '../../../src/platform/open-files.ts';
 import type { KeyPairPaths } from '../../../src/security/tls-files.ts';
 import type {
@@ -14,6 +14,7 @@ import type {
   WebSocketListener,
   WebSocketPort,
 } from './http.ts';
+import { requestLimits } from './limits.ts';
 import { type BodySink, type PendingResponse, RequestIntake, type ResponseTransport } from './request-intake.ts';
 
 /** The part of uWebSockets.js that is used here. TypeScript doesn't find the types of the package. */
@@ -141,8 +142,8 @@ function socketBehavior(
   ended: () => void,
 ): UwsBehavior {
   return {
-    maxPayloadLength: limits.receivedMessageBytes,
-    idleTimeout: limits.socketIdleMs / 1_000,
+    maxPayloadLength: requestLimits.receivedMessageBytes,
+    idleTimeout: requestLimits.socketIdleMs / 1_000,
     maxBackpressure: 0,
     sendPingsAutomatically: true,
     upgrade: (response, request, context) => serve(response, request, upgradeOf(response, request, context, failed)),
@@ -208,7 +209,7 @@ class UwsSocketPort implements WebSocketPort {
   }
 
   get isBehind(): boolean {
-    return this.bufferedBytes > limits.socketBacklogBytes;
+    return this.bufferedBytes > requestLimits.socketBacklogBytes;
   }
 
   close(status: number, reason: string): void {
@@ -266,7 +267,7 @@ export class UwsServer implements HttpServer {
   constructor(
     uws: Uws,
     handler: HttpHandler,
-    mostConnections: number = limits.connections,
+    mostConnections: number = openFileLimits.connections,
     { tls = null, proxyHeaders = defaultProxyHeaders }: HttpServerOptions = {},
   ) {
     this.#uws = uws;
@@ -274,7 +275,7 @@ export class UwsServer implements HttpServer {
     this.#proxyHeaders = proxyHeaders;
     this.#handler = handler;
     this.#intake = new RequestIntake(handler);
-    const reserve = new FileReserve(limits.filesReservedFromClients);
+    const reserve = new FileReserve(requestLimits.filesReservedFromClients);
     this.#connected = (response, change) => {
       this.#connections += change;
       if (change > 0 && (this.#connections > mostConnections || reserve.isTouched())) response.close();

@@ -1,6 +1,24 @@
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import type { MonoMs } from '../../../src/common/units.ts';
+
+export const limits = {
+  /**
+   * Lowest limit for concurrent client writes. They are limited because launches have to be written to the same log.
+   */
+  minConcurrentWrites: 64,
+  /**
+   * Highest limit for concurrent client writes. The limit only rises while each write takes less than
+   * `slowWriteThresholdMs`.
+   */
+  maxConcurrentWrites: 256,
+  slowWriteThresholdMs: 20,
+  /**
+   * Maximum number of client writes that wait until earlier client writes are complete, and how long each of them may
+   * wait.
+   */
+  maxPendingWrites: 1_024,
+  pendingWriteTimeoutMs: 10_000,
+} as const;
 
 interface WaitingWrite {
   readonly begin: (ended: () => void) => void;

@@ -1,5 +1,4 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { executionId, type Instant, type JobName, type Stamp } from '../../../src/common/units.ts';
 import type { Context } from '../../../src/runtime/types.ts';
 import type { AccessChange } from '../../../src/state/access/access.ts';
@@ -17,6 +16,11 @@ import type { ExecutionWaiters, LaunchWaiters } from '../runs/waiting-requests.t
 import { type ApiErrorCode, isApiErrorCode } from './errors.ts';
 import { type Done, failure, type Outcome } from './outcomes.ts';
 import { WritePacer } from './write-pacer.ts';
+
+export const limits = {
+  /** Maximum number of requests that wait for a run to end (`?wait`). Each holds a connection. */
+  maxLaunchWaiters: 10_000,
+} as const;
 
 /** A request to run a job now. */
 export type ManualRunRequest = Pick<ManualRun, 'name' | 'tags' | 'input' | 'key' | 'nodes' | 'series'>;

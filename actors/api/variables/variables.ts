@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs } from '../../../src/common/units.ts';
 import { count, listOf, named, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
@@ -12,6 +11,11 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { checkCapacity, type Services } from '../server/services.ts';
+
+export const limits = {
+  /** Maximum size of a variable. Each run of a job that uses it stores its value. */
+  variableBytes: 4_096,
+} as const;
 
 const variableInvalid = describeError('variable_invalid', 400, 'The variable is invalid: see the message.');
 const variableNotFound = describeError(

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import {
   type JobName,
   type MonoMs,
@@ -13,7 +12,9 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { type LaunchRef, launchKey } from '../../../src/state/runs/records.ts';
 import { msUntil } from '../../../src/state/runs/start-delay.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
+import { dispatcherLimits } from '../limits.ts';
 import type { StoredRuns, WaitingWorkInput } from './types.ts';
 import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 
@@ -24,17 +25,17 @@ import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
  * for at least the default time, beginning now.
  */
 export function nodeUntilMs(now: Now, { work, late, needsItsNode }: WaitingWorkInput): MonoMs {
-  const windowMs = late?.windowMs ?? limits.catchupWindowMs;
+  const windowMs = late?.windowMs ?? scheduleLimits.catchupWindowMs;
   // During a rollout, a retry keeps its place, so no other node can start the job. It only waits as long as the machine
   // may take to restart, even if the job's `catchup` setting allows hours.
   if (needsItsNode === true && !isFirstAttempt(work.reason))
-    return monoMs(now.monoMs + Math.min(Math.max(windowMs, limits.catchupWindowMs), limits.bootMs));
+    return monoMs(now.monoMs + Math.min(Math.max(windowMs, scheduleLimits.catchupWindowMs), dispatcherLimits.bootMs));
   const isLaunch = work.cause === 'schedule' && work.reason === 'start' && work.waits === null;
   const restMs = isLaunch ? Math.min(windowMs, msUntil(work.scheduledAtMs, now.wallNs) + windowMs) : windowMs;
   // If a launch already has a node, it may have given up its capacity when the node became absent. After a change of the
   // leader, it isn't known when that was.
   const isNew = isLaunch && work.node === null;
-  return monoMs(now.monoMs + (isNew ? restMs : Math.max(restMs, limits.catchupWindowMs)));
+  return monoMs(now.monoMs + (isNew ? restMs : Math.max(restMs, scheduleLimits.catchupWindowMs)));
 }
 
 /**
@@ -57,7 +58,7 @@ export function outdatedOf(waited: readonly WaitingWorkItem[], unknownUntilMs: W
     // A launch on several nodes has several executions, which all belong to the same group.
     const groups = latest.get(work.job) ?? new Set();
     latest.set(work.job, groups);
-    if (groups.size < (late?.cap ?? limits.catchupCap)) groups.add(work.group);
+    if (groups.size < (late?.cap ?? scheduleLimits.catchupCap)) groups.add(work.group);
     if (!groups.has(work.group)) outdated.add(work.stamp);
   }
   return outdated;
@@ -93,7 +94,7 @@ export class RunsWithoutNodes {
     const { launchesWaiting = 0, dependentJobs = null } = this.#stored.job(work.job) ?? {};
     if (launchesWaiting === 0 && dependentJobs === null) return Number.POSITIVE_INFINITY;
     const dueMs = now.monoMs + msUntil(work.scheduledAtMs, now.wallNs);
-    const limitMs = launchesWaiting > 0 ? dueMs : dueMs + limits.bootMs;
+    const limitMs = launchesWaiting > 0 ? dueMs : dueMs + dispatcherLimits.bootMs;
     return limitMs > now.monoMs || this.#restOf(work).length > 0 ? limitMs : Number.POSITIVE_INFINITY;
   }
 
@@ -102,7 +103,7 @@ export class RunsWithoutNodes {
    * soon, and this one would otherwise delay it or other jobs.
    */
   joinNextRun({ name, scheduledAtMs, next }: Pick<DueLaunch, 'name' | 'scheduledAtMs' | 'next'>): boolean {
-    if (next === null || wallMsOfInstant(next) - scheduledAtMs > limits.bootMs) return false;
+    if (next === null || wallMsOfInstant(next) - scheduledAtMs > dispatcherLimits.bootMs) return false;
     const job = this.#stored.job(name);
     return job !== undefined && (canBlockNextRun(job) || job.dependentJobs !== null);
   }

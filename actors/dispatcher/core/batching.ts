@@ -1,6 +1,6 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
+import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import type {
   AssignItem,
   FinishItem,
@@ -10,6 +10,11 @@ import type {
 } from '../../../src/state/runs/command-fields.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { Effect, Proposal } from './types.ts';
+
+export const limits = {
+  /** Longest time that a launch waits until the previous batch of launches is appended to the log. */
+  batchWaitMs: 20,
+} as const;
 
 export const RETRY_REFUSED_MS = 500;
 
@@ -127,14 +132,14 @@ const TARGET_BYTES = 16;
 const GAP_BYTES = 5;
 
 /**
- * Splits items into lists of about `limits.bytesPerProposal` each, in their order. A larger item gets a separate list.
+ * Splits items into lists of about `stateMachineLimits.bytesPerProposal` each, in their order. A larger item gets a separate list.
  */
 export function splitIntoChunks<Item>(items: readonly Item[], bytesOf: (item: Item) => number): Item[][] {
   const chunks: Item[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const item of items) {
     const size = bytesOf(item);
-    if (bytes + size > limits.bytesPerProposal) {
+    if (bytes + size > stateMachineLimits.bytesPerProposal) {
       chunks.push([]);
       bytes = 0;
     }

@@ -1,5 +1,4 @@
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   type ExecutionId,
@@ -21,11 +20,14 @@ import type { Change, ExecutionStart } from '../../../src/state/machine/changes.
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../../src/state/machine/commands.ts';
 import { levelOf } from '../../../src/state/machine/log-entries.ts';
+import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
+import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork, LeaseRenewal, WorkerReport } from '../../executor/core/types.ts';
@@ -47,6 +49,23 @@ import type {
   StoredRuns,
   WaitingWorkInput,
 } from './types.ts';
+
+export const limits = {
+  /** If a node fails that watches Kubernetes Jobs, it takes up to this time until another node continues. */
+  watcherCheckMs: 500,
+  /**
+   * Maximum number of executions that nodes were asked to start but haven't started. Beyond that, no due jobs are
+   * launched until half have started. Delayed runs start late or are recorded as missed, depending on the job's
+   * `catchup`.
+   */
+  maxPendingStarts: 2_048,
+  /**
+   * While at least this many executions are starting, the ends of others are collected for `endBatchDelayMs`, so that
+   * the starts are faster.
+   */
+  endBatchingThreshold: 64,
+  endBatchDelayMs: 80,
+} as const;
 
 function addTo<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
   const list = lists.get(key);
@@ -134,7 +153,7 @@ export class DispatcherCore {
    */
   constructor(
     chooser: Chooser,
-    storedBytes: number = limits.outputBytes,
+    storedBytes: number = outputLimits.outputBytes,
     stored: StoredRuns = { job: () => undefined, get: () => undefined, executionsOfRun: () => [] },
   ) {
     this.#chooser = chooser;
@@ -361,7 +380,7 @@ export class DispatcherCore {
    */
   #raiseTerm(now: Now, out: Effect[]): void {
     const seen = this.#requests.isTakingOver ? null : this.#rollback.termToExceed;
-    const note = seen === null ? null : this.#rollback.takeNote(now, limits.dueRetryMs);
+    const note = seen === null ? null : this.#rollback.takeNote(now, scheduleLimits.dueRetryMs);
     if (seen === null || note === 'under way') return;
     if (note === null) out.push({ type: 'raiseTerm', term: seen });
     else this.#proposals.propose({ type: 'noteRollback', ...note }, { type: 'rollback', stamp: note.stamp }, out);
@@ -634,7 +653,7 @@ export class DispatcherCore {
     for (const execution of [...this.#executions.outside]) {
       const { start, phase, leasedAtMs } = execution;
       // After an election, the nodes need some time to report.
-      const isNew = awakeMs - leasedAtMs < limits.leaseRenewMs;
+      const isNew = awakeMs - leasedAtMs < nodeLimits.leaseRenewMs;
       if (phase === 'ending' || isNew || this.#nodes.available(start.node) !== undefined) continue;
       if (this.#rollback.isUnknown(start.stamp)) {
         this.#lost(now, execution, execution.startedAtNs, rolledBack);

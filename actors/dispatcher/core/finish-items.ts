@@ -1,8 +1,8 @@
-import { limits } from '../../../src/common/limits.ts';
 import { joinTail } from '../../../src/common/tail-buffer.ts';
 import { type Now, nodeOf, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
+import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { encodeText, getRetainedBytes, stopLine, storedOutput } from '../../../src/state/outputs/outputs.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
@@ -97,5 +97,5 @@ export function lossOf({ start }: OpenExecution, startedAtNs: WallNs, why: strin
 
 function lossText(why: string, stop: StopReason | null): Uint8Array {
   const text = encodeText(`execution lost: it ${why}`);
-  return stop === null ? text : joinTail([text, stopLine(stop, text)], limits.outputBytes);
+  return stop === null ? text : joinTail([text, stopLine(stop, text)], outputLimits.outputBytes);
 }

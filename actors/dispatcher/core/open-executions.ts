@@ -1,5 +1,4 @@
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import {
   type ExecutionId,
   type JobName,
@@ -12,12 +11,31 @@ import {
 } from '../../../src/common/units.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
 import type { Outcome, StopReason } from '../../../src/state/runs/records.ts';
 import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { WorkerReport } from '../../executor/core/types.ts';
 import type { Nodes } from './nodes.ts';
 import type { OpenExecution } from './types.ts';
+
+export const limits = {
+  /**
+   * After `leaseMs`, the leader waits this long until it records the execution as lost, so that the node has time to
+   * kill it.
+   */
+  leaseGraceMs: 10_000,
+  /**
+   * If a node hasn't confirmed a request to start an execution within this time, other nodes are preferred for new
+   * executions.
+   */
+  unresponsiveNodeMs: 300,
+  /**
+   * Maximum number of unconfirmed requests to start an execution that are sent to nodes again at a time, oldest first.
+   */
+  maxStartResendsPerTurn: 256,
+} as const;
 
 /** Thousands of starts may be unacknowledged, so silent nodes are only searched at this interval. */
 const CHECK_INTERVAL_MS = 50;
@@ -283,7 +301,7 @@ const resendAtMs = ({ sentAtMs }: OpenExecution): MonoMs => monoMs((sentAtMs ?? 
  * An execution counts as lost if its node has not renewed the lease for this long. By then the node itself has stopped
  * all jobs that must not run twice.
  */
-export const giveUpTimeoutMs = limits.leaseMs + limits.leaseGraceMs;
+export const giveUpTimeoutMs = nodeLimits.leaseMs + limits.leaseGraceMs;
 
 /**
  * Decides when the executions of a silent node count as lost. Each node renews one lease for everything that it runs.
@@ -319,7 +337,7 @@ export class Leases {
    */
   awakeMs(nowMs: MonoMs): number {
     const passedMs = nowMs - (this.#lookedAtMs ?? nowMs);
-    this.#awakeMs += Math.min(passedMs, limits.leaseRenewMs + limits.punctualMs);
+    this.#awakeMs += Math.min(passedMs, nodeLimits.leaseRenewMs + scheduleLimits.punctualMs);
     this.#lookedAtMs = nowMs;
     return this.#awakeMs;
   }
@@ -356,7 +374,7 @@ export class Leases {
   nextDeadline(): MonoMs | null {
     if (this.#lookedAtMs === null) return null;
     const untilEndMs = (this.#nextEndMs ?? this.#awakeMs + giveUpTimeoutMs) - this.#awakeMs;
-    return monoMs(this.#lookedAtMs + Math.min(limits.leaseRenewMs, Math.max(0, untilEndMs)));
+    return monoMs(this.#lookedAtMs + Math.min(nodeLimits.leaseRenewMs, Math.max(0, untilEndMs)));
   }
 }
 

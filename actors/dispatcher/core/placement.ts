@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   earliestOf,
@@ -18,9 +17,11 @@ import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
 import type { FreedPool } from '../../../src/state/pools/pools.ts';
 import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { isCapacityWait, isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
+import { dispatcherLimits } from '../limits.ts';
 import { nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
   assignBytes,
@@ -35,6 +36,30 @@ import type { Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';
 import type { Effect, Proposal, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
 import { byDueTime, QueuedWork, rankOf, WaitingWork } from './waiting-work.ts';
+
+export const limits = {
+  /** Longest time that a new leader waits for all nodes to register before it assigns work. */
+  registrationMs: 250,
+  /** Longest time that a new leader waits if only one of several nodes hasn't registered. */
+  lastRegistrationMs: 50,
+  /** If a new leader finds a run that is overdue by this much, it assumes that the whole cluster was down. */
+  outageMs: 10_000,
+  /**
+   * After an outage, a new leader waits this long for nodes to register. If servers were restored from a copy, only
+   * agents know the last runs.
+   */
+  registrationAfterOutageMs: 3_000,
+  /**
+   * Longest time that a new leader waits if no node has registered. A starting node may first have to kill leftover
+   * processes.
+   */
+  firstWorkerMs: 15_000,
+  /**
+   * Maximum number of requests to launch jobs that wait for nodes, or until the previous batch of launches is appended
+   * to the log.
+   */
+  maxPendingLaunchRequests: 16_384,
+} as const;
 
 /**
  * The period after an election in which the nodes report to the new leader. Due launches wait until this period ends.
@@ -493,7 +518,7 @@ export class Placement {
   #returnUntilMs(job: JobName, tags: StringMap | null, node: NodeName | null = null, isForOne = false): number {
     if (this.#nodes.isListed(tags, node)) return Number.POSITIVE_INFINITY;
     const needsOne = isForOne || this.#nodes.isForOneNode(tags);
-    return needsOne && hasRun(this.#stored.job(job)) ? this.#beganAtMs + limits.bootMs : 0;
+    return needsOne && hasRun(this.#stored.job(job)) ? this.#beganAtMs + dispatcherLimits.bootMs : 0;
   }
 
   /**
@@ -509,7 +534,7 @@ export class Placement {
       // If retention has already deleted all attempts, the node of the latest one is still known.
       const isLatest = failed.size === 0 && worker.node === work.node;
       const attempt = failed.get(worker.node) ?? Number(isLatest);
-      return attempt === 0 ? Number(isFull) : 1 + attempt + (isFull ? limits.attemptsPerLaunch : 0);
+      return attempt === 0 ? Number(isFull) : 1 + attempt + (isFull ? runLimits.attemptsPerLaunch : 0);
     };
   }
 

@@ -1,7 +1,20 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type MonoMs, monoMs, type Term } from '../../../src/common/units.ts';
 import type { NodeRecord, Nodes } from './nodes.ts';
 import type { Effect } from './types.ts';
+
+export const limits = {
+  /**
+   * If a node refuses a new leader, because it still has another one, the new leader contacts it again at this
+   * interval.
+   */
+  refusedAttachRetryMs: 5_000,
+  /** If a node hasn't registered with a new leader, the leader contacts it again at this interval. */
+  attachRetryIntervalMs: 250,
+  /** If a connected node hasn't registered after this time, the leader logs its name. */
+  unreportedNodeWarningDelayMs: 10_000,
+  /** Maximum number of unregistered nodes that a new leader contacts again at a time. */
+  maxAttachRetriesPerTurn: 128,
+} as const;
 
 /** Asks nodes to report what they run, and repeats the request, because messages can get lost. */
 export class ReportRequests {

@@ -1,5 +1,4 @@
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import {
   type JobName,
   type MonoMs,
@@ -13,6 +12,7 @@ import {
   wallMsOf,
   wallNs,
 } from '../../../src/common/units.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { Priority } from '../../../src/state/jobs/records.ts';
 import type { RetryPauses } from '../../../src/state/machine/changes.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
@@ -342,7 +342,7 @@ export function byDueTime(one: WaitingWorkInput, other: WaitingWorkInput): numbe
  * forever for later ones of a higher priority.
  */
 export const rankOf = (scheduledAtMs: number, priority: Priority = 'normal'): number =>
-  scheduledAtMs - { high: limits.priorityMs, normal: 0, low: -limits.priorityMs }[priority];
+  scheduledAtMs - { high: jobLimits.priorityMs, normal: 0, low: -jobLimits.priorityMs }[priority];
 
 function remove<Key>(queues: Map<Key, Queue>, key: Key, isGone: (input: WaitingWorkInput) => boolean): void {
   const queue = queues.get(key);

@@ -1,7 +1,17 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
+import { executorLimits } from '../limits.ts';
 import type { JournalWrite } from './types.ts';
+
+export const limits = {
+  /** Maximum number of changes in one write of the executor's journal. */
+  journalWritesPerCommit: 1_024,
+  /**
+   * How long non-urgent journal changes are collected before they are written. If the node is killed, the collected
+   * ones are lost.
+   */
+  journalBatchDelayMs: 3,
+} as const;
 
 /**
  * Collects changes of the journal and writes them in batches, one batch at a time. If an entry has changed several
@@ -63,7 +73,7 @@ export class JournalWriter {
     for (const [key, write] of writes) if (!this.#waiting.has(key)) this.#waiting.set(key, write);
     this.#underWay = null;
     this.#dueMs = monoMs(0);
-    this.#heldUntilMs = monoMs(nowMs + limits.journalRetryMs);
+    this.#heldUntilMs = monoMs(nowMs + executorLimits.journalRetryMs);
     return writes.values();
   }
 

@@ -1,5 +1,5 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { MonoMs, NodeName, Term } from '../../../src/common/units.ts';
+import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { SeenState } from './seen-state.ts';
 
 /** A new leader asks this node to follow it. */
@@ -103,7 +103,7 @@ export class LeaderFence {
       this.#forgetQuestion();
       return refuse('has_leader');
     }
-    if (nowMs - this.#askedAtMs < limits.leaderSilenceMs) return refuse('undecided');
+    if (nowMs - this.#askedAtMs < nodeLimits.leaderSilenceMs) return refuse('undecided');
     if (!isOurs) this.#clusterId = clusterId;
     return term >= this.#term ? FOLLOW : refuse('old_term');
   }

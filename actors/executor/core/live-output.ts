@@ -1,6 +1,6 @@
-import { limits } from '../../../src/common/limits.ts';
 import { countLines, joinTail } from '../../../src/common/tail-buffer.ts';
 import { type ExecutionId, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
+import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { OutputClock } from '../../../src/state/outputs/outputs.ts';
 
 /**
@@ -61,8 +61,8 @@ type Send = (part: OutputPart) => void;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Sends the output of running executions to clients that follow them. The size (`limits.liveOutputBytes`) and frequency
- * (`limits.liveOutputMs`) of the pieces are limited, so that a job with a lot of output doesn't flood the clients.
+ * Sends the output of running executions to clients that follow them. The size (`outputLimits.liveOutputBytes`) and frequency
+ * (`outputLimits.liveOutputMs`) of the pieces are limited, so that a job with a lot of output doesn't flood the clients.
  */
 export class LiveOutput {
   readonly #buffers = new Map<ExecutionId, OutputBuffer>();
@@ -80,12 +80,12 @@ export class LiveOutput {
     buffer.writtenBytes += chunk.length;
     buffer.writtenLines += countLines(chunk);
     if (!isShown) return;
-    if (!this.#due.has(id)) this.#due.set(id, monoMs(now.monoMs + limits.liveOutputMs));
+    if (!this.#due.has(id)) this.#due.set(id, monoMs(now.monoMs + outputLimits.liveOutputMs));
     // The output is copied, because the caller may reuse the buffer that `chunk` belongs to.
-    const piece = chunk.slice(Math.max(0, chunk.length - limits.liveOutputBytes));
+    const piece = chunk.slice(Math.max(0, chunk.length - outputLimits.liveOutputBytes));
     buffer.pieces.push(piece);
     buffer.pieceBytes += piece.length;
-    while (buffer.pieceBytes - (buffer.pieces[0]?.length ?? 0) >= limits.liveOutputBytes) {
+    while (buffer.pieceBytes - (buffer.pieces[0]?.length ?? 0) >= outputLimits.liveOutputBytes) {
       buffer.pieceBytes -= buffer.pieces.shift()?.length ?? 0;
     }
   }
@@ -154,13 +154,13 @@ export class LiveOutput {
     }
   }
 
-  /** Sends the new output of each execution whose output has been held back for `limits.liveOutputMs`. */
+  /** Sends the new output of each execution whose output has been held back for `outputLimits.liveOutputMs`. */
   takeDue(nowMs: MonoMs, send: Send): void {
     for (const [id, dueMs] of this.#due) {
       if (dueMs > nowMs) return;
       this.#due.delete(id);
       const buffer = this.#bufferOf(id);
-      const chunk = joinTail(buffer.pieces, limits.liveOutputBytes);
+      const chunk = joinTail(buffer.pieces, outputLimits.liveOutputBytes);
       markShown(buffer);
       const offset = buffer.writtenBytes - chunk.length;
       const times = buffer.clock.packed(offset);

@@ -1,7 +1,7 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import type { ExecutionEvents, ExecutionHandle, ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import { HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
+import { secretLimits } from '../../../src/state/secrets/limits.ts';
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const STARS = encode(HIDDEN);
@@ -10,7 +10,7 @@ const NOTHING = new Uint8Array(0);
  * The search first compares this many bytes at the beginning of a secret. Texts that are shorter than this are never
  * masked.
  */
-const START_BYTES = limits.minSecretCharacters;
+const START_BYTES = secretLimits.minSecretCharacters;
 /**
  * An error message may quote only the beginning of a secret. Such a quote is masked if it has at least this length.
  * Shorter ones reveal little, and would match too many other texts.

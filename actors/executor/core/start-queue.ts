@@ -1,9 +1,19 @@
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { type ExecutionId, earliestOf, type MonoMs, monoMs, type Now, type WallMs } from '../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import type { StartInput } from './types.ts';
+
+export const limits = {
+  /**
+   * Maximum number of executions that a node is starting at the same time. A start lasts from the journal record until
+   * the process runs. The limit is low enough to spawn all the processes before the watchdog considers the thread hung.
+   */
+  maxConcurrentStarts: 32,
+  /** While a node starts at least this many executions, it collects ended ones and reports them together. */
+  nodeEndBatchingThreshold: 8,
+} as const;
 
 type Queue = Set<ExecutionId>;
 
@@ -125,7 +135,7 @@ export class StartQueue {
 
   /** True if a whole batch of executions can be started. Smaller batches would need more writes to the journal. */
   get #hasCapacity(): boolean {
-    return this.#underWay.size <= limits.maxConcurrentStarts - limits.startBatchSize;
+    return this.#underWay.size <= limits.maxConcurrentStarts - nodeLimits.startBatchSize;
   }
 
   /** Removes and returns the executions to start now. Their records must be written to the journal next. */

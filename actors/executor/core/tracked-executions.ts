@@ -1,5 +1,4 @@
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { joinTail } from '../../../src/common/tail-buffer.ts';
 import {
   type Epoch,
@@ -17,6 +16,19 @@ import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
 import type { SeenState } from './seen-state.ts';
 import type { JournalEntry, WorkEnd, WorkerEvent, WorkerOptions } from './types.ts';
+
+export const limits = {
+  /** How long a node that is starting many executions collects ended ones, to report them together. */
+  nodeEndBatchDelayMs: 4,
+  /** Interval at which a node resends an execution's result until the leader confirms it. */
+  finishResendMs: 5_000,
+  /**
+   * Maximum number of results to resend before a pause, and the length of this pause. Results may include large
+   * outputs.
+   */
+  finishesPerTurn: 64,
+  finishPauseMs: 20,
+} as const;
 
 /**
  * An execution that the node keeps track of. `journalling`: it was accepted, but doesn't run before its record is in

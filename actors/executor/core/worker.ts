@@ -1,8 +1,8 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { type ExecutionId, earliestOf, type MonoMs, monoMs, type Now, type Term } from '../../../src/common/units.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import {
   createNotStartedOutput,
   getRetainedBytes,
@@ -12,6 +12,8 @@ import {
   stoppedBeforeStart,
   unstartableOutput,
 } from '../../../src/state/outputs/outputs.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
+import { executorLimits } from '../limits.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { type LeaderClaim, LeaderFence, type RefusedAttach } from './leader-fence.ts';
 import { LiveOutput } from './live-output.ts';
@@ -84,7 +86,7 @@ class WorkerLease {
 
   /** Called when this node has requested the leader to renew the lease. */
   renewed(nowMs: MonoMs): void {
-    this.#renewAtMs = monoMs(nowMs + limits.leaseRenewMs);
+    this.#renewAtMs = monoMs(nowMs + nodeLimits.leaseRenewMs);
   }
 
   /** Called when a new term has begun. The lease isn't renewed until the leader of this term is known. */
@@ -94,7 +96,7 @@ class WorkerLease {
 
   /** Called when the leader has renewed the lease, which this node had requested at `sentAtMs`. */
   granted(sentAtMs: MonoMs, nowMs: MonoMs): void {
-    const endMs = monoMs(sentAtMs + limits.leaseMs);
+    const endMs = monoMs(sentAtMs + nodeLimits.leaseMs);
     if (endMs <= nowMs || (this.#endMs !== null && endMs <= this.#endMs)) return;
     this.#endMs = endMs;
     this.#askedUntilMs = null;
@@ -103,13 +105,13 @@ class WorkerLease {
   tick(nowMs: MonoMs): LeaseStep {
     const untilMs = this.#askedUntilMs ?? this.#endMs;
     if (this.#endMs !== null && untilMs !== null && untilMs <= nowMs) {
-      const isLate = nowMs - untilMs > limits.punctualMs;
+      const isLate = nowMs - untilMs > scheduleLimits.punctualMs;
       if (this.#askedUntilMs !== null || !isLate || this.#renewAtMs === null) {
         this.#endMs = null;
         this.#askedUntilMs = null;
         return 'over';
       }
-      this.#askedUntilMs = monoMs(nowMs + limits.punctualMs);
+      this.#askedUntilMs = monoMs(nowMs + scheduleLimits.punctualMs);
       return 'renew';
     }
     return this.#renewAtMs !== null && this.#renewAtMs <= nowMs ? 'renew' : 'none';
@@ -384,7 +386,7 @@ export class Worker {
     }
     // If the node has no capacity, it doesn't respond. The dispatcher repeats the request, and by then there may be
     // capacity.
-    if (this.#executions.size >= limits.executionsPerWorker || this.#lease.isLapsed(now.monoMs)) return;
+    if (this.#executions.size >= nodeLimits.executionsPerWorker || this.#lease.isLapsed(now.monoMs)) return;
     if (start.stop === null && isFull(this.#options, () => this.runningCount)) return;
     if (this.#needsLease(start) && !this.#mayBeginLeased(start, now, out)) return;
     this.#follow(term, null);
@@ -478,7 +480,7 @@ export class Worker {
   }
 
   #revoke(id: ExecutionId, out: WorkerEffect[]): void {
-    if (this.#leased.revoke(id)) this.#stopExecution(id, 'node', limits.leaseStopMs, out);
+    if (this.#leased.revoke(id)) this.#stopExecution(id, 'node', executorLimits.leaseStopMs, out);
   }
 
   /**

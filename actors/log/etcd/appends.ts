@@ -1,7 +1,8 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { Term, WallMs } from '../../../src/common/units.ts';
+import { logLimits } from '../limits.ts';
 import type { Proposal } from '../proposals.ts';
 import type { LogRefusal } from '../protocol.ts';
+import { etcdLimits } from './limits.ts';
 import type { EtcdChange, EtcdComparison, EtcdOutcome, EtcdTransaction, EtcdTransactionReply } from './port.ts';
 import {
   type Batch,
@@ -107,7 +108,7 @@ export class Appends {
   #waitingBytes = 0;
   #append: Append | null = null;
   /** Maximum size of a value, in bytes. It is reduced if etcd was started with a lower limit than its default. */
-  #valueBytes: number = limits.etcdValueBytes;
+  #valueBytes: number = etcdLimits.etcdValueBytes;
   #isUnclear = false;
   readonly refused: Refused[] = [];
 
@@ -118,7 +119,8 @@ export class Appends {
 
   propose(proposals: readonly Proposal[]): void {
     for (const proposal of proposals) {
-      const isFull = this.#waitingBytes >= limits.uncommittedBytes || this.#waiting.length >= limits.uncommittedEntries;
+      const isFull =
+        this.#waitingBytes >= logLimits.uncommittedBytes || this.#waiting.length >= logLimits.uncommittedEntries;
       if (isFull) this.refused.push({ proposals: [proposal], reason: 'overloaded' });
       else {
         this.#waiting.push(proposal);
@@ -171,8 +173,8 @@ export class Appends {
       return { type: isPiece ? 'again' : 'look' };
     }
     if (append.isInDoubt) return { type: 'look' };
-    if (outcome.reason === 'too_large' && this.#valueBytes > limits.minEtcdValueBytes) {
-      this.#valueBytes = Math.max(limits.minEtcdValueBytes, this.#valueBytes >> 1);
+    if (outcome.reason === 'too_large' && this.#valueBytes > etcdLimits.minEtcdValueBytes) {
+      this.#valueBytes = Math.max(etcdLimits.minEtcdValueBytes, this.#valueBytes >> 1);
       this.#takeBack(append);
       return { type: 'again' };
     }
@@ -232,7 +234,7 @@ export class Appends {
     let count = 0;
     for (const { entry } of this.#waiting) {
       bytes += entry.length;
-      if (count === limits.entriesPerAppend || (count > 0 && bytes > this.#valueBytes)) break;
+      if (count === logLimits.entriesPerAppend || (count > 0 && bytes > this.#valueBytes)) break;
       count += 1;
     }
     if (count === 0) return null;

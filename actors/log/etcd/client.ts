@@ -3,7 +3,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Dispatcher } from 'undici';
 import buildConnector from 'undici/lib/core/connect.js';
 import Agent from 'undici/lib/dispatcher/agent.js';
-import { limits } from '../../../src/common/limits.ts';
 import type { EtcdConfig } from '../../../src/config/agent-config.ts';
 import { describeNetworkError } from '../../../src/http/exchange.ts';
 import { systemRoots } from '../../../src/http/system-roots.ts';
@@ -17,6 +16,18 @@ import type {
   EtcdWatchEvent,
   EtcdWatchRange,
 } from './port.ts';
+
+export const limits = {
+  /**
+   * Time limit for a request to etcd. It is short enough to try another etcd member before the leader's lease expires.
+   */
+  etcdRequestMs: 2_000,
+  /** If nothing was received from a watch for this long, a new watch is opened, because the etcd member may hang. */
+  etcdSilenceMs: 5_000,
+  /** Shortest and longest pause between attempts to connect to etcd. */
+  minEtcdReconnectDelayMs: 20,
+  maxEtcdReconnectDelayMs: 1_000,
+} as const;
 
 /**
  * A response of etcd's JSON gateway. 64-bit numbers are strings, and values that are zero, false or empty are omitted.

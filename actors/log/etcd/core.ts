@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import type { VoterId } from '../../../src/common/servers.ts';
 import {
   earliestOf,
@@ -10,8 +9,10 @@ import {
   term,
 } from '../../../src/common/units.ts';
 import type { Leadership } from '../core/io.ts';
+import { logLimits } from '../limits.ts';
 import { Appends, candidacy, resignation } from './appends.ts';
 import type { EtcdCoreOptions, EtcdEffect, EtcdInput, Moment, Read, Write } from './io.ts';
+import { etcdLimits } from './limits.ts';
 import { OldAnswers } from './old-answers.ts';
 import type {
   EtcdOutcome,
@@ -41,9 +42,26 @@ import {
 import { Session } from './session.ts';
 import { EntryStream, entryRange, type Place, placeOf } from './stream.ts';
 
+export const limits = {
+  /** Number of keys with log entries that are read per request. Their values can have several megabytes in total. */
+  etcdKeysPerRead: 8,
+  /**
+   * Maximum total size of log entries in memory that wait to be applied, in bytes. Further entries stay in etcd and are
+   * read later.
+   */
+  etcdEntriesBytes: 16 << 20,
+  /** Interval at which etcd is read even without a notification from the watch, in case the watch missed a change. */
+  etcdPollIntervalMs: 5_000,
+  /**
+   * Delay before a request that etcd rejected is retried. It is longer than after other failures, because usually
+   * someone has to free space or fix a setting first.
+   */
+  etcdRefusedMs: 1_000,
+} as const;
+
 const NOBODY: Leadership = { term: term(0), leader: null, isLeader: false, barrier: logIndex(0) };
 /** A server that lacks fewer entries than this counts as caught up, because it receives them in a moment. */
-const FEW_ENTRIES = limits.entriesPerAppend;
+const FEW_ENTRIES = logLimits.entriesPerAppend;
 const FROM_CONTROL = etcdKeys.head;
 const textOf = (timeMs: number): string => (timeMs === 0 ? 'its beginning' : new Date(timeMs).toISOString());
 
@@ -174,7 +192,7 @@ export class EtcdCore {
   /** When the next tick is due. */
   nextDeadline(now: MonoMs): MonoMs {
     const pauses = [this.#lookAt, ...this.#pausedUntil.values(), this.#abstainsUntil].filter((until) => until > now);
-    return earliestOf([...pauses, this.#session.nextDeadline(now)]) ?? monoMs(now + limits.etcdRetryMs);
+    return earliestOf([...pauses, this.#session.nextDeadline(now)]) ?? monoMs(now + etcdLimits.etcdRetryMs);
   }
 
   #take(input: EtcdInput, now: Moment, out: EtcdEffect[]): void {
@@ -276,7 +294,7 @@ export class EtcdCore {
     const applied = this.#placeBeforeLook?.index ?? this.#follower?.after ?? logIndex(0);
     if (this.#oldAnswers.isDoubtful(reply, { revision: this.#lookFloor, applied })) {
       this.#isLookWanted = true;
-      this.#pausedUntil.set('look', monoMs(now.monoMs + limits.etcdRetryMs));
+      this.#pausedUntil.set('look', monoMs(now.monoMs + etcdLimits.etcdRetryMs));
       return;
     }
     this.#hasLooked = true;
@@ -443,7 +461,7 @@ export class EtcdCore {
     if (hasMore && last !== undefined && !last.key.endsWith('/all')) this.#stream.readOnAfter(last.key);
     else {
       this.#stream.readAnew();
-      this.#pausedUntil.set('entries', monoMs(now.monoMs + limits.etcdRetryMs));
+      this.#pausedUntil.set('entries', monoMs(now.monoMs + etcdLimits.etcdRetryMs));
       out.push({ type: 'snapshotNeeded' });
     }
   }
@@ -557,7 +575,7 @@ export class EtcdCore {
   #ended(what: Write | Read, outcome: EtcdOutcome<unknown>, now: Moment, out: EtcdEffect[]): void {
     this.#report(outcome, what !== 'look' && what !== 'entries', now, out);
     if (outcome.type === 'done') return;
-    const pauseMs = outcome.type === 'refused' ? limits.etcdRefusedMs : limits.etcdRetryMs;
+    const pauseMs = outcome.type === 'refused' ? limits.etcdRefusedMs : etcdLimits.etcdRetryMs;
     this.#pausedUntil.set(what, monoMs(now.monoMs + pauseMs));
     if (what === 'look') this.#isLookWanted = true;
   }

@@ -1,6 +1,6 @@
-import { limits } from '../../../src/common/limits.ts';
 import { earliestOf, type MonoMs, monoMs } from '../../../src/common/units.ts';
 import type { EtcdEffect } from './io.ts';
+import { etcdLimits } from './limits.ts';
 import type { EtcdOutcome } from './port.ts';
 
 /**
@@ -63,7 +63,7 @@ export class Session {
       this.#countsFrom = this.#grantAskedAt ?? now;
     }
     this.#grantAskedAt = null;
-    this.#nextAt = monoMs(now + limits.etcdRetryMs);
+    this.#nextAt = monoMs(now + etcdLimits.etcdRetryMs);
   }
 
   renewed(askedAt: MonoMs, outcome: EtcdOutcome<{ readonly ttlSeconds: number }>, now: MonoMs): void {

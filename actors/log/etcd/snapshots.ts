@@ -1,10 +1,10 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, type Term } from '../../../src/common/units.ts';
 import { type Context, localRef, type ReplyToken } from '../../../src/runtime/types.ts';
 import { decodePart } from '../../../src/store/parts.ts';
 import type { StateCommand } from '../../state/protocol.ts';
 import type { LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../protocol.ts';
 import { isStillLed } from './appends.ts';
+import { etcdLimits } from './limits.ts';
 import type { Etcd, EtcdChange, EtcdOutcome } from './port.ts';
 import {
   decodeManifest,
@@ -18,6 +18,14 @@ import {
   partsBefore,
   partsOf,
 } from './records.ts';
+
+const limits = {
+  /**
+   * Largest state, in bytes, that is stored as a snapshot in etcd. There may be two snapshots at a time, and etcd's
+   * default database limit is 2 GiB.
+   */
+  etcdSnapshotBytes: 512 << 20,
+} as const;
 
 const ASK_MS = 10_000;
 /**
@@ -60,7 +68,7 @@ export class SnapshotKeeper {
    * Maximum size of a value, in bytes. It is reduced if etcd was started with a lower `--max-request-bytes` than its
    * default.
    */
-  #valueBytes: number = limits.etcdValueBytes;
+  #valueBytes: number = etcdLimits.etcdValueBytes;
   #notBefore: MonoMs = monoMs(0);
 
   constructor(context: Context<LogCommand>, etcd: Etcd, leastBytes: number) {
@@ -202,8 +210,8 @@ export class SnapshotKeeper {
     };
     const refused = (outcome: EtcdOutcome<unknown>): boolean => {
       const isTooLarge = outcome.type === 'refused' && outcome.reason === 'too_large';
-      if (!isTooLarge || this.#valueBytes <= limits.minEtcdValueBytes) return false;
-      this.#valueBytes = Math.max(limits.minEtcdValueBytes, this.#valueBytes >> 1);
+      if (!isTooLarge || this.#valueBytes <= etcdLimits.minEtcdValueBytes) return false;
+      this.#valueBytes = Math.max(etcdLimits.minEtcdValueBytes, this.#valueBytes >> 1);
       this.#writePart(copying, records, from, done);
       return true;
     };

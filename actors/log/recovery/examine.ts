@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
 import { hashedRanges, isHashedKey, keyText, singleKey, tableRange } from '../../../src/state/machine/keys.ts';
@@ -24,6 +23,11 @@ import {
   logKeys,
   membersOf,
 } from '../records.ts';
+
+const limits = {
+  /** Maximum number of corrupt log entries that `carillon recover` lists. */
+  reportedEntries: 10,
+} as const;
 
 /** The result of examining one entry of the log. */
 export type EntryVerdict =

@@ -1,8 +1,12 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
 import type { MemberState, MemberTable } from './member-table.ts';
 import type { SwimProfile } from './profile.ts';
 import type { Datagram, Endpoint } from './types.ts';
+
+const limits = {
+  /** Maximum number of concurrent indirect probes. */
+  maxRelayedProbes: 1_024,
+} as const;
 
 type WithoutUpdates<Message> = Message extends Datagram ? Omit<Message, 'updates'> : never;
 /** The message in a datagram, without the updates that are added to it. */

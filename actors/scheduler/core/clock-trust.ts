@@ -1,5 +1,5 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 
 /**
  * While the clock is unstable, a time is only trusted if it is at most this far ahead of the latest known time. This
@@ -17,7 +17,7 @@ export class ClockTrust {
   #plausibleUntilMs: number = Number.POSITIVE_INFINITY;
 
   constructor(atMs: MonoMs) {
-    this.#settledAtMs = monoMs(atMs + limits.clockSettlesMs);
+    this.#settledAtMs = monoMs(atMs + scheduleLimits.clockSettlesMs);
   }
 
   /** Called after the start with the time of the latest run in the state. */
@@ -28,7 +28,7 @@ export class ClockTrust {
   /** Called when the clock was changed. `expectedMs`: the time that it would show without this change. */
   clockSet(expectedMs: WallMs, atMs: MonoMs): void {
     if (this.isSettled(atMs)) this.#plausibleUntilMs = expectedMs + PLAUSIBLE_GAP_MS;
-    this.#settledAtMs = monoMs(atMs + limits.clockSettlesMs);
+    this.#settledAtMs = monoMs(atMs + scheduleLimits.clockSettlesMs);
   }
 
   /** Returns the current time, or an earlier one while the clock can't be trusted. */
@@ -36,7 +36,7 @@ export class ClockTrust {
     return this.isSettled(atMs) ? nowMs : wallMs(Math.min(nowMs, this.#plausibleUntilMs));
   }
 
-  /** Whether the clock has not been changed for `limits.clockSettlesMs`. A start counts as a change. */
+  /** Whether the clock has not been changed for `scheduleLimits.clockSettlesMs`. A start counts as a change. */
   isSettled(atMs: MonoMs): boolean {
     return atMs >= this.#settledAtMs;
   }

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type Instant, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import { civilDay, daysInMonth, SECONDS_PER_DAY, weekday } from '../../../src/encoding/calendar.ts';
 import {
@@ -17,6 +16,26 @@ import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
+
+export const limits = {
+  /**
+   * Maximum number of missed due times per job that are recorded individually. After a longer outage, only the first,
+   * the last, their number and the schedule are stored.
+   */
+  walkedDueTimes: 64,
+  /**
+   * Maximum number of missed due times near changes of the UTC offset that are counted one by one. Further ones are
+   * calculated.
+   */
+  countedDueTimes: 64,
+  /**
+   * Maximum number of checks for counting the missed due times of a job with combined schedules. Each due time takes
+   * one check per schedule. With two schedules, the count is therefore exact up to the number of runs that a rerun can
+   * repeat. Larger counts are estimated.
+   */
+  combinedDueTimeChecks: 2_048,
+} as const;
 
 /** A schedule with the time from which `@every` intervals are counted. */
 export interface AnchoredSchedule {
@@ -302,7 +321,7 @@ function untilOf({ expiresAt, beforeMs }: DueBounds): number {
 }
 
 export function missedReason(catchup: CatchupPolicy | null): string {
-  if (catchup === null) return `not launched in time (catchup all, 60s, at most ${limits.catchupCap})`;
+  if (catchup === null) return `not launched in time (catchup all, 60s, at most ${scheduleLimits.catchupCap})`;
   const { policy, window, cap } = catchup;
   return policy === 'skip'
     ? 'not launched in time (catchup skip)'

@@ -1,4 +1,3 @@
-import { limits } from '../../../src/common/limits.ts';
 import {
   compareInstants,
   type JobName,
@@ -13,7 +12,9 @@ import { type CompileResult, getNextRun } from '../../../src/schedule/schedule.t
 import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RewindItem } from '../../../src/state/schedules/command-fields.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DefaultTimezone } from '../../../src/state/settings/records.ts';
+import { schedulerLimits } from '../limits.ts';
 
 /** Returns the corrected next run of a job. Null if the stored one is correct in the default time zone. */
 export function findCorrection(
@@ -47,7 +48,7 @@ export class NextRunCorrections {
   /** Returns the corrections to propose now. A proposal can get lost, so a job stays here until `find` returns null. */
   takeDue(atMs: MonoMs, find: (name: JobName) => RewindItem | null): readonly RewindItem[] {
     if (this.#names.size === 0 || atMs < this.#notBeforeMs) return [];
-    const names = [...this.#names].slice(0, limits.historiesPerPruneTurn);
+    const names = [...this.#names].slice(0, schedulerLimits.historiesPerPruneTurn);
     const isAll = names.length === this.#names.size;
     const items: RewindItem[] = [];
     for (const name of names) {
@@ -57,7 +58,7 @@ export class NextRunCorrections {
       items.push(item);
       this.#names.add(name);
     }
-    this.#notBeforeMs = atMs + (isAll ? limits.dueRetryMs : BATCH_INTERVAL_MS);
+    this.#notBeforeMs = atMs + (isAll ? scheduleLimits.dueRetryMs : BATCH_INTERVAL_MS);
     return items;
   }
 

@@ -1,15 +1,29 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { nextInstant, type Schedule, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import type { JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { rolledBackReason } from '../../../src/state/runs/launch-rules.ts';
 import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
+import { schedulerLimits } from '../limits.ts';
 import { type AnchoredSchedule, type DueBounds, firstDueMs, missedReason, planDue } from './due-times.ts';
 import { TimingWheel } from './timing-wheel.ts';
+
+export const limits = {
+  /**
+   * Number of jobs whose missed due times are counted without interruption. After a long outage, all jobs may have
+   * some.
+   */
+  missedPerTurn: 250,
+  /**
+   * Maximum number of due runs and ranges of missed runs in one message from the scheduler to the dispatcher: about 0.5
+   * MiB.
+   */
+  dueItemsPerBatch: 4_096,
+} as const;
 
 /**
  * Returns the period in which to search for the job's next due time. Some future due times may already be recorded, for
@@ -156,14 +170,14 @@ export class Planner {
     if (this.#mayHandOver && this.#overdue.size > 0) return wallMs(this.#wheel.nowMs);
     const dueMs = this.#wheel.nextDeadline() ?? Number.POSITIVE_INFINITY;
     const [oldest] = this.#unrecorded;
-    const retryMs = oldest === undefined ? Number.POSITIVE_INFINITY : oldest.plannedAtMs + limits.dueRetryMs;
+    const retryMs = oldest === undefined ? Number.POSITIVE_INFINITY : oldest.plannedAtMs + scheduleLimits.dueRetryMs;
     const earliestMs = Math.min(dueMs, retryMs);
     return earliestMs === Number.POSITIVE_INFINITY ? null : wallMs(earliestMs);
   }
 
   /** True if launches may be sent now. If the nodes can't keep up, more launches would only delay all of them. */
   get #mayHandOver(): boolean {
-    return this.#leads && !this.#isHeld && this.#launchesUnderWay < limits.maxPendingLaunches;
+    return this.#leads && !this.#isHeld && this.#launchesUnderWay < scheduleLimits.maxPendingLaunches;
   }
 
   /** Whether all due times before `beforeMs` are recorded in the state. */
@@ -340,7 +354,7 @@ export class Planner {
   /** Sends launches again that were not recorded in time. */
   #retryUnrecorded(nowMs: WallMs): void {
     for (const entry of this.#unrecorded) {
-      if (nowMs - entry.plannedAtMs < limits.dueRetryMs) return;
+      if (nowMs - entry.plannedAtMs < scheduleLimits.dueRetryMs) return;
       this.#settle(entry);
       this.#overdue.add(entry);
     }
@@ -427,11 +441,11 @@ export class ClockRewinds {
   #wasRequested = false;
 
   constructor(atMs: MonoMs) {
-    this.#notBeforeMs = monoMs(atMs + limits.clockSettlesMs);
+    this.#notBeforeMs = monoMs(atMs + scheduleLimits.clockSettlesMs);
   }
 
   clockSet(atMs: MonoMs): void {
-    this.#notBeforeMs = monoMs(atMs + limits.clockSettlesMs);
+    this.#notBeforeMs = monoMs(atMs + scheduleLimits.clockSettlesMs);
   }
 
   jobSet(job: JobSchedule, nowMs: WallMs): void {
@@ -440,11 +454,11 @@ export class ClockRewinds {
 
   /** Returns true if all jobs must be read again, because the clock went back or because repairs must be verified. */
   isScanNeeded(nowMs: WallMs, atMs: MonoMs): boolean {
-    const isFarBack = nowMs < this.#latestMs - limits.clockAheadMs;
+    const isFarBack = nowMs < this.#latestMs - scheduleLimits.clockAheadMs;
     const isToBeSeen = this.#wasRequested && this.#ahead.size === 0 && atMs >= this.#notBeforeMs;
     // A small step back doesn't lower the latest time. So jobs that are ahead are still found if the clock goes back in
     // many small steps.
-    this.#latestMs = isFarBack ? nowMs + limits.clockAheadMs : Math.max(this.#latestMs, nowMs);
+    this.#latestMs = isFarBack ? nowMs + scheduleLimits.clockAheadMs : Math.max(this.#latestMs, nowMs);
     if (isToBeSeen) this.#wasRequested = false;
     return isFarBack || isToBeSeen;
   }
@@ -455,9 +469,9 @@ export class ClockRewinds {
     for (const name of this.#ahead) {
       due.push(name);
       this.#ahead.delete(name);
-      if (due.length === limits.historiesPerPruneTurn) break;
+      if (due.length === schedulerLimits.historiesPerPruneTurn) break;
     }
-    this.#notBeforeMs = monoMs(atMs + (this.#ahead.size === 0 ? limits.dueRetryMs : BATCH_INTERVAL_MS));
+    this.#notBeforeMs = monoMs(atMs + (this.#ahead.size === 0 ? scheduleLimits.dueRetryMs : BATCH_INTERVAL_MS));
     return due;
   }
 

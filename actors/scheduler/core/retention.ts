@@ -1,11 +1,11 @@
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { type JobName, type MonoMs, monoMs, type WallMs, wallMs, wallMsOf } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change, JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { PruneItem } from '../../../src/state/runs/command-fields.ts';
 import { earliestEnd, hasSurplusExecutions } from '../../../src/state/runs/history/retention.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { schedulerLimits } from '../limits.ts';
 
 /** Interval between checks. It is long enough for the last `prune` command to be applied before the next check. */
 const CHECK_INTERVAL_MS = 1_000;
@@ -66,7 +66,7 @@ export class RetentionSchedule {
     for (const [name, dueMs] of this.#dueMs) {
       if (dueMs > nowMs) continue;
       due.push(name);
-      if (due.length === limits.historiesPerPruneTurn) break;
+      if (due.length === schedulerLimits.historiesPerPruneTurn) break;
     }
     for (const name of due) this.#dueMs.delete(name);
     return due;

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { limits } from '../../common/limits.ts';
 import { runToCompletion } from '../../common/time-slices.ts';
 import { InputError, isGzip, utf8Of } from '../../encoding/input-text.ts';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
@@ -21,6 +20,7 @@ import {
   frameKinds,
   isBackup,
 } from '../../state/backups/backup.ts';
+import { backupLimits } from '../../state/backups/limits.ts';
 import { decodeJobs, explain } from '../../state/jobs/definition/job-json.ts';
 import { validateJob } from '../../state/jobs/definition/job-rules.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
@@ -293,7 +293,7 @@ const maxProblems = 20;
  */
 function checkedList(file: Uint8Array, name: string): Uint8Array {
   try {
-    const list = utf8Of(file, limits.restoreBodyBytes);
+    const list = utf8Of(file, backupLimits.restoreBodyBytes);
     const problems = problemsIn(list);
     if (problems.length === 0) return list;
     const shown = problems.slice(0, maxProblems);
@@ -373,9 +373,9 @@ export async function uploadBackup(
     if (error instanceof BackupInvalid) throw new CliError(`${name}: ${error.message}; nothing was restored`);
     throw error;
   }
-  if (file.bytes > limits.restoreBodyBytes) {
+  if (file.bytes > backupLimits.restoreBodyBytes) {
     throw new CliError(
-      `${name} is not a backup, and exceeds the maximum size of a list of jobs (${limits.restoreBodyBytes} bytes)`,
+      `${name} is not a backup, and exceeds the maximum size of a list of jobs (${backupLimits.restoreBodyBytes} bytes)`,
     );
   }
   const list = checkedList(await readFile(path), name);

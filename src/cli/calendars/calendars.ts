@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { InputError } from '../../encoding/input-text.ts';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
@@ -11,6 +10,7 @@ import { calendarTextOf } from '../../importers/calendars/calendar-text.ts';
 import { calendarEndWarning } from '../../schedule/calendars.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
+import { calendarLimits } from '../../state/calendars/limits.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { labelledDaysOf } from '../jobs/job-notes.ts';
@@ -122,7 +122,7 @@ function findZone(name: string): ZoneTable {
 
 async function readText(file: string, { input, config }: CliHost): Promise<string> {
   try {
-    const most = limits.calendarFileBytes;
+    const most = calendarLimits.calendarFileBytes;
     const bytes = file === '-' ? await input.readAll(most) : readFileSync(resolve(config.workingDirectory, file));
     if (bytes === null) throw new Error(`is larger than ${most} bytes`);
     return calendarTextOf(bytes, most);

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { instantOfMs, wallMs } from '../../common/units.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { cronTimes, findStepWithoutRange } from '../../importers/crontab/cron-times.ts';
@@ -7,6 +6,7 @@ import type { CrontabSource } from '../../importers/crontab/machine-crontabs.ts'
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
+import { jobLimits } from '../../state/jobs/limits.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 
 const DAYS_CHECKED = 7;
@@ -44,7 +44,7 @@ export function checkTimes(sources: readonly CrontabSource[], host: CliHost): vo
       for (let at = from; times.length <= expected.length; at = times.at(-1) ?? until) {
         const preview = rules.preview(timing, wallMs(from * 1000), {
           after: instantOfMs(wallMs(at * 1000)),
-          count: limits.previewedDueTimes,
+          count: jobLimits.previewedDueTimes,
         });
         const next = preview.ok
           ? preview.dueTimes.map(({ instant }) => instant[0]).filter((time) => time <= until)

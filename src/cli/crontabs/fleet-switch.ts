@@ -1,8 +1,8 @@
-import { limits } from '../../common/limits.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type OwnerRule, ownerByRules } from '../../importers/crontab/job-owners.ts';
 import { crontabKey, hashKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
+import { crontabLimits } from '../../state/crontabs/limits.ts';
 import { type ApiClient, listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { execute, plainRules, storedJobs } from '../jobs/apply/command.ts';
 import type { FiledJob } from '../jobs/apply/job-files.ts';
@@ -87,8 +87,8 @@ export async function switchFleet(names: readonly string[], options: SwitchOptio
 
 async function switchHost(node: string, jobs: readonly string[], client: ApiClient): Promise<Moved> {
   const results: Moved[] = [];
-  for (let start = 0; start < jobs.length; start += limits.crontabLines) {
-    const body = JSON.stringify({ jobs: jobs.slice(start, start + limits.crontabLines) });
+  for (let start = 0; start < jobs.length; start += crontabLimits.crontabLines) {
+    const body = JSON.stringify({ jobs: jobs.slice(start, start + crontabLimits.crontabLines) });
     results.push(movedBy(node, await send(node, 'switch', client, body)));
   }
   return {

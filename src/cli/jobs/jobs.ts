@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import { limits } from '../../common/limits.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { jobLimits } from '../../state/jobs/limits.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
@@ -47,7 +47,7 @@ interface NextOptions extends ApiOptions {
 }
 
 /** The maximum number of due times that the server returns in a preview. */
-const maxTimes = limits.previewedDueTimes;
+const maxTimes = jobLimits.previewedDueTimes;
 
 function addNextCommand(jobs: Command, host: CliHost): void {
   const next = jobs

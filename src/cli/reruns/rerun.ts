@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { limits } from '../../common/limits.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { rerunLimits } from '../../state/reruns/limits.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
 import { type ApiClient, listOf, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import {
@@ -49,7 +49,7 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
       '--run [plan]',
       'Start the rerun. With the ID of a plan, only if the plan has not changed since it was shown',
     )
-    .option('--at-once <number>', 'Maximum number of concurrent runs', String(limits.concurrentRerunSteps))
+    .option('--at-once <number>', 'Maximum number of concurrent runs', String(rerunLimits.concurrentRerunSteps))
     .option('--wait', 'Wait until the rerun has ended. The exit code is 5 if a run has failed or was cancelled')
     .option('--stop', 'Start no further runs of the rerun; running ones continue');
   addApiOptions(addSelectorOptions(rerun)).action((id: string | undefined, options: RerunOptions) =>

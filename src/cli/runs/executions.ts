@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { limits } from '../../common/limits.ts';
 import { isJsonObject, memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { runLimits } from '../../state/runs/limits.ts';
 import type { Answer, AnyExecution } from '../client/answer-types.ts';
 import {
   type ApiAnswer,
@@ -81,7 +81,7 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
     ...(job && { job }),
     ...(since && { from: since }),
     ...(before && { to: before }),
-    ...(isPeriod && { _end: String(limits.listedLaunches) }),
+    ...(isPeriod && { _end: String(runLimits.listedLaunches) }),
   };
   const states = failuresFirst.filter((state) => !isPeriod || state !== 'running');
   const queries = failed ? states.map((state) => ({ state, ...selection })) : [selection];

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { limits } from '../../common/limits.ts';
 import { memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
 import { toPlainText } from '../../encoding/plain-text.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { problemLimits } from '../../state/problems/limits.ts';
 import type { AnyExecution, Listed } from '../client/answer-types.ts';
 import {
   type ApiAnswer,
@@ -254,13 +254,13 @@ async function readUnwellJobs(
   request: Omit<ApiRequest<'GET'>, 'path'>,
 ): Promise<ReadonlySet<string> | null> {
   const names = new Set<string>();
-  for (let start = 0; start < maxRowsRead; start += limits.listedProblems) {
+  for (let start = 0; start < maxRowsRead; start += problemLimits.listedProblems) {
     const answer = await client.send({ ...request, path: `v1/problems?_start=${start}` });
     if (answer.status !== 200) return null;
     const problems = objectsOf(objectIn(answer), 'problems');
     for (const problem of problems) names.add(textOf(problem, 'job'));
     // A page contains this number of jobs for each kind of problem.
-    if (problems.length < limits.listedProblems) break;
+    if (problems.length < problemLimits.listedProblems) break;
   }
   return names;
 }

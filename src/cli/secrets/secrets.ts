@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { limits } from '../../common/limits.ts';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { secretLimits } from '../../state/secrets/limits.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
@@ -87,8 +87,8 @@ async function readValue(name: string, { terminal, input }: CliHost): Promise<st
     const command = `carillon secrets set ${visible(name)} < FILE`;
     throw new CliError(`the value has several lines, but the prompt only accepts one. Read it from a file: ${command}`);
   }
-  const bytes = await input.readAll(limits.secretBytes + 2);
-  if (bytes === null) throw new CliError(`the value of a secret can have at most ${limits.secretBytes} bytes`);
+  const bytes = await input.readAll(secretLimits.secretBytes + 2);
+  if (bytes === null) throw new CliError(`the value of a secret can have at most ${secretLimits.secretBytes} bytes`);
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes).replace(/\r?\n$/, '');
   } catch {

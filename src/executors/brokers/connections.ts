@@ -1,4 +1,10 @@
-import { limits } from '../../common/limits.ts';
+export const limits = {
+  /**
+   * Maximum number of connections for each type of client (`kafka`, `nats`, …), and how long idle ones are kept open.
+   */
+  maxConnectionsPerClientKind: 100,
+  clientConnectionIdleTimeoutMs: 300_000,
+} as const;
 
 export interface ConnectionKind<Settings, Connection> {
   /** Opens a connection. `lost` must be called if the connection ends without a call of `close`. */

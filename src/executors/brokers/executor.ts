@@ -1,6 +1,6 @@
-import { limits } from '../../common/limits.ts';
 import { type ClientKind, clientKinds, type Executor } from '../../state/jobs/executors.ts';
 import { HostProcess } from '../plugins/host-process.ts';
+import { pluginLimits } from '../plugins/limits.ts';
 import { removeAgentVariables } from '../shell/environment.ts';
 import type { ClientMessage } from './runner.ts';
 
@@ -16,7 +16,7 @@ export function createClientExecutors(
     program,
     settings: null,
     environment: removeAgentVariables(environment),
-    idleMs: limits.clientHostIdleTimeoutMs,
+    idleMs: pluginLimits.clientHostIdleTimeoutMs,
     printed: 'remarks',
   });
   const executors = clientKinds.map((kind) => [kind, createExecutor(kind, host)] as const);

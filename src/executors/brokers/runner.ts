@@ -1,12 +1,21 @@
 import { readFileSync } from 'node:fs';
-import { limits } from '../../common/limits.ts';
 import { parseGoInteger } from '../../encoding/go-text.ts';
 import { type ClientKind, clientPackages, type ExecutionHandle } from '../../state/jobs/executors.ts';
 import { HIDDEN, hidden } from '../../state/secrets/job-secrets.ts';
 import { PluginResponse } from '../plugins/answer.ts';
 import { serveHost } from '../plugins/host-main.ts';
+import { pluginLimits } from '../plugins/limits.ts';
 import { type Client, type Config, installCommand, isInstalled, messageOf } from '../plugins/optional-packages.ts';
 import type { PluginCall, PluginEvents, PluginRunner } from '../plugins/types.ts';
+
+const limits = {
+  /**
+   * Default time limits for jobs with such a client (`kafka`, `nats`, …), and for jobs with Pub/Sub (the same as in
+   * Dkron).
+   */
+  clientMs: 30_000,
+  pubSubMs: 15_000,
+} as const;
 
 const fileEnding = '.file';
 const isSecret = (key: string): boolean => /password|headers|body|message/i.test(key);
@@ -115,7 +124,7 @@ export class ClientsRunner implements PluginRunner {
 function timeoutOf({ timeout = '' }: Config, kind: ClientKind): number {
   if (timeout === '') return kind === 'gcppubsub' ? limits.pubSubMs : limits.clientMs;
   const seconds = parseGoInteger(timeout);
-  const longest = BigInt(Math.floor(limits.maxPluginTimeoutMs / 1_000));
+  const longest = BigInt(Math.floor(pluginLimits.maxPluginTimeoutMs / 1_000));
   if (!seconds.ok || seconds.value < 1n || seconds.value > longest) throw new Error('Invalid timeout');
   return Number(seconds.value) * 1_000;
 }

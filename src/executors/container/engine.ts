@@ -1,10 +1,15 @@
 import { existsSync } from 'node:fs';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
-import { limits } from '../../common/limits.ts';
 import type { ContainerConfig } from '../../state/jobs/definition/container-config.ts';
 import type { ExecutionRequest } from '../../state/jobs/executors.ts';
+import { executionLimits } from '../limits.ts';
 import { jobEnvironment } from '../shell/environment.ts';
+
+const limits = {
+  /** Maximum number of concurrent calls to the container engine. */
+  maxConcurrentEngineCalls: 16,
+} as const;
 
 /**
  * Thrown if there is no response from the container engine. It is then unknown whether the engine has performed the
@@ -42,7 +47,7 @@ interface Call {
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Aborts the call. If it is absent, the call is aborted after `limits.engineCallTimeoutMs`. */
+  /** Aborts the call. If it is absent, the call is aborted after `executionLimits.engineCallTimeoutMs`. */
   readonly signal?: AbortSignal;
 }
 
@@ -155,7 +160,7 @@ export class ContainerEngine {
 
   /** Sends a request and returns the JSON of the response, or null if it is empty. */
   async #ask(call: Call): Promise<unknown> {
-    const answer = await this.#send({ signal: AbortSignal.timeout(limits.engineCallTimeoutMs), ...call });
+    const answer = await this.#send({ signal: AbortSignal.timeout(executionLimits.engineCallTimeoutMs), ...call });
     try {
       const text = await textOf(answer);
       return text === '' ? null : JSON.parse(text);

@@ -1,5 +1,4 @@
 import type { IncomingMessage } from 'node:http';
-import { limits } from '../../common/limits.ts';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import { formatGoDuration } from '../../encoding/go-text.ts';
 import { systemTimers, type Timers } from '../../platform/timers.ts';
@@ -11,6 +10,7 @@ import type {
   ExecutionResult,
   Executor,
 } from '../../state/jobs/executors.ts';
+import { executionLimits } from '../limits.ts';
 import {
   ContainerEngine,
   type ContainerState,
@@ -22,6 +22,16 @@ import {
   LogFrames,
   labels,
 } from './engine.ts';
+
+export const limits = {
+  /**
+   * How often an unreachable container engine is contacted again, and for how long in total. It may just be restarting.
+   */
+  engineRetryMs: 500,
+  engineSilenceMs: 60_000,
+  /** How long the end of an execution may be delayed while its container is removed. */
+  containerRemovalMs: 2_000,
+} as const;
 
 interface ContainerExecutorOptions {
   /** Socket of the container engine. Empty for the defaults of Docker and Podman. */
@@ -286,7 +296,7 @@ class ContainerExecution implements ExecutionHandle {
     // A stop request that arrived before the start had no container to signal, so it is repeated now.
     if (this.#halt.signal.aborted) this.stop(this.#graceMs);
     const state = await Promise.race([this.#end(id), givenUp]);
-    await Promise.race([outputEnded, this.#pause(limits.outputDrainMs)]);
+    await Promise.race([outputEnded, this.#pause(executionLimits.outputDrainMs)]);
     if (this.#excess === '' && successCodes.has(state.exitCode)) return '';
     return `exit status ${state.exitCode}${this.#excess || this.#memoryText(state)}`;
   }
@@ -373,7 +383,7 @@ class ContainerExecution implements ExecutionHandle {
     // If the engine doesn't kill the container, the timer below reports an error.
     this.#tools.engine.kill(id, 'SIGKILL').catch(() => undefined);
     if (isFirst)
-      this.#after(limits.engineCallTimeoutMs, () => {
+      this.#after(executionLimits.engineCallTimeoutMs, () => {
         this.#giveUp(new EngineSilent('the engine does not report that the killed container has ended'));
       });
   }

@@ -1,5 +1,4 @@
 import { RE2JS, RE2JSSyntaxException } from 're2js';
-import { limits } from '../../common/limits.ts';
 import { joinTail, TailBuffer } from '../../common/tail-buffer.ts';
 import { sortedKeys } from '../../encoding/bytes.ts';
 import { quoteAsGo } from '../../encoding/go-text.ts';
@@ -30,6 +29,20 @@ import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
 import type { Measurements } from '../../state/runs/execution-result.ts';
 import { JobSecrets } from '../../state/secrets/job-secrets.ts';
 import { requestText, responseText } from './http-text.ts';
+
+export const limits = {
+  /**
+   * Maximum number of cached HTTP requests, and the longest job config that is cached. Each request takes 2 to 6 KB. If
+   * more jobs run in turn, each of their requests is prepared again, which takes as long as sending it.
+   */
+  httpRequests: 4_096,
+  httpRequestChars: 2_048,
+  /**
+   * `expectBody` is only matched against this many bytes at the end of a response body, since they have to be in
+   * memory.
+   */
+  httpMatchedBytes: 1 << 20,
+} as const;
 
 /** Thrown if the job has failed. Its message becomes the first line of the output, and is the same as in Dkron. */
 class RunFailed extends Error {

@@ -1,7 +1,17 @@
-import { limits } from '../../common/limits.ts';
 import type { ResponseHead } from '../../http/exchange.ts';
 import { canonicalName, type HttpRequest } from '../../http/request.ts';
 import { HIDDEN, hidden, isSecretName } from '../../state/secrets/job-secrets.ts';
+
+const limits = {
+  /** Maximum number of cached names of HTTP response headers, and their maximum length. Together they take 64 KB. */
+  httpHeaderNames: 256,
+  httpHeaderNameCharacters: 64,
+  /**
+   * Maximum length of the start line and headers of an HTTP request, as stored with an execution. The same limit
+   * applies to the response.
+   */
+  httpHeadCharacters: 2_048,
+} as const;
 
 const RED = '\x1b[31m';
 const PLAIN = '\x1b[0m';

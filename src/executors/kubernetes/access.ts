@@ -2,8 +2,15 @@ import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { limits } from '../../common/limits.ts';
 import { YamlText } from '../../encoding/yaml.ts';
+import { kubernetesLimits } from './limits.ts';
+
+const limits = {
+  /**
+   * How long a token is used before it is read again. Kubernetes replaces tokens several minutes before they expire.
+   */
+  kubernetesTokenMs: 60_000,
+} as const;
 
 /** How to reach a Kubernetes cluster, and as whom. */
 export interface ClusterAccess {
@@ -148,7 +155,7 @@ function tokenOfPlugin(plugin: unknown, folder: string): TokenSource {
     const program = command.includes('/') ? path.resolve(folder, command) : command;
     const { stdout } = await promisify(execFile)(program, Array.isArray(args) ? args.map(String) : [], {
       env: { ...process.env, ...environment, KUBERNETES_EXEC_INFO: JSON.stringify(request) },
-      timeout: limits.kubernetesCallMs,
+      timeout: kubernetesLimits.kubernetesCallMs,
     });
     const status = fieldOf(JSON.parse(stdout), 'status');
     const expiresAtMs = Date.parse(textIn(status, 'expirationTimestamp'));

@@ -1,9 +1,14 @@
-import type { IncomingMessage } from 'node:http';
-import { request as httpRequest } from 'node:http';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
-import { limits } from '../../common/limits.ts';
 import { type ClusterAccess, fieldOf, textIn } from './access.ts';
+import { kubernetesLimits } from './limits.ts';
+
+const limits = {
+  /** Duration of one watch, after which the next one begins. This is in the range that Kubernetes itself uses. */
+  kubernetesWatchSeconds: 420,
+  kubernetesPageSize: 500,
+} as const;
 
 /** Thrown if the API server refuses a request. */
 export class ApiRefusal extends Error {
@@ -64,13 +69,13 @@ export class KubernetesClient {
    */
   async call(call: Call, signal: AbortSignal, unavailable: (why: Error) => void = () => undefined): Promise<unknown> {
     for (
-      let pauseMs: number = limits.kubernetesRetryMs;
+      let pauseMs: number = kubernetesLimits.kubernetesRetryMs;
       ;
-      pauseMs = Math.min(pauseMs * 2, limits.maxKubernetesRetryMs)
+      pauseMs = Math.min(pauseMs * 2, kubernetesLimits.maxKubernetesRetryMs)
     ) {
       try {
         const text = await textOf(
-          await this.open(call, AbortSignal.any([signal, AbortSignal.timeout(limits.kubernetesCallMs)])),
+          await this.open(call, AbortSignal.any([signal, AbortSignal.timeout(kubernetesLimits.kubernetesCallMs)])),
         );
         return text === '' ? null : JSON.parse(text);
       } catch (error) {
@@ -191,8 +196,10 @@ export class KubernetesClient {
         if (error instanceof Overload) pauseMs = Math.max(pauseMs, error.pauseMs);
       }
       // A watch that lasted for a while was ended as planned, so the next one starts immediately.
-      const isShort = performance.now() - startedAtMs < limits.maxKubernetesRetryMs;
-      pauseMs = isShort ? Math.min(Math.max(pauseMs * 2, limits.kubernetesRetryMs), limits.maxKubernetesRetryMs) : 0;
+      const isShort = performance.now() - startedAtMs < kubernetesLimits.maxKubernetesRetryMs;
+      pauseMs = isShort
+        ? Math.min(Math.max(pauseMs * 2, kubernetesLimits.kubernetesRetryMs), kubernetesLimits.maxKubernetesRetryMs)
+        : 0;
       await pause(pauseMs, signal);
     }
   }

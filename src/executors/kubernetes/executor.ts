@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import { type KubernetesConfig, readKubernetesConfig } from '../../state/jobs/definition/kubernetes-config.ts';
 import type {
@@ -12,8 +11,29 @@ import type { PodFacts } from '../../state/runs/execution-result.ts';
 import { type AccessOptions, fieldOf, readAccess, textIn } from './access.ts';
 import { ApiRefusal, KubernetesClient, pause } from './client.ts';
 import { createManifests, executionKey, kubernetesJobName } from './job-manifest.ts';
+import { kubernetesLimits } from './limits.ts';
 import { followLog } from './pod-log.ts';
 import { mainContainerOf, type Pod, type PodState, stateOf } from './pod-state.ts';
+
+const limits = {
+  /**
+   * How long the API server may be unavailable when a run starts. A run that has started waits until it is available
+   * again.
+   */
+  kubernetesSilenceMs: 300_000,
+  /** How long the address and certificates of a cluster are used before they are read again. */
+  kubernetesAccessMs: 600_000,
+  /** How long the end of an execution may be delayed until its log is complete, and for reading its events. */
+  kubernetesLogMs: 30_000,
+  kubernetesEventsMs: 2_000,
+  /** Number and length of the events that are stored with an execution. */
+  kubernetesEvents: 10,
+  kubernetesEventCharacters: 300,
+  /** How long a pod may have an error that prevents its start, such as a missing image, before the run fails. */
+  kubernetesFaultMs: 60_000,
+  /** If a Kubernetes Job has no pod yet, the reason is read at this interval. */
+  kubernetesJobCheckMs: 5_000,
+} as const;
 
 export interface KubernetesExecutorOptions extends AccessOptions {
   /** Time between SIGTERM and SIGKILL for a pod that exceeds its `timeout` or is evicted. */
@@ -240,11 +260,11 @@ class KubernetesExecution implements ExecutionHandle {
       } catch (error) {
         const isForbidden = error instanceof ApiRefusal && (error.status === 401 || error.status === 403);
         // The refusals only count as one if there was no successful watch between them.
-        if (startedAtMs + limits.maxKubernetesRetryMs < performance.now()) refusedAtMs = null;
+        if (startedAtMs + kubernetesLimits.maxKubernetesRetryMs < performance.now()) refusedAtMs = null;
         refusedAtMs ??= performance.now();
         if (!isForbidden || performance.now() - refusedAtMs > limits.kubernetesSilenceMs) throw error;
         this.#note(error.message);
-        await pause(limits.maxKubernetesRetryMs / 2, this.#over.signal);
+        await pause(kubernetesLimits.maxKubernetesRetryMs / 2, this.#over.signal);
       }
     }
   }
@@ -294,7 +314,7 @@ class KubernetesExecution implements ExecutionHandle {
     const { signal } = this.#over;
     const path = `${jobsOf(this.#namespace)}/${this.#name}`;
     while (!signal.aborted) {
-      await pause(this.#halt.signal.aborted ? limits.kubernetesRetryMs : limits.kubernetesJobCheckMs, signal);
+      await pause(this.#halt.signal.aborted ? kubernetesLimits.kubernetesRetryMs : limits.kubernetesJobCheckMs, signal);
       if (this.#pod !== null) break;
       let job: unknown;
       try {

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { limits } from '../../common/limits.ts';
 import {
   escapeReferences,
   type KubernetesConfig,
@@ -7,6 +6,13 @@ import {
 } from '../../state/jobs/definition/kubernetes-config.ts';
 import type { ExecutionRequest } from '../../state/jobs/executors.ts';
 import { jobEnvironment } from '../shell/environment.ts';
+
+const limits = {
+  /**
+   * After this time, Kubernetes deletes an ended Job itself. Until then, an agent can read its result after an outage.
+   */
+  kubernetesJobTtlSeconds: 86_400,
+} as const;
 
 /** Annotations with the full names, and labels with the same names for searches, which may be shortened. */
 export const executionKey = 'carillon.execution';

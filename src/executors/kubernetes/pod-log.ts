@@ -1,5 +1,10 @@
-import { limits } from '../../common/limits.ts';
 import { ApiRefusal, type KubernetesClient, pause } from './client.ts';
+import { kubernetesLimits } from './limits.ts';
+
+const limits = {
+  /** How often in a row reading a log may fail. */
+  kubernetesLogTries: 5,
+} as const;
 
 const NEWLINE = 0x0a;
 const SPACE = 0x20;
@@ -105,6 +110,9 @@ export async function followLog(
       if (error instanceof ApiRefusal) failures += 1;
       if (failures === limits.kubernetesLogTries) throw error;
     }
-    await pause(limits.kubernetesRetryMs * 2 ** failures, over.aborted ? signal : AbortSignal.any([over, signal]));
+    await pause(
+      kubernetesLimits.kubernetesRetryMs * 2 ** failures,
+      over.aborted ? signal : AbortSignal.any([over, signal]),
+    );
   }
 }

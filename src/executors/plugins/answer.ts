@@ -1,5 +1,5 @@
-import { limits } from '../../common/limits.ts';
 import { TailBuffer } from '../../common/tail-buffer.ts';
+import { pluginLimits } from './limits.ts';
 import type { PluginResult } from './types.ts';
 
 /** A message from a plugin: a part of its output, its result, or both. */
@@ -117,7 +117,8 @@ export class ResponseLines {
    */
   add(chunk: Uint8Array): string {
     this.#totalBytes += chunk.length;
-    if (this.#totalBytes > limits.pluginAnswerBytes) return `it wrote more than ${limits.pluginAnswerBytes} bytes`;
+    if (this.#totalBytes > pluginLimits.pluginAnswerBytes)
+      return `it wrote more than ${pluginLimits.pluginAnswerBytes} bytes`;
     let from = 0;
     for (let end = this.#endOfLine(chunk, 0); end > 0; end = this.#endOfLine(chunk, from)) {
       this.#keep(chunk.subarray(from, end));

@@ -1,7 +1,8 @@
 import { Socket } from 'node:net';
-import { limits } from '../../common/limits.ts';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import type { ExecutionHandle } from '../../state/jobs/executors.ts';
+import { outputLimits } from '../../state/outputs/limits.ts';
+import { pluginLimits } from './limits.ts';
 import type { PluginCall, PluginResult, PluginRunner } from './types.ts';
 
 /**
@@ -78,7 +79,7 @@ class BatchedOutput {
 
   add(chunk: Uint8Array): void {
     this.#bytes.add(chunk);
-    this.#timer ??= setTimeout(() => this.flush(), limits.liveOutputMs);
+    this.#timer ??= setTimeout(() => this.flush(), outputLimits.liveOutputMs);
   }
 
   flush(): void {
@@ -128,7 +129,7 @@ export function serveHost(open: (settings: unknown) => PluginRunner, onError: 'e
   // Errors can be ignored, because they are followed by `close`.
   node.on('error', () => undefined);
   node.on('close', () => {
-    setTimeout(endGroup, limits.pluginHostExitTimeoutMs);
+    setTimeout(endGroup, pluginLimits.pluginHostExitTimeoutMs);
     if (runner === null) endGroup();
     else runner.close(endGroup);
   });

@@ -1,12 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { type Duplex, PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { limits } from '../../common/limits.ts';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import type { ExecutionHandle, ExecutionResult } from '../../state/jobs/executors.ts';
 import { StoreFiles } from '../../store/store-files.ts';
+import { executionLimits } from '../limits.ts';
 import { PluginResponse } from './answer.ts';
 import { type FromHost, LineSplitter, MESSAGES_DESCRIPTOR, type ToHost } from './host-main.ts';
+import { pluginLimits } from './limits.ts';
 import type { PluginCall, PluginEvents, PluginRunner } from './types.ts';
 
 export interface HostProcessOptions {
@@ -68,7 +69,7 @@ export class HostProcess implements PluginRunner {
         if (run.calls.size === 0) this.#idle = setTimeout(() => this.#retire(run), this.#options.idleMs).unref();
       },
     });
-    run.remarks = run.calls.size === 0 ? new TailBuffer(limits.pluginRemarkBytes) : null;
+    run.remarks = run.calls.size === 0 ? new TailBuffer(pluginLimits.pluginRemarkBytes) : null;
     run.calls.set(key, hosted);
     send(run, { type: 'run', key, call });
     return hosted;
@@ -137,7 +138,7 @@ export class HostProcess implements PluginRunner {
         this.#ended(run, signal ?? `exit status ${code}`);
       };
       // Doesn't wait for `close` indefinitely, because child processes may keep the pipes open.
-      const late = setTimeout(ended, limits.outputDrainMs);
+      const late = setTimeout(ended, executionLimits.outputDrainMs);
       child.once('close', ended);
     });
     send(run, { type: 'open', settings });
@@ -176,7 +177,7 @@ const send = ({ messages }: HostRun, message: ToHost): void => void messages.wri
  */
 function end(run: HostRun): void {
   run.messages.end();
-  const late = setTimeout(() => kill(run), limits.pluginHostExitTimeoutMs);
+  const late = setTimeout(() => kill(run), pluginLimits.pluginHostExitTimeoutMs);
   run.process.once('exit', () => clearTimeout(late));
 }
 
@@ -243,7 +244,7 @@ export class HostedCall implements ExecutionHandle {
   stop(graceMs: number): void {
     if (this.#isOver) return;
     this.#host.stop(graceMs);
-    this.#killTimer ??= setTimeout(() => this.#host.kill(), graceMs + limits.pluginLingerMs);
+    this.#killTimer ??= setTimeout(() => this.#host.kill(), graceMs + pluginLimits.pluginLingerMs);
   }
 
   /** Kills the process. This also ends all other calls of the process. */

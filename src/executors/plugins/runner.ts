@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { formatGoDuration } from '../../encoding/go-text.ts';
 import type {
@@ -13,8 +12,20 @@ import { inheritedEnvironment, removeAgentVariables } from '../shell/environment
 import { PluginResponse, ResponseLines } from './answer.ts';
 import type { DkronPluginSettings } from './dkron/runner.ts';
 import { type HostedCall, HostProcess } from './host-process.ts';
+import { pluginLimits } from './limits.ts';
 import type { ModuleHostSettings } from './module-host.ts';
 import type { PluginCall, PluginEvents, PluginResult, PluginRunner, PluginSettings } from './types.ts';
+
+const limits = {
+  /**
+   * Maximum number of concurrent calls of one plugin module, each in a process of about 10 MiB, and how long idle
+   * processes are kept.
+   */
+  maxConcurrentModuleCalls: 4,
+  pluginIdleMs: 10_000,
+  /** Heap limit of a plugin module's process, in MiB. A call that needs more fails. */
+  pluginHeapMib: 256,
+} as const;
 
 /**
  * Runs a plugin that is a program in any language. It is started for each call, reads one line of JSON, and writes
@@ -61,7 +72,7 @@ class ProgramCall implements ExecutionHandle {
     this.#ended = events.ended;
     const payload = Buffer.from(`${JSON.stringify(message)}\n`).toString('base64');
     this.#process = shell.start(
-      { ...rest, executionId: id, config: { ...config, payload }, outputLimitBytes: limits.pluginRemarkBytes },
+      { ...rest, executionId: id, config: { ...config, payload }, outputLimitBytes: pluginLimits.pluginRemarkBytes },
       {
         started: (process) => events.started?.(process),
         output: (chunk) => this.#read(chunk),
@@ -83,7 +94,7 @@ class ProgramCall implements ExecutionHandle {
     this.#excess = this.#lines.add(chunk);
     if (this.#excess !== '') this.#process.stop(0);
     else if (this.#answer.hasResult && this.#exitTimer === null) {
-      this.#exitTimer = setTimeout(() => this.#process.stop(0), limits.pluginLingerMs);
+      this.#exitTimer = setTimeout(() => this.#process.stop(0), pluginLimits.pluginLingerMs);
     }
   }
 
@@ -116,7 +127,7 @@ export function createPluginRunner(settings: PluginSettings, { shell, scripts }:
       program: new URL('dkron/runner.js', scripts),
       settings: { path, timeoutMs } satisfies DkronPluginSettings,
       environment: removeAgentVariables(process.env),
-      idleMs: limits.clientHostIdleTimeoutMs,
+      idleMs: pluginLimits.clientHostIdleTimeoutMs,
       printed: 'remarks',
     });
   }

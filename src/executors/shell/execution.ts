@@ -1,5 +1,4 @@
 import { assert } from '../../common/assert.ts';
-import { limits } from '../../common/limits.ts';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import { formatGoDuration } from '../../encoding/go-text.ts';
 import type { Timers } from '../../platform/timers.ts';
@@ -10,11 +9,33 @@ import type {
   ProcessIdentity,
 } from '../../state/jobs/executors.ts';
 import type { Measurements } from '../../state/runs/execution-result.ts';
+import { executionLimits } from '../limits.ts';
 import { EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
 import { endText, type ShellJob, startErrorText } from './job.ts';
 import type { Launch, Launcher, ProcessEnd } from './launcher.ts';
 import { type CachedProcessTable, type ProcessTable, ProcessTree } from './process-table.ts';
 import type { Usage, UsageWatch } from './usage-watch.ts';
+
+export const limits = {
+  /**
+   * If background processes of a job still write output after its main process has ended, the job ends when they have
+   * written nothing for `maxOutputPauseMs`, or after `maxOutputWaitMs` at the latest. This is checked every
+   * `outputPollMs`.
+   */
+  outputPollMs: 500,
+  maxOutputPauseMs: 10_000,
+  maxOutputWaitMs: 60_000,
+  /** Shortest and longest interval between checks whether killed processes are gone. */
+  minKillPollIntervalMs: 2,
+  maxKillPollIntervalMs: 250,
+  /**
+   * Delay before a process's identity is looked up. Most end earlier. Children that they leave behind are found by
+   * their environment.
+   */
+  processIdentityMs: 10,
+  /** Interval at which a job's memory usage is checked, as in Dkron. */
+  memoryPollMs: 1_000,
+} as const;
 
 /** Tools that all executions share. */
 export interface ExecutionTools {
@@ -225,7 +246,7 @@ export class ShellExecution {
 
   #awaitOutput(): void {
     if (this.#outputEnded) return;
-    this.#cancels.push(this.#tools.timers.after(limits.outputDrainMs, () => this.#checkOutput()));
+    this.#cancels.push(this.#tools.timers.after(executionLimits.outputDrainMs, () => this.#checkOutput()));
   }
 
   /**

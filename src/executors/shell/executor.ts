@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { FileWork } from '../../platform/file-work.ts';
 import { systemTimers, type Timers } from '../../platform/timers.ts';
 import type {
@@ -9,6 +8,7 @@ import type {
   Executor,
   ProcessIdentity,
 } from '../../state/jobs/executors.ts';
+import { nodeLimits } from '../../state/nodes/limits.ts';
 import type { ReadValues } from '../../state/runs/chains/after.ts';
 import { StoreFiles } from '../../store/store-files.ts';
 import { inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
@@ -23,6 +23,11 @@ import { PathChecks } from './programs.ts';
 import { ShellPool } from './shell-pool.ts';
 import { SpawnLauncher, UserGroupSetter } from './spawn-launcher.ts';
 import { UsageWatch } from './usage-watch.ts';
+
+export const limits = {
+  /** Number of pre-forked shells for short jobs. Four are enough to saturate two cores. */
+  shellPoolSize: 4,
+} as const;
 
 /**
  * Kills pre-forked shells that a previous process of this node has left behind. Usually, such shells exit because their
@@ -206,8 +211,8 @@ class ShellExecutor implements Executor {
   }
 
   #takeTurns(): void {
-    for (const turn of this.#turns.slice(0, limits.startBatchSize)) turn();
-    this.#turns.splice(0, limits.startBatchSize);
+    for (const turn of this.#turns.slice(0, nodeLimits.startBatchSize)) turn();
+    this.#turns.splice(0, nodeLimits.startBatchSize);
     if (this.#turns.length > 0) setImmediate(() => this.#takeTurns());
   }
 

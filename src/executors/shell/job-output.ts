@@ -17,10 +17,19 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assert } from '../../common/assert.ts';
-import { limits } from '../../common/limits.ts';
+import { openFileLimits } from '../../platform/limits.ts';
 import { FileReserve, isTooManyFiles } from '../../platform/open-files.ts';
 import { type ReadValues, readValues } from '../../state/runs/chains/after.ts';
+import { runLimits } from '../../state/runs/limits.ts';
 import type { Account } from './launcher.ts';
+
+const limits = {
+  /**
+   * Maximum number of pipes kept open so that daemons started by jobs aren't killed by SIGPIPE. Beyond that, the oldest
+   * is closed.
+   */
+  abandonedPipes: 256,
+} as const;
 
 /** How many pipes a single call of `mkfifo` creates. */
 const BATCH = 32;
@@ -278,7 +287,7 @@ export class TooManyFiles extends Error {
 export class OutputPipes {
   readonly #pipes: NamedPipes;
   readonly #abandoned = new AbandonedPipes();
-  readonly #reserve = new FileReserve(limits.filesReservedFromJobs);
+  readonly #reserve = new FileReserve(openFileLimits.filesReservedFromJobs);
 
   constructor(pipes: NamedPipes) {
     this.#pipes = pipes;
@@ -456,7 +465,7 @@ function readOpen(file: number): ReadValues | null {
     const { nlink, size } = fstatSync(file);
     if (!fstatSync(file).isFile() || nlink > 1) return { ok: false, error: 'is not a regular file' };
     if (size === 0) return null;
-    const bytes = new Uint8Array(limits.valuesBytes + 1);
+    const bytes = new Uint8Array(runLimits.valuesBytes + 1);
     return readValues(bytes.subarray(0, readSync(file, bytes, 0, bytes.length, 0)));
   } catch (error) {
     return unreadable(error);

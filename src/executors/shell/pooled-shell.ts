@@ -3,11 +3,15 @@ import { readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import type { Readable, Writable } from 'node:stream';
 import { assert } from '../../common/assert.ts';
-import { limits } from '../../common/limits.ts';
 import type { Timers } from '../../platform/timers.ts';
 import type { JobOutput } from './job-output.ts';
 import type { LaunchEvents, LaunchPlan, ProcessEnd } from './launcher.ts';
 import { LinuxProcessTable } from './process-table.ts';
+
+export const limits = {
+  /** Delay before a job in a pre-forked shell is monitored (process and output). Most jobs have ended by then. */
+  outputFollowMs: 10,
+} as const;
 
 /** Returns the PID of a process's only child, or null if it has none. */
 function runningChildOf(pid: number): number | null {

@@ -1,10 +1,15 @@
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
-import { limits } from '../../common/limits.ts';
 import { type FileWork, UnresponsivePathError } from '../../platform/file-work.ts';
 import { SHELL, shellWordsOf, splitCommand } from '../../state/jobs/definition/shell-config.ts';
 import type { LaunchPlan } from './launcher.ts';
+
+const limits = {
+  /** How long a successful check of a job's working directory is cached, and the maximum number of cached checks. */
+  pathCheckCacheMs: 1_000,
+  maxCachedPathChecks: 1_024,
+} as const;
 
 /**
  * How long the result of a check is cached, in ms. This helps if hundreds of jobs start the same program at the same

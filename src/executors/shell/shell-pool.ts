@@ -1,9 +1,33 @@
 import { existsSync } from 'node:fs';
-import { limits } from '../../common/limits.ts';
 import type { Timers } from '../../platform/timers.ts';
 import { type NamedPipes, type OutputPipes, TooManyFiles } from './job-output.ts';
 import type { Launch, LaunchEvents, Launcher, LaunchPlan, ProcessEnd } from './launcher.ts';
 import { type EnvironmentChanges, isPlainVariable, launchFrame, PooledShell } from './pooled-shell.ts';
+
+export const limits = {
+  /** Time limit for the test that a pre-forked shell must pass before it is used. Jobs wait for the first test. */
+  shellTrialMs: 5_000,
+  /**
+   * Delay before a failed test is repeated, since the machine may only have been busy at startup. Jobs don't wait for
+   * it.
+   */
+  shellTrialRetryDelayMs: 30_000,
+  /**
+   * Maximum number of jobs in pre-forked shells. Each shell takes about 1 MiB, so further jobs are spawned normally.
+   */
+  maxPooledShells: 64,
+  /** If a job occupies its pre-forked shell for longer than this, another shell is started for short jobs. */
+  shellReplacementDelayMs: 50,
+  /** Maximum number of jobs that wait for a pre-forked shell. Further jobs are spawned normally. */
+  maxQueuedShellJobs: 4_096,
+  /**
+   * Longer commands (with their environment) don't run in a pre-forked shell, so that the system's own limits and
+   * errors apply.
+   */
+  pooledCommandBytes: 32 << 10,
+  /** A pre-forked shell is replaced after this many jobs, in case it leaks memory. */
+  maxRunsPerPooledShell: 20_000,
+} as const;
 
 /** A test job. It checks whether pre-forked shells work as expected on this machine. */
 interface ShellTrial {

@@ -1,6 +1,16 @@
-import { limits } from '../../common/limits.ts';
 import type { Timers } from '../../platform/timers.ts';
 import type { ProcessRow, ProcessTable } from './process-table.ts';
+
+export const limits = {
+  /** Shortest and longest interval at which the resource usage of jobs is measured. */
+  minUsageIntervalMs: 90,
+  maxUsageIntervalMs: 10_000,
+  /**
+   * Pause after a measurement, as a multiple of the measurement's duration. This limits measurements to 1 % of a
+   * processor.
+   */
+  usageRestFactor: 100,
+} as const;
 
 export interface Usage {
   /** Processor time of the running processes, including that of ended child processes for which they have waited. */

@@ -1,10 +1,10 @@
 import { parse } from 'yaml';
-import { limits } from '../../common/limits.ts';
 import { civilDay } from '../../encoding/calendar.ts';
 import { InputError } from '../../encoding/input-text.ts';
 import { isJsonObject } from '../../encoding/json-object.ts';
 import { dayOfDate } from '../../schedule/calendars.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
+import { calendarLimits } from '../../state/calendars/limits.ts';
 import { readEventDays } from './event-days.ts';
 
 export interface CalendarFileOptions {
@@ -49,7 +49,7 @@ function* labelledDates(days: ReadonlyMap<number, string>): Generator<[date: str
  */
 function dropOldestDays(days: Readonly<Record<string, unknown>>, nowMs: number): Readonly<Record<string, unknown>> {
   const entries = Object.entries(days).sort(([a], [b]) => (a < b ? -1 : 1));
-  const excess = entries.length - limits.calendarDays;
+  const excess = entries.length - calendarLimits.calendarDays;
   if (excess <= 0) return days;
   // Yesterday's date counts as future, because in some time zones, this day hasn't ended yet.
   const yesterday = new Date(nowMs - msPerDay).toISOString().slice(0, 10);
@@ -72,7 +72,7 @@ function daysOfLines(text: string): Record<string, string> | null {
     const [, , year, , month, day, plainMonth, plainDay, label = ''] = datedLine.exec(line) ?? [];
     const date = [year, month ?? plainMonth, day ?? plainDay].map((part) => part?.padStart(2, '0')).join('-');
     const isBeforeDays = Object.keys(days).length === 0;
-    if (dayOfDate(date) !== null) days[date] = cleanLabel(label).slice(0, limits.calendarLabelCharacters);
+    if (dayOfDate(date) !== null) days[date] = cleanLabel(label).slice(0, calendarLimits.calendarLabelCharacters);
     // Lines before the first date are ignored unless they look like a date, because they may contain a title or column
     // names.
     else if (isBeforeDays ? looksDated.test(line) : /\w/.test(line) && !line.startsWith('#')) {

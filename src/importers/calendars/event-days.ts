@@ -1,11 +1,11 @@
 import { createContext, Script } from 'node:vm';
 import type ical from 'ical.js';
-import { limits } from '../../common/limits.ts';
 import { dayNumber, SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import { InputError } from '../../encoding/input-text.ts';
 import { dayOfDate } from '../../schedule/calendars.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
+import { calendarLimits } from '../../state/calendars/limits.ts';
 import { allDayShift, wholeDays } from './all-day.ts';
 
 type Library = typeof ical;
@@ -217,8 +217,8 @@ class Expansion implements EventDays {
     const first = isTimed ? this.#dayOf(component, start) : ownDay(start) + shift;
     const lastTimed = end.compare(start) <= 0 ? first : this.#dayBefore(component, end);
     const last = isTimed ? lastTimed : first + wholeDays(start, end) - 1;
-    const label = textOf(component, 'summary').slice(0, limits.calendarLabelCharacters);
-    for (let day = first; day <= Math.min(last, first + limits.calendarDays); day++) this.days.set(day, label);
+    const label = textOf(component, 'summary').slice(0, calendarLimits.calendarLabelCharacters);
+    for (let day = first; day <= Math.min(last, first + calendarLimits.calendarDays); day++) this.days.set(day, label);
   }
 
   #dayBefore(component: Component, end: Time): number {

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import type { WallMs } from '../../common/units.ts';
 import { added, oneOf, record, type Shape, type Static, tagged, text } from '../../encoding/shapes.ts';
 import type { BackedUpSettings } from '../backups/records.ts';
@@ -12,6 +11,18 @@ import {
   type TokenRule,
   tokenRules,
 } from './records.ts';
+
+export const limits = {
+  /**
+   * Number of revoked tokens that are remembered, so that restoring a backup doesn't reactivate them. All are in one
+   * record, which is rewritten at each revocation.
+   */
+  revokedTokens: 10_000,
+  /** Maximum number of records in the audit log. */
+  auditRecords: 50_000,
+  /** Records in the audit log are deleted after this time. */
+  auditMs: 90 * 86_400_000,
+} as const;
 
 export const hasExpired = ({ expiresAtMs }: Pick<AccessToken, 'expiresAtMs'>, now: WallMs): boolean =>
   expiresAtMs !== null && expiresAtMs <= now;

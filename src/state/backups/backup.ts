@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { isNodeName } from '../../common/servers.ts';
 import {
   type JobName,
@@ -38,6 +37,11 @@ import { decodeExecution } from '../runs/run-codec.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import type { Variable } from '../variables/records.ts';
 import { type BackedUpSettings, backedUpSettings, jobIdentity } from './records.ts';
+
+const limits = {
+  /** Maximum size of one frame in a backup file, in bytes. A frame that claims to be longer is corrupt. */
+  backupFrameBytes: 8 << 20,
+} as const;
 
 /*
  * Format of a backup file (docs/api/backup.md): a line of text, followed by frames:

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { type LogIndex, type WallMs, wallNs } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
@@ -8,6 +7,12 @@ import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
 import type { BulkChangeItem, ContinueBulkChange } from './command-fields.ts';
 import { definitionChecksum, readVersion } from './job-changes.ts';
+import { jobLimits } from './limits.ts';
+
+export const limits = {
+  /** Number of bulk changes that are stored, so that they can be undone. Beyond that, the oldest are deleted. */
+  bulkChanges: 100,
+} as const;
 
 /** Stores a bulk change for the leader, and deletes the oldest one if there are too many. */
 export function applyBeginBulkChange(ledger: Ledger, change: BulkChange, out: Change[]): CommandResult {
@@ -58,7 +63,7 @@ export function applyContinueBulkChange(
     reached = item.job;
   }
   const isComplete = handledTo === null && !isInterrupted;
-  const names = isComplete && change.names.length > limits.keptBulkChangeNames ? [] : change.names;
+  const names = isComplete && change.names.length > jobLimits.keptBulkChangeNames ? [] : change.names;
   const edit = change.edit === undefined || !isComplete ? {} : { edit: { ...change.edit, patches: [] } };
   const progress = { names, ...edit, changed, refused: refusedJobs, refusal, isComplete };
   table.put(id, {

@@ -1,7 +1,11 @@
-import { limits } from '../../common/limits.ts';
 import type { JobName } from '../../common/units.ts';
 import type { Overlay, TableReader } from '../machine/overlay.ts';
 import type { FormerName } from './history-records.ts';
+
+export const limits = {
+  /** Number of former names of renamed jobs that can't be used for new jobs. Each rename reads all of them. */
+  formerNames: 10_000,
+} as const;
 
 /**
  * Returns the current name of a job that had this name before. If there is none, returns the name itself. If the job was

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { type JobName, type LogIndex, type WallMs, ZERO_INSTANT } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { Static } from '../../encoding/shapes.ts';
@@ -8,6 +7,15 @@ import type { BulkChange } from './bulk-changes.ts';
 import { type DeletedJobRecord, deletedJobsSize, type JobChangeRecord } from './history-records.ts';
 import { definitionFields } from './job-fields.ts';
 import type { JobDefinition, JobRecord, SubmittedJob } from './records.ts';
+
+export const limits = {
+  /** Maximum number of stored versions per job, and their total length. The history page reads all of them. */
+  changesPerJob: 50,
+  jobChangeCharacters: 64 << 10,
+  /** Maximum number of deleted jobs that can be restored, and the total length of their definitions. */
+  deletedJobs: 10_000,
+  deletedJobCharacters: 16 << 20,
+} as const;
 
 /** A record of the table `deletedJobs`. Its key begins with the result of `changeKey`. */
 interface StoredDeletion {

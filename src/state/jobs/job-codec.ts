@@ -1,5 +1,4 @@
 import { assertNever } from '../../common/assert.ts';
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { type Instant, jobName, stamp, wallMs } from '../../common/units.ts';
 import {
@@ -19,6 +18,11 @@ import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from './records.ts';
+
+const limits = {
+  /** Number of characters at the start of each job's command that can be searched. They are held in memory. */
+  searchedCommandCharacters: 500,
+} as const;
 
 /**
  * Encodes (`plain`) and decodes (`read`) the values of one field type. `plain` also accepts null, while `read` isn't

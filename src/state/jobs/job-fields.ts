@@ -1,7 +1,9 @@
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant } from '../../common/units.ts';
 import { notifiedEvents } from '../notifications/notify-policy.ts';
+import { runLimits } from '../runs/limits.ts';
+import { scheduleLimits } from '../schedules/limits.ts';
+import { jobLimits } from './limits.ts';
 import {
   afterRules,
   awaitedEnds,
@@ -11,6 +13,22 @@ import {
   priorities,
   type SubmittedJob,
 } from './records.ts';
+
+export const limits = {
+  /** Maximum number of parameters that a job can declare. */
+  paramsPerJob: 50,
+  /** Smallest `retention.age` of a job. Clients that wait for a run have to see its result before it is deleted. */
+  minRetentionAgeMs: 1_000,
+  /** Largest `pause_after_failures` of a job. */
+  maxFailuresInRow: 1_000,
+  /** Largest `queue_limit` of a job. */
+  maxQueueLimit: 1_000,
+  /** Largest `max_executions` of a job, the same as `executionsPerWorker`. */
+  maxExecutionsCeiling: 16_384,
+  /** Largest `retry.backoff` of a job, and its longest pause between attempts: 30 days. */
+  maxRetryBackoff: 100,
+  maxRetryPauseMs: 2_592_000_000,
+} as const;
 
 /**
  * The type of a job field. It determines how the field is decoded, stored, validated and documented. `go` is the type's
@@ -184,7 +202,7 @@ export const jobFields: Fields = {
   name: {
     type: text,
     default: 'required',
-    about: `lower-case letters, digits, \`_\` and \`-\`; at most ${limits.jobNameBytes} bytes`,
+    about: `lower-case letters, digits, \`_\` and \`-\`; at most ${jobLimits.jobNameBytes} bytes`,
   },
   displayname: { type: text, about: 'name for display' },
   timezone: {
@@ -246,12 +264,12 @@ export const jobFields: Fields = {
         },
         window: {
           type: duration(0),
-          default: `${limits.catchupWindowMs / 1000}s`,
+          default: `${scheduleLimits.catchupWindowMs / 1000}s`,
           about: 'how long after its due time a missed run may still be launched, such as `90s` or `1h30m`',
         },
         cap: {
-          type: upTo(limits.maxCatchupCap),
-          default: limits.catchupCap,
+          type: upTo(scheduleLimits.maxCatchupCap),
+          default: scheduleLimits.catchupCap,
           about: 'maximum number of missed runs that are launched late',
         },
       },
@@ -305,8 +323,8 @@ export const jobFields: Fields = {
       kind: 'parts',
       parts: {
         count: {
-          type: upTo(limits.maxRetentionCount),
-          default: limits.executionsPerJob,
+          type: upTo(jobLimits.maxRetentionCount),
+          default: runLimits.executionsPerJob,
           about: 'how many of the latest executions are stored',
         },
         age: {
@@ -333,7 +351,7 @@ export const jobFields: Fields = {
           type: texts,
           default: [],
           unset: "the job's `owner_email`",
-          about: `a list of \`mail:ADDRESS\`, \`webhook:NAME\`, \`webhook:URL\`, \`ping:URL\`, \`slack:URL\` and \`slack:TEAM\`, each optionally with an event as a prefix, such as \`failure:mail:ADDRESS\`; at most ${limits.recipientsPerJob}`,
+          about: `a list of \`mail:ADDRESS\`, \`webhook:NAME\`, \`webhook:URL\`, \`ping:URL\`, \`slack:URL\` and \`slack:TEAM\`, each optionally with an event as a prefix, such as \`failure:mail:ADDRESS\`; at most ${jobLimits.recipientsPerJob}`,
         },
         repeat: {
           type: text,
@@ -387,7 +405,7 @@ export const jobFields: Fields = {
           about: 'reports a successful run that takes less time than this, because it has probably done nothing',
         },
         afterFailures: {
-          type: upTo(limits.executionsPerJob),
+          type: upTo(runLimits.executionsPerJob),
           default: null,
           isLater: true,
           unset: '`1`',
@@ -455,7 +473,7 @@ export const jobFields: Fields = {
           type: texts,
           default: [],
           unset: 'required',
-          about: `names of at most ${limits.parentsPerJob} jobs; the first is also returned as \`parent_job\``,
+          about: `names of at most ${jobLimits.parentsPerJob} jobs; the first is also returned as \`parent_job\``,
         },
         when: {
           type: oneOf(afterRules),
@@ -468,7 +486,7 @@ export const jobFields: Fields = {
           about: 'which results count: `success`, `failure`, or `end` for both',
         },
         within: {
-          type: duration(1_000, limits.maxParentWaitMs),
+          type: duration(1_000, jobLimits.maxParentWaitMs),
           default: '12h',
           about:
             'with `all`, how long the result of a finished job remains valid while this job waits for the other jobs',
@@ -508,7 +526,7 @@ export const jobFields: Fields = {
   priority: {
     type: oneOf(priorities),
     unset: '`normal`',
-    about: `which runs start first if nodes or pools are full: \`high\`, \`normal\` or \`low\`; a run of high priority counts as due ${limits.priorityMs / 3_600_000} hour earlier, and one of low priority ${limits.priorityMs / 3_600_000} hour later`,
+    about: `which runs start first if nodes or pools are full: \`high\`, \`normal\` or \`low\`; a run of high priority counts as due ${jobLimits.priorityMs / 3_600_000} hour earlier, and one of low priority ${jobLimits.priorityMs / 3_600_000} hour later`,
   },
 };
 

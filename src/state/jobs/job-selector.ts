@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { type JobName, jobName } from '../../common/units.ts';
 import {
@@ -13,6 +12,14 @@ import {
 } from '../../encoding/json-schema.ts';
 import { listOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
 import type { JobRecord } from './records.ts';
+
+export const limits = {
+  /**
+   * Maximum number of job names with which a pause or rerun selects its jobs. Each page of the web UI loads these
+   * names.
+   */
+  selectorNames: 1_000,
+} as const;
 
 /**
  * Selects jobs for a change that affects several of them, such as a pause. A job must meet all conditions. Empty

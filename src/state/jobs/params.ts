@@ -1,8 +1,12 @@
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import type { RunInput } from '../runs/records.ts';
 import { runDateError } from '../runs/run-dates.ts';
 import type { JobParameter } from './records.ts';
+
+const limits = {
+  /** Maximum size of a run's parameters as JSON, in bytes. They are stored with each execution. */
+  runInputBytes: 32 << 10,
+} as const;
 
 type Resolved = { readonly ok: true; readonly values: StringMap } | { readonly ok: false; readonly message: string };
 

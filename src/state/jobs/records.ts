@@ -112,7 +112,7 @@ export interface JobDefinition {
   readonly maxExecutions: number | null;
   /** When failed attempts are retried. Null for the same delays as in Dkron. */
   readonly retry: RetryPolicy | null;
-  /** How many executions are stored. By default (null), the latest `limits.executionsPerJob`. */
+  /** How many executions are stored. By default (null), the latest `runLimits.executionsPerJob`. */
   readonly retention: RetentionPolicy | null;
   /** Notifications about this job. Null if only the cluster's general notifications apply. */
   readonly notify: NotifyPolicy | null;

@@ -1,7 +1,14 @@
-import { limits } from '../../common/limits.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
 import type { WallMs } from '../../common/units.ts';
 import type { SubmittedJob } from './records.ts';
+
+const limits = {
+  /**
+   * Number of due times that are simulated without interruption for the preview of a change. This takes a few
+   * milliseconds.
+   */
+  rehearsedRunsPerTurn: 10_000,
+} as const;
 
 /** A job whose schedule is simulated for one week. */
 export interface RehearsedJob {

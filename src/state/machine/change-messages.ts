@@ -1,5 +1,4 @@
 import { assertNever } from '../../common/assert.ts';
-import { limits } from '../../common/limits.ts';
 import type { ExecutionId, JobName, LogIndex, NodeName, WallMs } from '../../common/units.ts';
 import type { AuditRecord } from '../access/records.ts';
 import type { JobStatus } from '../jobs/records.ts';
@@ -8,6 +7,11 @@ import type { SchedulePause } from '../pauses/records.ts';
 import type { Cause, LaunchNote, Outcome, StopReason, UnplacedWork } from '../runs/records.ts';
 import type { RunResult } from '../runs/run-results.ts';
 import type { Change, JobChange } from './changes.ts';
+
+export const limits = {
+  /** Maximum number of changes in one serialised event message. */
+  changesPerText: 128,
+} as const;
 
 /** An integer that exceeds the precision of JSON numbers: a stamp, or a time in nanoseconds. */
 export type Digits = string;

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import {
   type Epoch,
@@ -22,6 +21,11 @@ import type { Cause, ExecutionRecord, LaunchNote, Outcome, StopReason, UnplacedW
 import { isStoppedResult, type RunResult } from '../runs/run-results.ts';
 import type { LateLaunches } from '../schedules/catchup.ts';
 import type { UntaggedRule } from '../settings/records.ts';
+
+export const limits = {
+  /** A notification is sent if a run starts more than this after its due time. */
+  lateNotificationThresholdMs: 10_000,
+} as const;
 
 export interface PlacementWish {
   /** How nodes are chosen. Undefined if they are chosen at random. */

@@ -1,5 +1,4 @@
 import { assert } from '../../common/assert.ts';
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import {
   idOfStamp,
@@ -18,12 +17,14 @@ import { CalendarLedger } from '../calendars/calendars.ts';
 import { currentName } from '../jobs/former-names.ts';
 import { JobChangeLedger } from '../jobs/job-changes.ts';
 import { changedJob } from '../jobs/job-fields.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord, JobStatus } from '../jobs/records.ts';
 import { PauseLedger } from '../pauses/schedule-pauses.ts';
 import { PoolLedger } from '../pools/pools.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { StatsLedger } from '../runs/history/minute-stats.ts';
 import { isRunning, OutcomeLedger } from '../runs/history/outcomes.ts';
+import { runLimits } from '../runs/limits.ts';
 import {
   type ExecutionRecord,
   executionKey,
@@ -44,6 +45,7 @@ import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { withGivenVariables, withVariables } from '../variables/variables.ts';
 import { release05Level, release06Level } from './command-levels.ts';
 import type { CommandResult } from './command-results.ts';
+import { stateMachineLimits } from './limits.ts';
 import { Overlay, type OverlayChanges, type OverlayTable, type RecordChange, type TableReader } from './overlay.ts';
 import type { RememberedResult } from './remembered-results.ts';
 import { EMPTY_META, type StateMeta } from './state-meta.ts';
@@ -225,7 +227,7 @@ export class Ledger {
    * they aren't looked up.
    */
   job(name: string): JobRecord | undefined {
-    return name.length > limits.jobNameBytes ? undefined : this.#jobs.get(name);
+    return name.length > jobLimits.jobNameBytes ? undefined : this.#jobs.get(name);
   }
 
   /** Visits the jobs after the one with this name, in key order. */
@@ -459,7 +461,7 @@ export class Ledger {
   }
 
   #countNote(note: LaunchNote, kept: number): number {
-    if (kept < limits.notesPerJob) return kept + 1;
+    if (kept < runLimits.notesPerJob) return kept + 1;
     this.#visitNoteKeys(note.job, (key, oldest) => {
       this.#notes.delete(key, oldest);
       return false;
@@ -528,7 +530,7 @@ export class Ledger {
 const followersIn = (job: JobRecord | undefined): number => (job === undefined || job.after === null ? 0 : 1);
 
 const rememberedKey = (origin: string, sequence: number): string =>
-  `${origin}\0${sequence % limits.rememberedResultsPerOrigin}`;
+  `${origin}\0${sequence % stateMachineLimits.rememberedResultsPerOrigin}`;
 
 /** Returns the job's `highWaterMs` after all due times up to `to` were recorded. */
 export const raiseHighWater = (job: JobRecord, to: WallMs): WallMs => (to > job.highWaterMs ? to : job.highWaterMs);

@@ -1,7 +1,12 @@
-import { limits } from '../../common/limits.ts';
 import type { JobName } from '../../common/units.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import type { RecordOf, Single, SingleOf, Table } from './tables.ts';
+
+export const limits = {
+  /** Number of decoded records cached per table. The end of an execution needs the same records as its start. */
+  keptRecords: 4_096,
+} as const;
 
 /** Receives entries in key order. Returns false to stop. */
 type Visit<Value> = (key: string, value: Value) => boolean;
@@ -368,4 +373,4 @@ export class JobReferenceIndex {
  * text, but no calendar or secret can have such a name.
  */
 const keysOf = (job: JobName, names: readonly string[]): readonly string[] =>
-  [...new Set(names)].filter((name) => name.length <= limits.jobNameBytes / 2).map((name) => `${name}\0${job}`);
+  [...new Set(names)].filter((name) => name.length <= jobLimits.jobNameBytes / 2).map((name) => `${name}\0${job}`);

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import {
   type ExecutionId,
   type JobName,
@@ -13,6 +12,7 @@ import type { DeletedJobRecord, JobChangeRecord } from '../jobs/history-records.
 import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { MinuteStats } from '../runs/history/stats-records.ts';
+import { runLimits } from '../runs/limits.ts';
 import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../runs/records.ts';
 import type { EndState } from '../runs/run-results.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
@@ -62,7 +62,7 @@ export interface RecentQuery extends Partial<TimeRange> {
 }
 
 export interface RecentPage<Value> {
-  /** Number of matching records on all pages. Without a job filter, it is at most `limits.listedLaunches`. */
+  /** Number of matching records on all pages. Without a job filter, it is at most `runLimits.listedLaunches`. */
   readonly total: number;
   readonly records: readonly Value[];
 }
@@ -88,7 +88,7 @@ export function startNs({
 export const latenessNs = ({ startedAtNs, scheduledAtMs }: ExecutionRecord): bigint =>
   startedAtNs - wallNsOf(scheduledAtMs);
 
-const LATE_NS = BigInt(limits.lateStartThresholdMs) * 1_000_000n;
+const LATE_NS = BigInt(runLimits.lateStartThresholdMs) * 1_000_000n;
 
 /**
  * Whether this is the first attempt of a scheduled run and started late. Executions that are hidden, because the job's

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import {
   type ExecutionId,
   executionId,
@@ -12,6 +11,7 @@ import {
   wallNs,
   wallNsOf,
 } from '../../common/units.ts';
+import { storeLimits } from '../../store/limits.ts';
 import type { RangeOptions, Store } from '../../store/port.ts';
 import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
 import type { AccessToken, TokenRule } from '../access/records.ts';
@@ -24,6 +24,7 @@ import { extractLastLines, type ParentRun } from '../runs/chains/after.ts';
 import { minuteKey } from '../runs/history/minute-stats.ts';
 import { countEntries, isIndexComplete, jobOfStoredRun, latestEntries } from '../runs/history/runs-by-time.ts';
 import { decodeJobMinute, decodeMinute, type MinuteStats } from '../runs/history/stats-records.ts';
+import { runLimits } from '../runs/limits.ts';
 import {
   type ExecutionRecord,
   type LaunchNote,
@@ -66,6 +67,16 @@ import { isJobIntact } from './record-hashes.ts';
 import { EMPTY_META, type StateMeta } from './state-meta.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from './tables.ts';
 
+const limits = {
+  /**
+   * How many bytes of each parent's output are passed to a job in its environment, whose size is limited by the
+   * system.
+   */
+  parentOutputBytes: 4_000,
+  /** Maximum number of a parent's executions that are read to find those that belong to a certain run. */
+  parentExecutionsRead: 1_000,
+} as const;
+
 /**
  * Returns a page of the records of one job, newest first. `records` contains all of them, from oldest to newest.
  * `timeOf` returns the time by which they are sorted, and which must be in the requested period.
@@ -101,7 +112,7 @@ export class StateReader implements TableReader, StateReads {
    */
   #read<Value>(table: Table, key: string, decode: (value: Uint8Array) => Value): Value | undefined {
     const storeKey = tableKey(table, key);
-    return storeKey.length > limits.storeKeyBytes ? undefined : this.#store.read(storeKey, decode);
+    return storeKey.length > storeLimits.storeKeyBytes ? undefined : this.#store.read(storeKey, decode);
   }
 
   /** Returns the records of a table whose keys start with `prefix`. The prefix must be empty or end in NUL. */
@@ -276,7 +287,7 @@ export class StateReader implements TableReader, StateReads {
     table: Name,
     { start, end, prefix = '', fromMs = null, toMs = null }: Omit<RecentQuery, 'job'>,
   ): RecentPage<RecordOf<Name>> {
-    const query = { from: fromMs && wallNsOf(fromMs), to: toMs && wallNsOf(toMs), limit: limits.listedLaunches };
+    const query = { from: fromMs && wallNsOf(fromMs), to: toMs && wallNsOf(toMs), limit: runLimits.listedLaunches };
     const read = (limit: number): readonly RunEntry[] => latestEntries(this.#store, list, { ...query, limit });
     const own = prefix === '' ? null : read(query.limit).filter(({ job }) => job.startsWith(prefix));
     const total = own?.length ?? countEntries(this.#store, list, query);
@@ -476,8 +487,8 @@ function minutesBetween(store: Store, job: JobName | null, from: number, to: num
   }
   const ring = tableRange('minutes');
   const [first, end] = [tableKey('minutes', minuteKey(from)), tableKey('minutes', minuteKey(to))];
-  const isWhole = to - from >= limits.statMinutes;
-  const wraps = !isWhole && from % limits.statMinutes > to % limits.statMinutes;
+  const isWhole = to - from >= runLimits.statMinutes;
+  const wraps = !isWhole && from % runLimits.statMinutes > to % runLimits.statMinutes;
   const ranges = isWhole
     ? [ring]
     : wraps

@@ -1,9 +1,13 @@
-import { limits } from '../../common/limits.ts';
 import type { NodeName } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { Cordon } from './records.ts';
+
+export const limits = {
+  /** Maximum number of nodes on which no new executions may start. The API reads all of them with the list of nodes. */
+  cordons: 1_000,
+} as const;
 
 export function applySetCordon(
   ledger: Ledger,

@@ -1,9 +1,16 @@
-import { limits } from '../../common/limits.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { countLines, joinTail } from '../../common/tail-buffer.ts';
 import type { ProcessorName } from '../jobs/executors.ts';
 import type { ExecutionStart } from '../machine/changes.ts';
 import type { ExecutionRecord, StopReason } from '../runs/records.ts';
+import { outputLimits } from './limits.ts';
+
+export const limits = {
+  /** Minimum interval between two timestamps that are stored for the output of an execution. */
+  outputMarkMs: 1_000,
+  /** Maximum number of output timestamps per execution. Together, they take a few hundred bytes. */
+  maxOutputMarks: 256,
+} as const;
 
 type Processors = Readonly<Record<string, StringMap>> | null;
 
@@ -20,7 +27,9 @@ export const isLogProcessor = (processor: string): boolean => logWriters.has(pro
  * be stored in the state.
  */
 export const getRetainedBytes = (processors: Processors, storedBytes: number): number =>
-  Object.keys(processors ?? {}).some(isLogProcessor) ? Math.max(storedBytes, limits.outputLimitBytes) : storedBytes;
+  Object.keys(processors ?? {}).some(isLogProcessor)
+    ? Math.max(storedBytes, outputLimits.outputLimitBytes)
+    : storedBytes;
 
 /** Returns the path to which the processor `files` writes the output of an execution. */
 export function outputFile(settings: StringMap, executionId: string): string {
@@ -42,7 +51,7 @@ export function describeLongerOutput(processors: Processors, executionId: string
     ...(syslog === undefined ? [] : ['syslog']),
   ];
   if (places.length === 0) return '';
-  return `Up to the last ${limits.outputLimitBytes >> 20} MiB are in ${places.join(' and in ')} on the server that was the leader when the run ended`;
+  return `Up to the last ${outputLimits.outputLimitBytes >> 20} MiB are in ${places.join(' and in ')} on the server that was the leader when the run ended`;
 }
 
 interface Ended {

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import {
   type JobName,
   stamp,
@@ -17,8 +16,14 @@ import { earlierRunAfterPauseFailed } from '../reruns/earlier-requested-runs.ts'
 import type { PlannedStep } from '../reruns/records.ts';
 import { settleLaunch } from '../runs/apply-finish.ts';
 import { startAfterPause } from '../runs/requested-runs.ts';
+import { scheduleLimits } from '../schedules/limits.ts';
 import { skipWaitingRuns } from './pause-rules.ts';
 import type { PausedJob, SchedulePause } from './records.ts';
+
+export const limits = {
+  /** Maximum number of schedule pauses. All of them are checked before each launch. */
+  schedulePauses: 100,
+} as const;
 
 /** Value of `PausedJob.note` if the job was only due during another pause, which ended earlier. */
 const NO_NOTE = stamp(0n);
@@ -101,4 +106,4 @@ function resumeJob(
  * second time because of the pause. If the launch isn't committed in time, the job resumes like all other jobs.
  */
 const isAboutToStart = (nextMs: WallMs, { untilMs }: SchedulePause, nowMs: WallMs): boolean =>
-  nextMs >= untilMs && nextMs <= nowMs && nextMs > nowMs - limits.catchupWindowMs;
+  nextMs >= untilMs && nextMs <= nowMs && nextMs > nowMs - scheduleLimits.catchupWindowMs;

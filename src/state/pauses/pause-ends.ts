@@ -1,10 +1,14 @@
-import { limits } from '../../common/limits.ts';
 import { type MonoMs, monoMs, type WallMs, wallMs, wallNsOf } from '../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../jobs/job-selector.ts';
 import type { MaintenanceCommand } from '../machine/commands.ts';
 import type { StateReader } from '../machine/state-reader.ts';
 import type { TimeRange } from '../schedules/time-range.ts';
 import type { SchedulePause } from './records.ts';
+
+const limits = {
+  /** Number of jobs that one command resumes after a pause, so that it takes only some milliseconds. */
+  jobsPerResume: 500,
+} as const;
 
 /** Interval between two commands that resume jobs, so that they don't delay other launches. */
 const BATCH_INTERVAL_MS = 100;

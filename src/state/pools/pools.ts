@@ -1,4 +1,4 @@
-import { limits } from '../../common/limits.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import type { PoolRecord } from './records.ts';
@@ -55,7 +55,7 @@ export class PoolLedger {
 
   #get(name: string): PoolRecord {
     // A name that is too long for a storage key isn't looked up, because no pool can have it.
-    const stored = name.length > limits.jobNameBytes ? undefined : this.#table.get(name);
+    const stored = name.length > jobLimits.jobNameBytes ? undefined : this.#table.get(name);
     return stored ?? { name, size: null, jobs: 0, running: 0, waitingForNode: 0, waiting: 0 };
   }
 

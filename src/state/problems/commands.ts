@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { nullable, record, text } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { oldestLevel, release06Level } from '../machine/command-levels.ts';
@@ -7,6 +6,14 @@ import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { Overlay } from '../machine/overlay.ts';
 import { type Acknowledgement, acknowledgement } from './records.ts';
+
+const limits = {
+  /**
+   * Maximum number of acknowledged problems. Beyond that, the oldest acknowledgement is removed, and its problem shows
+   * up again.
+   */
+  acknowledgements: 200,
+} as const;
 
 /**
  * Stores the acknowledgement of a problem, or removes it if `value` is null. This replaces earlier acknowledgements of

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import { release06Level } from '../machine/command-levels.ts';
@@ -17,6 +16,11 @@ import type { StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import { beginEarlierBackfill, earlierBackfillOf, restLeftOut, stopEarlierBackfill } from './earlier-requested-runs.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { inputOfStep, isRerunActive, type NewRerun, stoppedReason } from './reruns.ts';
+
+export const limits = {
+  /** Maximum number of unfinished reruns. */
+  activeReruns: 20,
+} as const;
 
 /**
  * Starts a rerun. A job can only belong to one unfinished rerun. Otherwise, two users who repeat the failed runs of the

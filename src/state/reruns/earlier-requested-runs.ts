@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { instantOfMs, type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -11,6 +10,7 @@ import { manualRunWords } from '../runs/note-reasons.ts';
 import { jobDeletedReason, plannedPrefix, plannedRunKey, storeFailedPlan } from '../runs/planned-runs.ts';
 import type { LaunchRef, OpenLaunch, PlannedRun, RunInput, UnplacedWork } from '../runs/records.ts';
 import type { StartBackfill } from './command-fields.ts';
+import { rerunLimits } from './limits.ts';
 import type { Backfill, PlannedStep } from './records.ts';
 
 /*
@@ -148,7 +148,7 @@ function storeEarlierFailedPlan({ overlay }: Ledger, run: PlannedRun): void {
   const runs = overlay.table('plannedRuns');
   const failed: string[] = [];
   runs.visit(failedPrefix, (key) => failed.push(key) > 0);
-  for (const key of failed.slice(0, Math.max(0, failed.length + 1 - limits.finishedPlannedRuns))) runs.delete(key);
+  for (const key of failed.slice(0, Math.max(0, failed.length + 1 - rerunLimits.finishedPlannedRuns))) runs.delete(key);
   runs.put(plannedRunKey(run, failedPrefix), run);
 }
 

@@ -1,7 +1,8 @@
-import { limits } from '../../common/limits.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { awaitsAll, getParentWaitMs, parentsOf } from '../runs/chains/after.ts';
+import { runLimits } from '../runs/limits.ts';
 import type { PlannedStep } from './records.ts';
 
 type FindJob = (name: JobName) => JobRecord | undefined;
@@ -96,9 +97,9 @@ export function orderSteps(steps: readonly Omit<PlannedStep, 'after'>[], find: F
       [...names].flatMap((name) => lastOf.get(name) ?? []).sort((a, b) => a - b);
     // The number of steps to wait for is limited, so that applying a rerun doesn't take too long. The latest steps are
     // sufficient, because they usually wait for the earlier ones.
-    const ofAncestors = positionsOf(ancestors.get(step.job) ?? []).slice(-limits.parentsPerJob);
+    const ofAncestors = positionsOf(ancestors.get(step.job) ?? []).slice(-jobLimits.parentsPerJob);
     const ofRounds = (awaiting.get(step.job) ?? []).flatMap((name) => rounds.get(name)?.add(step.job, at) ?? []);
-    const after = new Set([...positionsOf([step.job]), ...ofAncestors, ...ofRounds.slice(-limits.parentsPerJob)]);
+    const after = new Set([...positionsOf([step.job]), ...ofAncestors, ...ofRounds.slice(-jobLimits.parentsPerJob)]);
     lastOf.set(step.job, at);
     return { ...step, after: [...after].sort((a, b) => a - b) };
   });
@@ -109,7 +110,7 @@ function awaitingJobs(name: JobName, find: FindJob): readonly JobName[] {
   const awaiting: JobName[] = [];
   const found = new Set([name]);
   for (const one of found) {
-    if (found.size > limits.ancestorsCompared) break;
+    if (found.size > runLimits.ancestorsCompared) break;
     const job = find(one);
     if (job !== undefined && one !== name && awaitsAll(job)) awaiting.push(one);
     for (const child of job?.dependentJobs ?? []) found.add(child as JobName);
@@ -123,7 +124,7 @@ function ancestorsOf(name: JobName, find: FindJob): ReadonlySet<JobName> {
   for (const one of queue) {
     const job = find(one);
     for (const parent of job === undefined ? [] : parentsOf(job)) {
-      if (found.has(parent as JobName) || found.size >= limits.ancestorsCompared) continue;
+      if (found.has(parent as JobName) || found.size >= runLimits.ancestorsCompared) continue;
       found.add(parent as JobName);
       queue.push(parent as JobName);
     }

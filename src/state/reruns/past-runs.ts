@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { instantOfMs, type JobName, type WallMs, wallMs, wallMsOf, wallMsOfInstant } from '../../common/units.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -7,6 +6,7 @@ import type { DueOutcome, OutcomeRange } from '../runs/history/outcome-ranges.ts
 import { isTrial, StoredOutcomes } from '../runs/history/outcomes.ts';
 import type { RunInput } from '../runs/records.ts';
 import { groupRuns, isRepetition, isTrialRun, type StoredRun } from '../runs/runs.ts';
+import { rerunLimits } from './limits.ts';
 import type { RerunCause, RerunRequest } from './records.ts';
 
 export interface PastRunSources {
@@ -111,7 +111,7 @@ function repeatedManually(found: ReadonlyMap<WallMs, DueOutcome>, runs: readonly
  * Maximum number of due times to compute. It is one more than a rerun can have, because a larger plan is refused
  * anyway.
  */
-const mostTimes = limits.rerunSteps + 1;
+const mostTimes = rerunLimits.rerunSteps + 1;
 
 /** Returns the due times of the range that are in the requested period. */
 function timesOfRange(

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
@@ -6,14 +5,21 @@ import { formatInstant } from '../../encoding/json-time.ts';
 import { byWhom } from '../access/access.ts';
 import { definitionChecksum, readVersion } from '../jobs/job-changes.ts';
 import { everyJob, selectsJob } from '../jobs/job-selector.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/reads.ts';
 import type { RunInput } from '../runs/records.ts';
 import { findStepObstacle } from './apply-rerun.ts';
+import { rerunLimits } from './limits.ts';
 import { findTriggeredJobs, orderSteps } from './order.ts';
 import { findPastRuns, type MissedPeriod, type PastRun, type PastRunSources } from './past-runs.ts';
 import { type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
 import { isRerunActive, stepsPrefix } from './reruns.ts';
+
+const limits = {
+  /** Maximum size of the parameters of all runs in a rerun, in bytes. They are part of one log entry. */
+  rerunInputBytes: 1 << 20,
+} as const;
 
 export interface PlanSources extends Omit<PastRunSources, 'onUnknownTimes'> {
   readonly state: PastRunSources['state'] & Pick<StateReads, 'job' | 'jobNamesAfter' | 'jobChanges'>;
@@ -51,7 +57,7 @@ export interface RerunPlan {
 type Candidate = Omit<PlannedStep, 'after'>;
 
 const notFound = "can't be repeated: the job doesn't exist, or you have no permission to run it";
-const tooMany = `more than ${limits.rerunSteps} runs would be repeated: choose a shorter period, or fewer jobs`;
+const tooMany = `more than ${rerunLimits.rerunSteps} runs would be repeated: choose a shorter period, or fewer jobs`;
 
 /** Plans a rerun. Returns an error message if it would be too large. */
 export function* planRerun(
@@ -65,7 +71,7 @@ export function* planRerun(
       const job = mayRun(planner, name) ? given.state.job(name) : undefined;
       if (job === undefined || !selectsJob(request.selector, job) || !mayHaveRuns(job, request)) continue;
       draft.add(job, request);
-      if (draft.candidates.length > limits.rerunSteps * 10) return tooMany;
+      if (draft.candidates.length > rerunLimits.rerunSteps * 10) return tooMany;
     }
     yield;
   }
@@ -168,14 +174,14 @@ function* jobNamesOf(
 
 /** Yields the names of jobs that start with this prefix, in batches. */
 function* jobNames(state: PlanSources['state'], prefix: string): Generator<readonly JobName[]> {
-  if (prefix.length > limits.jobNameBytes) return;
+  if (prefix.length > jobLimits.jobNameBytes) return;
   const own = jobName(prefix);
   if (prefix !== '' && state.job(own) !== undefined) yield [own];
   for (let last = prefix; ; ) {
-    const names = state.jobNamesAfter(last, limits.jobsPerListingTurn);
+    const names = state.jobNamesAfter(last, jobLimits.jobsPerListingTurn);
     const matching = names.filter((name) => name.startsWith(prefix));
     yield matching;
-    if (matching.length < limits.jobsPerListingTurn) return;
+    if (matching.length < jobLimits.jobsPerListingTurn) return;
     last = names.at(-1) ?? '';
   }
 }
@@ -223,7 +229,7 @@ function completePlan(
     if (parent !== undefined) leftOut.add(job, scheduledAtMs, `starts when ${parent} has succeeded`);
     return parent === undefined;
   });
-  if (separate.length > limits.rerunSteps) return tooMany;
+  if (separate.length > rerunLimits.rerunSteps) return tooMany;
   if (Buffer.byteLength(JSON.stringify(separate.map(({ input }) => input))) > limits.rerunInputBytes)
     return 'the runs have too many parameters for one rerun: choose a shorter period, or fewer jobs';
   const steps = orderSteps(separate, find);

@@ -1,9 +1,14 @@
-import { limits } from '../../common/limits.ts';
 import { type JobName, type Stamp, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { everyJob } from '../jobs/job-selector.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import type { OpenLaunch, RerunRef, RunInput } from '../runs/records.ts';
+import { rerunLimits } from './limits.ts';
 import type { PlannedStep, Rerun, RerunRequest, RerunStep } from './records.ts';
+
+export const limits = {
+  /** Number of finished reruns that are stored. */
+  finishedReruns: 20,
+} as const;
 
 /** Zero-padded, so that keys sort by number. */
 export const rerunKey = (id: number): string => String(id).padStart(10, '0');
@@ -129,7 +134,7 @@ export class RerunLedger {
       ...{ next: first + begun.length, running: begun.length, ...given },
       jobsPrefix: commonPrefix(steps.map(({ job }) => job)),
     };
-    const most = rerun.kind === 'plan' ? limits.finishedPlannedRuns : limits.finishedReruns;
+    const most = rerun.kind === 'plan' ? rerunLimits.finishedPlannedRuns : limits.finishedReruns;
     const ended = this.all(rerun.kind).filter(({ endedAtMs }) => endedAtMs !== null);
     for (const old of ended.slice(0, Math.max(0, ended.length - most + 1))) this.#delete(old);
     for (const [at, planned] of steps.entries()) {

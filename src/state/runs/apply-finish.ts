@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import {
   compareInstants,
   executionId,
@@ -45,6 +44,7 @@ import {
   recordSkippedLaunch,
   replacedReason,
 } from './launch-rules.ts';
+import { runLimits } from './limits.ts';
 import { disabledDuringRunReason, rolloutStoppedReason } from './note-reasons.ts';
 import type {
   ExecutionRecord,
@@ -437,7 +437,7 @@ function nextAttempt(
   const reason = ended.outcome === 'lost' ? 'rerun' : 'retry';
   const wanted =
     reason === 'rerun' ? job.onLost === 'rerun' : ended.outcome === 'failed' && ended.attempt <= job.retries;
-  if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= limits.attemptsPerLaunch) return null;
+  if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerLaunch) return null;
   return {
     stamp: ledger.allotStamp(nowNs),
     job: ended.job,

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import {
   executionId,
   type JobName,
@@ -57,6 +56,7 @@ import {
   rolledBackReason,
   tooManyLaunches,
 } from './launch-rules.ts';
+import { runLimits } from './limits.ts';
 import { cordonedReason, manualRunWords, noTargets } from './note-reasons.ts';
 import type {
   ExecutionRecord,
@@ -148,7 +148,7 @@ function noteLateLaunch(
   waitedFor: LateStartCause,
 ): void {
   const nowMs = wallMsOf(nowNs);
-  if (cause !== 'schedule' || nowMs - scheduledAtMs <= limits.lateStartThresholdMs) return;
+  if (cause !== 'schedule' || nowMs - scheduledAtMs <= runLimits.lateStartThresholdMs) return;
   outcomes.waited(job, scheduledAtMs, waitedFor, nowMs);
 }
 

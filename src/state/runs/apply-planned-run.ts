@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import type { WallNs } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import { release06Level } from '../machine/command-levels.ts';
@@ -16,6 +15,11 @@ import {
 } from './planned-runs.ts';
 import type { PlannedRun, PlannedRunRef } from './records.ts';
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
+
+export const limits = {
+  /** Maximum number of runs that are planned for a later time. All of them are counted when another one is added. */
+  plannedRuns: 1_000,
+} as const;
 
 /** Plans a run for a later time. The job and the parameters are checked now, and again when the run is due. */
 export function applyPlanRun(ledger: Ledger, { run }: { readonly run: PlannedRun }): CommandResult {

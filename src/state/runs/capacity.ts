@@ -1,8 +1,8 @@
-import { limits } from '../../common/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { getFreeCapacity } from '../pools/pools.ts';
 import { isCapacityWait, isFirstAttempt } from './launch-rules.ts';
+import { runLimits } from './limits.ts';
 import type { Target, UnplacedWork } from './records.ts';
 
 type Capacity = Pick<Ledger, 'pools' | 'visitWork'>;
@@ -61,7 +61,7 @@ function freeInPool({ pools }: Capacity, job: JobRecord, isNew: boolean): number
 export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Target[]): string | null {
   const free = Math.min(freeOfJob(ledger, job, true), freeInPool(ledger, job, true));
   const waiting = targets.filter((target, index) => target.waits === true || index >= free).length;
-  const most = limits.queuedExecutionsPerJob;
+  const most = runLimits.queuedExecutionsPerJob;
   const queued = job.executionsWaiting + job.executionsWaitingForNode + job.executionsWaitingForPool;
   const counted = job.rollout === null ? queued + waiting : queued;
   return waiting > 0 && counted > most ? `${most} executions of the job wait: no more may` : null;

@@ -82,7 +82,7 @@ export const runCommands = {
     isRequested: false,
     apply: applyFinish,
   }),
-  /** Deletes executions that exceed their job's `retention`, at most `limits.executionsPerPrune` per command. */
+  /** Deletes executions that exceed their job's `retention`, at most `executionsPerPrune` per command. */
   prune: command({ code: 12, fields: pruneFields, purpose: 'deletion', isRequested: false, apply: applyPrune }),
   /** Stops an execution, or cancels its pending retry. */
   stop: command({

@@ -1,4 +1,3 @@
-import { limits } from '../../common/limits.ts';
 import { compareInstants, instantOfMs, type JobName, type WallMs, wallMs } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import { changedJob } from '../jobs/job-fields.ts';
@@ -10,6 +9,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { neededTags, parseTags, UNLIMITED } from '../nodes/targets.ts';
 import type { PoolRecord } from '../pools/records.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
+import { runLimits } from './limits.ts';
 import { pausedReason } from './note-reasons.ts';
 import type { Cause, LaunchNote, OpenLaunch, RunInput, StartedBy, UnplacedWork, WaitCause } from './records.ts';
 
@@ -57,9 +57,9 @@ export const isExclusive = (job: Pick<JobRecord, 'concurrency'>): boolean =>
 export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<PoolRecord, 'size'> | null): boolean =>
   job.maxExecutions !== null || (pool !== null && pool.size !== null);
 
-export const tooManyLaunches = `${limits.openLaunchesPerJob} launches of the job have not ended: it takes no more`;
+export const tooManyLaunches = `${runLimits.openLaunchesPerJob} launches of the job have not ended: it takes no more`;
 
-export const hasTooManyLaunches = (job: JobRecord): boolean => job.openLaunches >= limits.openLaunchesPerJob;
+export const hasTooManyLaunches = (job: JobRecord): boolean => job.openLaunches >= runLimits.openLaunchesPerJob;
 
 /**
  * Whether a waiting attempt is dropped because its job is disabled. As in Dkron, retries are not dropped if the job is

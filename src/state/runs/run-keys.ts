@@ -1,8 +1,13 @@
-import { limits } from '../../common/limits.ts';
 import { type JobName, type Stamp, type WallMs, wallMs } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { Overlay } from '../machine/overlay.ts';
+import { runLimits } from './limits.ts';
 import type { RunInput } from './records.ts';
+
+export const limits = {
+  /** Maximum number of stored `Idempotency-Key` headers. The oldest are removed first. */
+  runKeys: 100_000,
+} as const;
 
 /**
  * Number of expired keys that are removed when a new one is stored. It is more than one, so that expired keys can't
@@ -35,7 +40,7 @@ export function findRunOfKey(
   return known.input === inputChecksum(input) ? known.group : 'reused';
 }
 
-const isExpired = (atMs: WallMs, nowMs: WallMs): boolean => nowMs - atMs >= limits.runKeyMs;
+const isExpired = (atMs: WallMs, nowMs: WallMs): boolean => nowMs - atMs >= runLimits.runKeyMs;
 
 /** Stores the key of a new run, and removes some that have expired. */
 export function storeRunKey(

@@ -1,12 +1,13 @@
-import { limits } from '../../common/limits.ts';
 import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { runLimits } from '../runs/limits.ts';
 import type { LaunchNote, OpenLaunch } from '../runs/records.ts';
 import type { RewindClock } from './command-fields.ts';
+import { scheduleLimits } from './limits.ts';
 import type { TimeRange } from './time-range.ts';
 
 /**
@@ -53,7 +54,7 @@ type Followed = Pick<JobRecord, 'effectiveFromMs' | 'highWaterMs'>;
 
 /** Whether the job's latest recorded due time is so far in the future that the clock must have been wrong. */
 export const isSeenAhead = ({ effectiveFromMs, highWaterMs }: Followed, nowMs: WallMs): boolean =>
-  Math.max(effectiveFromMs, highWaterMs) > nowMs + limits.clockAheadMs;
+  Math.max(effectiveFromMs, highWaterMs) > nowMs + scheduleLimits.clockAheadMs;
 
 /** Whether `applyRewind` may have to change the job. */
 export const mayBeDueAgain = (job: JobRecord, notes: readonly LaunchNote[], nowMs: WallMs): boolean =>
@@ -65,7 +66,7 @@ const isMissedAhead = ({ kind, toMs }: LaunchNote, nowMs: WallMs): boolean => ki
  * Whether the job's list of notes (missed and skipped runs) is full. In this case, older notes may have been deleted,
  * including those about due times that were missed while the clock was ahead.
  */
-const lacksNotes = ({ notesKept }: JobRecord): boolean => notesKept >= limits.notesPerJob;
+const lacksNotes = ({ notesKept }: JobRecord): boolean => notesKept >= runLimits.notesPerJob;
 
 /** The recorded due times of a job that are in the future. */
 interface Ahead {
@@ -98,7 +99,7 @@ function aheadOf(ledger: Ledger, job: JobRecord, nowMs: WallMs): Ahead {
   ledger.visitExecutions(job.name, look);
   ledger.visitLaunches(job.name, look);
   const dropsSome =
-    job.executionsKept >= (job.retention?.count ?? limits.executionsPerJob) || job.retention?.age != null;
+    job.executionsKept >= (job.retention?.count ?? runLimits.executionsPerJob) || job.retention?.age != null;
   return { missed, firstMs, isCut: !reachesBack && dropsSome };
 }
 
@@ -133,7 +134,7 @@ function recordedBeside(
   return [...recorded, ...dropPassedRanges(job.recordedAhead, nowMs)]
     .filter((range) => range.fromMs <= range.toMs)
     .sort((a, b) => a.fromMs - b.fromMs)
-    .slice(0, limits.notesPerJob);
+    .slice(0, runLimits.notesPerJob);
 }
 
 /** Removes ranges that are in the past. */

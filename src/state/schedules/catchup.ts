@@ -1,6 +1,6 @@
-import { limits } from '../../common/limits.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
 import type { CatchupPolicy } from '../jobs/records.ts';
+import { scheduleLimits } from './limits.ts';
 
 /** Which missed due times of a job may still be launched: the latest `cap` of those in the last `windowMs`. */
 export interface LateLaunches {
@@ -9,9 +9,9 @@ export interface LateLaunches {
 }
 
 export function lateLaunches(catchup: CatchupPolicy | null): LateLaunches {
-  if (catchup === null) return { windowMs: limits.catchupWindowMs, cap: limits.catchupCap };
-  const cap = Math.min(Math.max(1, catchup.cap), limits.maxCatchupCap);
-  if (catchup.policy === 'skip') return { windowMs: limits.punctualMs, cap };
-  const windowMs = Math.max(goDurationMs(catchup.window) ?? limits.catchupWindowMs, limits.punctualMs);
+  if (catchup === null) return { windowMs: scheduleLimits.catchupWindowMs, cap: scheduleLimits.catchupCap };
+  const cap = Math.min(Math.max(1, catchup.cap), scheduleLimits.maxCatchupCap);
+  if (catchup.policy === 'skip') return { windowMs: scheduleLimits.punctualMs, cap };
+  const windowMs = Math.max(goDurationMs(catchup.window) ?? scheduleLimits.catchupWindowMs, scheduleLimits.punctualMs);
   return catchup.policy === 'once' ? { windowMs, cap: 1 } : { windowMs, cap };
 }

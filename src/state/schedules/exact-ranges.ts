@@ -1,7 +1,14 @@
-import { limits } from '../../common/limits.ts';
 import { type JobName, type WallMs, wallMs } from '../../common/units.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import { evenRanges, includesTime, isDueOutcome, type OutcomeRange } from '../runs/history/outcome-ranges.ts';
+
+const limits = {
+  /**
+   * Maximum number of due times that a view computes for such an outage, which takes 10 ms. If there are more, it
+   * assumes equal intervals.
+   */
+  missedTimesPerRange: 10_000,
+} as const;
 
 /** A period from the first time (inclusive) to the second (exclusive). */
 interface Period {

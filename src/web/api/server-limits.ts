@@ -1,6 +1,6 @@
 /**
  * Limits of the server that also apply to the web interface. It can't import them, so a test compares them with
- * `src/common/limits.ts`.
+ * those of the server.
  */
 export const acknowledgementCharacters = 500;
 export const bulkChangeNames = 10_000;

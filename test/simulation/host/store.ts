@@ -1,6 +1,6 @@
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
+import { storeLimits } from '../../../src/store/limits.ts';
 import {
   type AppendFiles,
   type RangeOptions,
@@ -304,8 +304,8 @@ class SimulatedStore implements Store {
     assert(this.#world !== null, 'a read-only store does not support commits');
     return writes.map(({ key, value }) => {
       assert(
-        key.length >= 1 && key.length <= limits.storeKeyBytes,
-        `a key must have 1 to ${limits.storeKeyBytes} bytes, but has ${key.length}`,
+        key.length >= 1 && key.length <= storeLimits.storeKeyBytes,
+        `a key must have 1 to ${storeLimits.storeKeyBytes} bytes, but has ${key.length}`,
       );
       return { key: new Uint8Array(key), value: value === null ? null : new Uint8Array(value) };
     });

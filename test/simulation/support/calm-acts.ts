@@ -1,10 +1,12 @@
 import { expect } from 'vitest';
+import { limits as writePacerLimits } from '../../../actors/api/server/write-pacer.ts';
+import { limits as stateActorLimits } from '../../../actors/state/actor.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { exitCodes } from '../../../src/runtime/exit-codes.ts';
 import { tableKey } from '../../../src/state/machine/keys.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { CaughtUp } from './caught-up.ts';
 import { ourFault } from './disk-faults.ts';
@@ -19,7 +21,7 @@ import type { Tally } from './tally.ts';
 const outageMs = 10_000;
 const caughtUpWithinMs = 3_000;
 /** More changes than the API allows concurrently, because some may succeed if space is freed at that moment. */
-const refusals = limits.maxConcurrentWrites + 20;
+const refusals = writePacerLimits.maxConcurrentWrites + 20;
 /** Many times the number of log entries that are retained for other servers. */
 const changesOutrunning = 400;
 const slowFlushMs = 400;
@@ -32,7 +34,7 @@ const drainMarginMs = 500;
 const stoppedWithinMs = 30_000;
 const answeredWithinMs = 2_000;
 /** The node starts to verify the records of its state some seconds after its start. */
-const noticedWithinMs = limits.scanAfterMs + 5_000;
+const noticedWithinMs = stateActorLimits.scanAfterMs + 5_000;
 
 /**
  * Single faults of a node that is otherwise healthy. During the chaos, the next fault would hide their consequences.
@@ -143,7 +145,7 @@ export class CalmActs {
     setClockBy(leapMs);
     this.#simulation.runFor(leapLastsMs);
     setClockBy(-leapMs);
-    this.#simulation.runFor(limits.clockSettlesMs + caughtUpWithinMs);
+    this.#simulation.runFor(scheduleLimits.clockSettlesMs + caughtUpWithinMs);
     const fromMs = node.wallNow();
     this.#simulation.runFor(outageMs + promised.punctualMs);
     this.#caughtUp.checkAll(fromMs, fromMs + outageMs);
@@ -198,7 +200,9 @@ export class CalmActs {
     }
     this.#simulation.runFor(answeredWithinMs);
     expect(statuses.length, 'P6: responses to changes on a full disk').toBe(refusals);
-    expect(refused(), 'P6: changes refused on a full disk').toBeGreaterThanOrEqual(limits.maxConcurrentWrites);
+    expect(refused(), 'P6: changes refused on a full disk').toBeGreaterThanOrEqual(
+      writePacerLimits.maxConcurrentWrites,
+    );
     disk.capacityBytes = null;
     this.#simulation.runFor(answeredWithinMs);
     create();
@@ -206,7 +210,7 @@ export class CalmActs {
     expect(statuses.at(-1), 'P6: response to a change when there is space again').toBe(201);
     this.#tally.count('P6: changes refused on a full disk, and accepted later');
     // Launches also failed because there was no space, and are now retried.
-    this.#simulation.runFor(limits.dueRetryMs);
+    this.#simulation.runFor(scheduleLimits.dueRetryMs);
   }
 
   /** P6: one character of the state changes while the node is down. The node must detect this and stop. */

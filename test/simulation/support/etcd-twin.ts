@@ -1,3 +1,4 @@
+import { limits } from '../../../actors/log/etcd/client.ts';
 import type {
   Etcd,
   EtcdChange,
@@ -14,7 +15,6 @@ import type {
 } from '../../../actors/log/etcd/port.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import type { Simulation } from '../host/simulation.ts';
 import type { SimulatedWorld } from '../host/thread.ts';
 

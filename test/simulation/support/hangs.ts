@@ -1,9 +1,10 @@
 import { expect } from 'vitest';
+import { limits } from '../../../actors/executor/core/tracked-executions.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { executionId } from '../../../src/common/units.ts';
 import { revokedError } from '../../../src/state/outputs/outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { exclusiveJobs } from './jobs.ts';
 import { hangMs } from './node-table.ts';
@@ -18,7 +19,7 @@ const longMs = 45_000;
  * Time until the consequences of an expired lease or a restart are recorded. Runs that were lost in between have to be
  * sent to the dispatcher again.
  */
-const recordedMs = limits.dueRetryMs + 3_000;
+const recordedMs = scheduleLimits.dueRetryMs + 3_000;
 const begunMs = 1_000;
 const shortestLongMs = 10_000;
 const longestShortMs = 3_000;

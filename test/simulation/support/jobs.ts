@@ -1,7 +1,7 @@
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import type { Instant, WallMs } from '../../../src/common/units.ts';
 import { getNextRun } from '../../../src/schedule/schedule.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { AfterRule, RetryPolicy, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { submitted } from '../../support/state/state-harness.ts';
 import { schedules } from './one-node.ts';
@@ -9,7 +9,7 @@ import { schedules } from './one-node.ts';
 /** Stores the whole history of a job. */
 const keepingAll = (one: SubmittedJob): SubmittedJob => ({
   ...one,
-  retention: { count: limits.maxRetentionCount, age: null },
+  retention: { count: jobLimits.maxRetentionCount, age: null },
 });
 
 /** The pauses before the retries of `patient`. Each pause may be up to a tenth shorter. */

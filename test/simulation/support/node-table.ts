@@ -6,9 +6,10 @@ import { definition as membershipDefinition } from '../../../actors/membership/a
 import { processorActor } from '../../../actors/processor/actor.ts';
 import { definition as schedulerDefinition } from '../../../actors/scheduler/actor.ts';
 import { definition as stateDefinition } from '../../../actors/state/actor.ts';
-import { limits } from '../../../src/common/limits.ts';
+import { limits as treeLimits } from '../../../actors/tree.ts';
 import { type NodeName, nodeName } from '../../../src/common/units.ts';
 import { tokensOnly } from '../../../src/config/login.ts';
+import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { type SimulationTable, simulationRow } from '../host/table.ts';
 import { driverDefinition } from './driver.ts';
 import type { EtcdTwin } from './etcd-twin.ts';
@@ -77,14 +78,14 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
   };
   const executor = {
     nodeName: name,
-    outputLimitBytes: limits.outputBytes,
+    outputLimitBytes: outputLimits.outputBytes,
     maxExecutions,
     stopGraceMs: 1_000,
     drainMs,
   };
   // Low enough that many entries are deleted during a chaos test.
   const few = { retainedEntries: 50, retainedBytes: 10_000, compactedEntries: 20, compactedBytes: 5_000 };
-  const retention = nodes.length === 0 || place.keepsFewEntries === true ? few : limits;
+  const retention = nodes.length === 0 || place.keepsFewEntries === true ? few : treeLimits;
   const log = {
     nodeName: name,
     isAlone: expect === 1,

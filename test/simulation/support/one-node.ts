@@ -1,8 +1,8 @@
 import { noGuard } from '../../../actors/executor/guard.ts';
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import type { Processor } from '../../../actors/processor/types.ts';
+import { limits } from '../../../actors/state/actor.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import { localRef } from '../../../src/runtime/types.ts';
 import type { CalendarSource } from '../../../src/schedule/calendars.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
@@ -104,7 +104,7 @@ export class OneNode {
   /**
    * Returns the committed state. Null if the node hasn't opened the store yet since its start, or if the state shows
    * less than before. After a crash of the machine, some log entries are applied again. If there is no space for the
-   * log, the state can't catch up, and shows what it has after `limits.stateCatchUpMs`.
+   * log, the state can't catch up, and shows what it has after `stateCatchUpMs`.
    */
   read(): StateReader | null {
     const store = this.stateStore();
@@ -123,7 +123,7 @@ export class OneNode {
 
   /**
    * P5: a state that is ready must not show less than before. If there is no space for the log, the state can't catch
-   * up, and only waits for `limits.stateCatchUpMs`.
+   * up, and only waits for `stateCatchUpMs`.
    */
   #checkReady(): void {
     if (this.simulation.nowMs >= this.#stateBeganMs + limits.stateCatchUpMs) return;

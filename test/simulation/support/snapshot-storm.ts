@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
+import { limits } from '../../../actors/state/snapshots.ts';
 import { Prng } from '../../../bench/support/prng.ts';
-import { limits } from '../../../src/common/limits.ts';
 import type { Store } from '../../../src/store/port.ts';
 import { Fleet } from './fleet.ts';
 import { type OneNode, onlooker } from './one-node.ts';
@@ -53,7 +53,7 @@ export function stormOfSnapshots(seed: number, isInEtcd = false): number {
   away.crash();
   write(fleet, 'after', 90);
   // etcd retains the entries since the previous snapshot, so the server only needs a snapshot after several were saved.
-  // The state may return the same snapshot again until nobody has used it for `limits.snapshotIdleMs`.
+  // The state may return the same snapshot again until nobody has used it for `snapshotIdleMs`.
   for (let more = isInEtcd ? 2 : 0; more > 0; more -= 1) {
     fleet.simulation.runFor(limits.snapshotIdleMs + 10_000);
     write(fleet, 'after', 90);

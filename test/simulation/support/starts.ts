@@ -1,9 +1,9 @@
-import { limits } from '../../../src/common/limits.ts';
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Cause } from '../../../src/state/runs/records.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { lasting } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
 import type { Tally } from './tally.ts';
@@ -54,7 +54,7 @@ export class Starts {
    */
   #dueUntilMs(attempt: number, cause: Cause | undefined, scheduledAtMs: number): number {
     const latestWallMs = this.latestWallMs();
-    const isFarBack = scheduledAtMs > this.#under.node.wallNow() + limits.clockAheadMs;
+    const isFarBack = scheduledAtMs > this.#under.node.wallNow() + scheduleLimits.clockAheadMs;
     const waitsForClock = attempt === 1 && cause !== 'manual' && !isFarBack;
     return waitsForClock ? latestWallMs : this.#furthestAheadMs + this.#under.simulation.nowMs;
   }

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { limits } from '../../../src/common/limits.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { Simulation } from '../host/simulation.ts';
 import { CalmActs } from './calm-acts.ts';
 import { ClockFaults } from './clock-faults.ts';
@@ -52,7 +52,7 @@ const calmMs = 30_000;
 /** The last part of this time, in which all runs must start on time. */
 const punctualMs = 8_000;
 /** Enough time for all open work to end, and for old executions to be deleted after a restart. */
-const longCalmMs = limits.clockSettlesMs + 5_000;
+const longCalmMs = scheduleLimits.clockSettlesMs + 5_000;
 /** Enough manual runs to fill the node, if the capacity that they use were never released. */
 const runsInCalm = fewExecutions;
 const lookIntervalMs = 200;

@@ -2,7 +2,7 @@ import type { Member, MembersEvent } from '../../../actors/membership/protocol.t
 import { definition, type TransportConfig } from '../../../actors/transport/actor.ts';
 import { openPorts } from '../../../actors/transport/ports.ts';
 import type { LinkEvent, TransportCommand } from '../../../actors/transport/protocol.ts';
-import { limits } from '../../../src/common/limits.ts';
+import { limits } from '../../../actors/tree.ts';
 import { epoch, nodeName } from '../../../src/common/units.ts';
 import { ActorHost, hosted } from '../../../src/runtime/actor-host.ts';
 import { Counters, makeSharedMetrics } from '../../../src/runtime/counters.ts';

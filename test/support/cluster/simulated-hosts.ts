@@ -7,7 +7,7 @@ import {
 } from '../../../actors/membership/ports.ts';
 import { definition as transport } from '../../../actors/transport/actor.ts';
 import { openPorts as openTransport } from '../../../actors/transport/ports.ts';
-import { limits } from '../../../src/common/limits.ts';
+import { limits } from '../../../actors/tree.ts';
 import { epoch, monoMs, nodeName } from '../../../src/common/units.ts';
 import { version } from '../../../src/common/version.ts';
 import { systemConfigHost } from '../../../src/config/host.ts';

@@ -1,5 +1,4 @@
 import * as oidc from 'openid-client';
-import { limits } from '../../../../src/common/limits.ts';
 import type { OidcConfig } from '../../../../src/config/login.ts';
 import { type Fetch, fetchThroughProxy } from '../../../../src/http/proxied-fetch.ts';
 import {
@@ -9,6 +8,11 @@ import {
   LoginRefused,
   type ProviderLogin,
 } from './provider.ts';
+
+const limits = {
+  /** Time limit for one request to the provider. */
+  providerRequestMs: 10_000,
+} as const;
 
 /** How much the clocks of the provider and of this server may differ. */
 const CLOCK_TOLERANCE_SECONDS = 60;

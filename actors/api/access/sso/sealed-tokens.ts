@@ -1,8 +1,12 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { limits } from '../../../../src/common/limits.ts';
 import { deriveKey } from '../../../../src/security/keyring.ts';
 import { decrypt, encryptInto, TAG_BYTES } from '../../../../src/security/sealing.ts';
 import type { ProviderLogin } from './provider.ts';
+
+const limits = {
+  /** Maximum size of the provider's tokens that are stored with a session, in bytes. */
+  providerTokenBytes: 16_384,
+} as const;
 
 /** The data that is needed to confirm a login again, and to log out of the provider. */
 export type ProviderTokens = Pick<ProviderLogin, 'subject' | 'refreshToken' | 'idToken'>;

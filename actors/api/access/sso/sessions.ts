@@ -1,4 +1,3 @@
-import { limits } from '../../../../src/common/limits.ts';
 import { type WallMs, wallMs } from '../../../../src/common/units.ts';
 import type { LoginSession } from '../../../../src/state/access/records.ts';
 import { grantsOf, type SessionChange } from '../../../../src/state/access/sessions.ts';
@@ -7,8 +6,28 @@ import type { ClusterView } from '../../nodes/cluster-view.ts';
 import { hashOf, isConfirmed, isSessionSecret, sessionSecretOf, withoutRole } from '../../server/authentication.ts';
 import type { Done, Failure } from '../../server/outcomes.ts';
 import type { Writes } from '../../server/writes.ts';
+import { loginLimits } from '../limits.ts';
 import { type LoginProvider, LoginRefused, type ProviderLogin } from './provider.ts';
 import { openTokens, sealTokens } from './sealed-tokens.ts';
+
+export const limits = {
+  /** Maximum number of people who are logged in with single sign-on. Each login reads all sessions. */
+  sessions: 5_000,
+  /**
+   * Interval at which the single sign-on provider must confirm a session. This way, changed groups and blocked people
+   * are noticed.
+   */
+  sessionRefreshMs: 15 * 60_000,
+  /** Time limit for all requests that are needed to refresh a session. */
+  sessionRefreshTimeoutMs: 25_000,
+  /**
+   * If the provider doesn't respond, it isn't contacted for this time, and sessions stay valid without its
+   * confirmation.
+   */
+  providerRetryMs: 30_000,
+  /** Maximum number of concurrent requests to the provider. */
+  providerRequests: 64,
+} as const;
 
 export interface SessionServices {
   readonly provider: LoginProvider;
@@ -118,17 +137,17 @@ export class Sessions {
   #sessionOf(secret: string, login: ProviderLogin): LoginSession {
     const now = this.#services.nowMs();
     const table = new Set((this.#services.state.single('loginGroups') ?? []).map(({ group }) => group));
-    const groups = login.groups.filter((group) => group.length <= limits.groupCharacters);
+    const groups = login.groups.filter((group) => group.length <= loginLimits.groupCharacters);
     const [known, others] = [groups.filter((group) => table.has(group)), groups.filter((group) => !table.has(group))];
     // Without a refresh token, the provider can't confirm the login, so the person has to log in again.
     const refreshMs =
       login.refreshToken === ''
-        ? limits.unconfirmedSessionMs
+        ? loginLimits.unconfirmedSessionMs
         : Math.min(login.validMs ?? limits.sessionRefreshMs, limits.sessionRefreshMs);
     return {
       hash: hashOf(secret),
-      name: login.name.replace(/\p{Cc}/gu, ' ').slice(0, limits.groupCharacters),
-      groups: [...known, ...others].slice(0, limits.groupsPerPerson),
+      name: login.name.replace(/\p{Cc}/gu, ' ').slice(0, loginLimits.groupCharacters),
+      groups: [...known, ...others].slice(0, loginLimits.groupsPerPerson),
       confirmedAtMs: now,
       refreshAtMs: wallMs(now + refreshMs),
       sealed: sealTokens(secret, login),
@@ -245,6 +264,6 @@ export function expiredSessions(sessions: readonly LoginSession[], now: WallMs):
   const byAge = sessions.toSorted((a, b) => a.confirmedAtMs - b.confirmedAtMs);
   const surplus = sessions.length + 1 - limits.sessions;
   return byAge
-    .filter(({ confirmedAtMs }, at) => at < surplus || confirmedAtMs < now - limits.sessionMs)
+    .filter(({ confirmedAtMs }, at) => at < surplus || confirmedAtMs < now - loginLimits.sessionMs)
     .map(({ hash }) => hash);
 }

@@ -1,4 +1,3 @@
-import { limits } from '../../../../src/common/limits.ts';
 import {
   compareInstants,
   EPOCH_INSTANT,
@@ -10,11 +9,18 @@ import {
 } from '../../../../src/common/units.ts';
 import { crontabKey, lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
 import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.ts';
+import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import { type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
+import { problemLimits } from '../../../../src/state/problems/limits.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
 import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
+
+export const limits = {
+  /** Number of cached filter results for lists of jobs. Each takes one byte per job. */
+  keptSelections: 4,
+} as const;
 
 /** The beginning of the pair that each job from a crontab has in its metadata. */
 const crontabPair = `\n["${lineKey}",`;
@@ -300,7 +306,7 @@ export class JobIndex {
 
   /** True if most of the memory belongs to deleted jobs. */
   get isSparse(): boolean {
-    return this.#free.length > Math.max(limits.jobsPerListingTurn, 3 * this.#slots.size);
+    return this.#free.length > Math.max(jobLimits.jobsPerListingTurn, 3 * this.#slots.size);
   }
 
   /** Adds or updates a job. */
@@ -485,7 +491,7 @@ export class JobIndex {
       if (!isWanted(name, lacks)) continue;
       total += 1;
       const ofOwner = listed.get(owners.get(slot)) ?? 0;
-      if (jobs.length >= limit && ofOwner >= limits.listedProblems) continue;
+      if (jobs.length >= limit && ofOwner >= problemLimits.listedProblems) continue;
       listed.set(owners.get(slot), ofOwner + 1);
       jobs.push({ name, lacks });
     }

@@ -1,5 +1,5 @@
-import { limits } from '../../../../src/common/limits.ts';
 import type { JobName } from '../../../../src/common/units.ts';
+import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { JobPage, JobQuery, StateReads } from '../../../../src/state/machine/reads.ts';
 import { JobIndex, type NamePage } from './job-index.ts';
@@ -113,7 +113,7 @@ export class JobListing {
 
   /** True if the remaining jobs don't fit into a single slice. */
   get #isBehind(): boolean {
-    return this.#readUpTo !== null || this.#changed.size > limits.jobsPerListingTurn;
+    return this.#readUpTo !== null || this.#changed.size > jobLimits.jobsPerListingTurn;
   }
 
   #beginAnew(): void {
@@ -124,13 +124,13 @@ export class JobListing {
   }
 
   #readNext(after: string): void {
-    const names = this.#state.jobNamesAfter(after, limits.jobsPerListingTurn);
+    const names = this.#state.jobNamesAfter(after, jobLimits.jobsPerListingTurn);
     for (const name of names) this.#read(name);
-    this.#readUpTo = names.length < limits.jobsPerListingTurn ? null : (names.at(-1) ?? null);
+    this.#readUpTo = names.length < jobLimits.jobsPerListingTurn ? null : (names.at(-1) ?? null);
   }
 
   #readChanged(): void {
-    let left: number = limits.jobsPerListingTurn;
+    let left: number = jobLimits.jobsPerListingTurn;
     for (const name of this.#changed) {
       if (left === 0) return;
       left -= 1;

@@ -1,4 +1,3 @@
-import { limits } from '../../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import {
   type ExecutionId,
@@ -16,6 +15,7 @@ import { minuteOf } from '../../../../src/state/runs/history/minute-stats.ts';
 import { rolledBackReason } from '../../../../src/state/runs/launch-rules.ts';
 import { findExecution } from '../../../../src/state/runs/runs.ts';
 import { failureText } from '../execution-texts.ts';
+import { reportLimits } from './limits.ts';
 import type { TroubledJob } from './report.ts';
 
 /** A job in a group. */
@@ -38,13 +38,13 @@ type Sources = Pick<StateReads, 'get' | 'list' | 'scan' | 'outputPart' | 'minute
 const JOBS_PER_SLICE = 10;
 
 /**
- * Groups jobs by their error. Groups with the latest problem come first. Returns at most `limits.reportedJobs` jobs
+ * Groups jobs by their error. Groups with the latest problem come first. Returns at most `reportLimits.reportedJobs` jobs
  * with each status.
  */
 export function* groupJobs(state: Sources, jobs: readonly TroubledJob[]): TimeSliced<readonly JobGroup[]> {
   const groups = new Map<string, JobGroup>();
   const outages = new Outages(state, jobs);
-  const most: number = limits.reportedJobs;
+  const most: number = reportLimits.reportedJobs;
   const left = { failed: most, missed: most, recovered: most };
   let read = 0;
   for (const job of jobs.toSorted((a, b) => b.lastMs - a.lastMs || (a.job < b.job ? -1 : 1))) {

@@ -1,4 +1,3 @@
-import { limits } from '../../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
@@ -6,6 +5,7 @@ import type { StateReads } from '../../../../src/state/machine/reads.ts';
 import { includesTime, type OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import type { OutcomeRecord } from '../../../../src/state/runs/history/outcome-records.ts';
 import { isTrial } from '../../../../src/state/runs/history/outcomes.ts';
+import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { exactRanges } from '../../../../src/state/schedules/exact-ranges.ts';
 import type { IndexedJob, JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { runStatuses } from '../../server/query.ts';
@@ -74,7 +74,7 @@ export interface RunReport {
   readonly before: { readonly succeeded: number; readonly failed: number };
   readonly teams: ReadonlyMap<string, TeamTotals>;
   readonly jobs: readonly TroubledJob[];
-  /** The latest runs with each status, latest first. There are at most `limits.listedLaunches` of each. */
+  /** The latest runs with each status, latest first. There are at most `runLimits.listedLaunches` of each. */
   readonly runs: ReadonlyMap<RunStatus, readonly ReportedRun[]>;
   /** Number of jobs that have run so often that some results in this period are no longer stored. */
   readonly incompleteJobs: number;
@@ -127,7 +127,7 @@ export function* reportRuns({ state, rules }: Sources, index: JobIndex, query: R
       // Computing the due times of a long outage can take a few milliseconds.
       if (ranges.some(({ schedule }) => schedule !== undefined)) yield;
       // Only the latest records of each job are stored.
-      const isCut = records.some(({ ordinal }) => ordinal > limits.outcomeRecordsPerJob);
+      const isCut = records.some(({ ordinal }) => ordinal > runLimits.outcomeRecordsPerJob);
       if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
     }
   }
@@ -316,27 +316,27 @@ class Trouble {
   }
 }
 
-/** Collects the latest `limits.listedLaunches` runs. */
+/** Collects the latest `runLimits.listedLaunches` runs. */
 class LatestRuns {
   #runs: ReportedRun[] = [];
   /** Runs before this time are ignored, because there are already enough later ones. */
   #sinceMs = 0;
 
   add(range: OutcomeRange, { fromMs, toMs }: Period, runOf: (atMs: WallMs) => ReportedRun): void {
-    let left: number = limits.listedLaunches;
+    let left: number = runLimits.listedLaunches;
     for (const atMs of timesIn(range, { fromMs: wallMs(Math.max(fromMs, this.#sinceMs)), toMs })) {
       if (left === 0) break;
       left -= 1;
       this.#runs.push(runOf(atMs));
     }
     // Only sorts when there are twice as many runs as needed, because sorting more often would take longer.
-    if (this.#runs.length >= 2 * limits.listedLaunches) this.finish();
+    if (this.#runs.length >= 2 * runLimits.listedLaunches) this.finish();
   }
 
   /** Returns the latest runs, latest first. */
   finish(): readonly ReportedRun[] {
-    this.#runs = this.#runs.sort((a, b) => b.atMs - a.atMs).slice(0, limits.listedLaunches);
-    if (this.#runs.length === limits.listedLaunches) this.#sinceMs = (this.#runs.at(-1)?.atMs ?? 0) + 1;
+    this.#runs = this.#runs.sort((a, b) => b.atMs - a.atMs).slice(0, runLimits.listedLaunches);
+    if (this.#runs.length === runLimits.listedLaunches) this.#sinceMs = (this.#runs.at(-1)?.atMs ?? 0) + 1;
     return this.#runs;
   }
 }

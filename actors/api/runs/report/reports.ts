@@ -1,4 +1,3 @@
-import { limits } from '../../../../src/common/limits.ts';
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../../src/common/units.ts';
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
@@ -8,6 +7,11 @@ import type { JobListing } from '../../jobs/job-index/listing.ts';
 import { CoalescedRead } from '../../server/shared-reads.ts';
 import { groupJobs, type JobGroup } from './groups.ts';
 import { type ReportQuery, type RunReport, reportRuns } from './report.ts';
+
+const limits = {
+  /** Number of reports that are cached at the same time. Each takes up to a few megabytes. */
+  cachedRunReports: 4,
+} as const;
 
 interface Sources {
   readonly state: Pick<StateReads, 'get' | 'list' | 'scan' | 'outputPart' | 'minutesBetween'>;

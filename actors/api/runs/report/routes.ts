@@ -1,11 +1,12 @@
-import { limits } from '../../../../src/common/limits.ts';
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
 import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { jsonString } from '../../../../src/encoding/json-writer.ts';
+import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
 import { findExecution } from '../../../../src/state/runs/runs.ts';
+import { jobListLimits } from '../../jobs/limits.ts';
 import { Repetitions } from '../../reruns/repetitions.ts';
 import { timeJson } from '../../server/answers.ts';
 import type { Caller } from '../../server/authentication.ts';
@@ -14,11 +15,17 @@ import { reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import type { Services } from '../../server/services.ts';
 import { durationMs, errorMembers } from '../execution-texts.ts';
+import { runListLimits } from '../limits.ts';
 import { runMembers, type TriggerSources } from '../run-members.ts';
 import { type GroupedJob, type JobStates, readJobStates } from './groups.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from './report.ts';
 import type { GroupedReport } from './reports.ts';
 import { period, reportedRun, reportSummary } from './schemas.ts';
+
+export const limits = {
+  /** Longest period of a report about runs. It has at most one step per day. */
+  reportDays: 31,
+} as const;
 
 const DAY_MS = 86_400_000;
 
@@ -65,7 +72,7 @@ function summaryJson(
   askedMs: WallMs,
 ): ValueOf<typeof reportSummary> {
   const { stepMs, steps, before, teams, jobs, groups, incompleteJobs } = report;
-  const storedSinceMs = wallMs(askedMs - limits.outcomeDays * DAY_MS);
+  const storedSinceMs = wallMs(askedMs - runLimits.outcomeDays * DAY_MS);
   const countJobs = (status: RunStatus): number => jobs.filter((job) => job.status === status).length;
   const listed = (status: RunStatus) =>
     groups
@@ -87,7 +94,7 @@ function summaryJson(
     recovered: listed('recovered'),
     teams: [...teams]
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .slice(0, limits.listedOwners)
+      .slice(0, jobListLimits.listedOwners)
       .map(([owner, { runs, failed, missed, recovered }]) => ({ owner, runs, failing: failed, missed, recovered })),
   };
 }
@@ -162,7 +169,7 @@ const listRuns = route('GET /v1/runs', {
       isUnchecked: true,
       description: 'Sort order. Default: DESC for `scheduled_at`, ASC for `job` and `owner`.',
     },
-    ...pageWithin(limits.listedLaunches),
+    ...pageWithin(runLimits.listedLaunches),
   },
   answers: { 200: ['The page, with up to 100 of the latest 10,000 runs.', listOf(reportedRun)] },
   errors: ['query_invalid'],
@@ -172,7 +179,7 @@ const listRuns = route('GET /v1/runs', {
     const reason = (query.reason ?? '').toLowerCase();
     const order = orders[sort];
     const isDescending = (query._order || (sort === 'scheduled_at' ? 'DESC' : 'ASC')) === 'DESC';
-    const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + limits.executionsPerPage);
+    const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + runListLimits.executionsPerPage);
     const isWanted = (run: ReportedRun): boolean =>
       reason === '' || describeNoteReason(run.reason).toLowerCase().includes(reason);
     return () =>
@@ -181,7 +188,7 @@ const listRuns = route('GET /v1/runs', {
           .flatMap((each) => runs.get(each) ?? [])
           .filter(isWanted)
           .sort((a, b) => b.atMs - a.atMs)
-          .slice(0, limits.listedLaunches);
+          .slice(0, runLimits.listedLaunches);
         // The sort is stable, so runs with the same value remain in the order of their times.
         const shown = found.toSorted(isDescending ? (a, b) => order(b, a) : order).slice(start, end);
         runInSlices(runTexts(services, shown), services.after, (texts) => call.list(texts, found.length));

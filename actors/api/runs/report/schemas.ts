@@ -1,8 +1,8 @@
-import { limits } from '../../../../src/common/limits.ts';
 import { count, flag, listOf, nullable, objectOf, optional, text, time } from '../../../../src/encoding/json-schema.ts';
 import { localTime, runResults, runStatuses } from '../../server/query.ts';
 import { trigger } from '../../server/schemas.ts';
 import { repeatedBy } from '../execution-properties.ts';
+import { reportLimits } from './limits.ts';
 
 /** The parameters with which both routes select runs. */
 export const period = {
@@ -79,7 +79,7 @@ export const reportSummary = objectOf({
   steps: listOf(step),
   failing: {
     ...groups,
-    description: `Jobs that still fail, grouped by error, latest first; up to ${limits.reportedJobs.toLocaleString('en')} jobs.`,
+    description: `Jobs that still fail, grouped by error, latest first; up to ${reportLimits.reportedJobs.toLocaleString('en')} jobs.`,
   },
   missed: groups,
   recovered: groups,

@@ -1,7 +1,7 @@
-import { limits } from '../../../../src/common/limits.ts';
 import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
+import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { isPausedReason } from '../../../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { resultOfAttempt } from '../../../../src/state/runs/run-results.ts';
@@ -234,7 +234,7 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
   const { node, attempt, outcome, stop, stoppedBy, late, cause, startedBy, scheduledAtMs: dueMs, input } = run;
   const startMs = startOf(run);
   const lateMs = latenessMs(run);
-  const isLate = cause === 'schedule' && attempt === 1 && lateMs > limits.lateStartThresholdMs;
+  const isLate = cause === 'schedule' && attempt === 1 && lateMs > runLimits.lateStartThresholdMs;
   const trigger = describeTrigger({ cause, startedBy, dueMs, input }, (atMs) => times.at(atMs));
   const start = attempt === 1 ? describeStart(trigger) : `Attempt ${attempt} started`;
   const started = fact(kind, `${start} on ${node}${isLate ? `, ${formatDuration(lateMs)} late` : ''}`, startMs, {

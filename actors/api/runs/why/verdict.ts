@@ -1,4 +1,3 @@
-import { limits } from '../../../../src/common/limits.ts';
 import { wallMsOf } from '../../../../src/common/units.ts';
 import { capital } from '../../../../src/notifications/problem-causes.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
@@ -8,6 +7,7 @@ import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/e
 import { describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { describeSkip } from '../../../../src/state/runs/explanations/skip-reasons.ts';
 import { isDueOutcome, type OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import { runLimits } from '../../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import {
   hasSucceeded,
@@ -17,6 +17,7 @@ import {
   resultOfNote,
 } from '../../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import { durationMs } from '../execution-texts.ts';
 import type { FactKind, Situation, Verdict } from './situation.ts';
@@ -40,7 +41,7 @@ const trialText = ({ runs }: Situation): string =>
 const repetitionText = ({ repetition, times }: Situation): string =>
   repetition === null ? '' : `. ${capital(describeRepetition(repetition, (atMs) => times.at(atMs)))}`;
 
-const LATE_MS = limits.lateStartThresholdMs;
+const LATE_MS = runLimits.lateStartThresholdMs;
 
 /** How long after its due time a run started. Negative if the clock of the node is behind. */
 export const latenessMs = (run: ExecutionRecord): number => Number(latenessNs(run) / 1_000_000n);
@@ -263,11 +264,11 @@ function verdictOnUnknown({ atMs, nowMs, times, leaderlessSinceMs, nodeProblem }
     const answer = `Not started yet: there has been no leader since ${times.at(leaderlessSinceMs)}`;
     return { outcome: 'waiting', answer, decidedBy: 'leader' };
   }
-  if (nowMs - atMs < limits.catchupWindowMs) {
+  if (nowMs - atMs < scheduleLimits.catchupWindowMs) {
     const answer = `Not started yet: ${nodeProblem ?? 'the servers are launching it'}`;
     return { outcome: 'waiting', answer, decidedBy: nodeProblem === null ? 'leader' : 'nodes' };
   }
-  const isOld = nowMs - atMs > limits.outcomeDays * 86_400_000;
-  const reason = isOld ? `outcomes are only stored for ${limits.outcomeDays} days` : 'its outcome is not stored';
+  const isOld = nowMs - atMs > runLimits.outcomeDays * 86_400_000;
+  const reason = isOld ? `outcomes are only stored for ${runLimits.outcomeDays} days` : 'its outcome is not stored';
   return { outcome: 'not_stored', answer: `The job was due, but ${reason}`, decidedBy: 'definition' };
 }

@@ -1,5 +1,5 @@
-import { limits } from '../../../../src/common/limits.ts';
 import type { LogIndex, NodeName, WallMs } from '../../../../src/common/units.ts';
+import { httpLimits } from '../../../../src/http/limits.ts';
 import {
   compareIds,
   type EncodedChanges,
@@ -20,6 +20,35 @@ import {
   topicBits,
   topicsOf,
 } from './event-texts.ts';
+
+export const limits = {
+  /**
+   * Limits for events in memory, for clients that reconnect or read slowly. They suffice for 5 s under extreme load,
+   * usually for days.
+   */
+  maxRetainedEvents: 65_536,
+  maxRetainedEventBytes: 16 << 20,
+  /**
+   * Maximum total size of events cached in serialised form, in bytes. Other events are serialised again for each
+   * client.
+   */
+  maxSerializedEventBytes: 2 << 20,
+  /** Separate limits for output events in memory, so that a job with a lot of output doesn't displace other events. */
+  maxRetainedOutputEvents: 65_536,
+  maxRetainedOutputEventBytes: 16 << 20,
+  /**
+   * How long output events are still collected after the last client that receives them has disconnected, in case it
+   * reconnects.
+   */
+  outputLingerMs: 60_000,
+  /**
+   * Number of events that are sent before requests are served again, which takes about 20 ms. Events count as 1, plus 1
+   * per KiB.
+   */
+  eventsPerTurn: 8_192,
+  /** How many of the `eventsPerTurn` are sent to one client before it is the next client's turn. */
+  eventsPerVisit: 128,
+} as const;
 
 interface OutputFlowOptions {
   /** Starts or ends this server's subscription to the output of all executions. */
@@ -139,7 +168,7 @@ export class EventHub {
 
   /** Creates the listener for a new client. Returns null if there are too many clients. */
   connect(filter: EventFilter, from: EventId | null): WebSocketListener | null {
-    if (this.#connections.size >= limits.eventConnections) return null;
+    if (this.#connections.size >= httpLimits.eventConnections) return null;
     const connection = new EventConnection(filter, this.#rings, from);
     return {
       opened: (socket) => {

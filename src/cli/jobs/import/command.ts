@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
-import { limits } from '../../../common/limits.ts';
+import { configLimits } from '../../../config/limits.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { findInPath } from '../../../executors/shell/programs.ts';
 import { type CronKind, cronKinds, type ReadFile, readAccounts } from '../../../importers/crontab/cron-environment.ts';
@@ -150,8 +150,8 @@ function readOwnFile(path: string, { config }: CliHost): string | undefined {
 }
 
 function sourceOf({ file, text }: ImportInput, options: ImportOptions, host: CliHost): CrontabSource {
-  if (text.length > limits.configFileBytes)
-    throw new CliError(`${nameOfInput(file)} is larger than ${limits.configFileBytes} bytes`);
+  if (text.length > configLimits.configFileBytes)
+    throw new CliError(`${nameOfInput(file)} is larger than ${configLimits.configFileBytes} bytes`);
   const path = file === standardInput ? file : resolve(host.config.workingDirectory, file);
   const read: ReadFile = (name) => readOwnFile(name, host);
   const local = readAccounts(read);

@@ -2,9 +2,14 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { limits } from '../../../common/limits.ts';
 import { TailBuffer } from '../../../common/tail-buffer.ts';
 import { FIRST_LIMIT_VARIABLE } from '../../shell/job-open-files.ts';
+import { pluginLimits } from '../limits.ts';
+
+const limits = {
+  /** How long a Dkron plugin may take to announce its address after it was started. Dkron has the same limit. */
+  pluginStartMs: 60_000,
+} as const;
 
 /** A call of a plugin that was made for Dkron. Both plugin protocols, gRPC and net/rpc, use this type. */
 export interface DkronCall {
@@ -66,7 +71,7 @@ export interface ServedPlugin {
 /** A running plugin program. */
 export class PluginBinary {
   readonly #process: ChildProcess;
-  readonly #errors = new TailBuffer(limits.pluginRemarkBytes);
+  readonly #errors = new TailBuffer(pluginLimits.pluginRemarkBytes);
   readonly #folder = mkdtempSync(join(tmpdir(), 'carillon-plugin-'));
   /** Path of the Unix socket on which the plugin listens. Null if it isn't known yet, or if the plugin uses TCP. */
   #socket: string | null = null;

@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { limits } from '../../../common/limits.ts';
+import { pluginLimits } from '../limits.ts';
 import { ConnectionLost, type DkronAnswer, type DkronClient, type EndedExecution, type ServedPlugin } from './calls.ts';
 import { GobDecoder, GobEncoder, type GobType, type GobValue } from './gob.ts';
 
@@ -12,7 +12,7 @@ type Waiting = { readonly resolve: (reply: GobValue) => void; readonly reject: (
 class RpcClient {
   readonly #stream: YamuxStream;
   readonly #encoder = new GobEncoder();
-  readonly #decoder = new GobDecoder(limits.pluginAnswerBytes);
+  readonly #decoder = new GobDecoder(pluginLimits.pluginAnswerBytes);
   readonly #calls = new Map<bigint, Waiting>();
   #lastSequence = 0n;
   /** The first of a response's two values, while the second one hasn't arrived yet. Otherwise null. */

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { limits } from '../../../common/limits.ts';
 import { formatGoDuration } from '../../../encoding/go-text.ts';
 import { clientPackages, type ExecutionHandle } from '../../../state/jobs/executors.ts';
 import { PluginResponse } from '../answer.ts';
 import { serveHost } from '../host-main.ts';
+import { pluginLimits } from '../limits.ts';
 import { installCommand, isInstalled } from '../optional-packages.ts';
 import type { PluginCall, PluginEvents, PluginRunner } from '../types.ts';
 import { ConnectionLost, type DkronCall, type DkronClient, type EndedExecution, PluginBinary } from './calls.ts';
@@ -87,7 +87,7 @@ export class DkronRunner implements PluginRunner {
       return await Promise.race([run.client.then((client) => client.call(call)), givenUp]);
     } catch (error) {
       // Waits briefly for the program's exit status, because it explains the failure better than the lost connection.
-      if (isLost(error)) await Promise.race([givenUp, pause(limits.pluginLingerMs)]);
+      if (isLost(error)) await Promise.race([givenUp, pause(pluginLimits.pluginLingerMs)]);
       throw error;
     } finally {
       if (run.ended.signal.aborted) call.output(run.binary.lastErrors);

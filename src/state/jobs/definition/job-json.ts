@@ -1,5 +1,4 @@
 import { assertNever } from '../../../common/assert.ts';
-import { limits } from '../../../common/limits.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { DECODED_BYTES, type TimeSliced } from '../../../common/time-slices.ts';
 import { type Instant, instantOfMs, ZERO_INSTANT } from '../../../common/units.ts';
@@ -18,6 +17,14 @@ import { awaitedParents } from '../../runs/chains/after.ts';
 import { type FieldType, keyOf, type NamedField, namedFields, type Part } from '../job-fields.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from '../records.ts';
 import { describeWrongValue, type WrongValue } from './wrong-values.ts';
+
+export const limits = {
+  /**
+   * Maximum number of jobs in one restore. All are held in memory, since a restore is either accepted or rejected as a
+   * whole.
+   */
+  restoreJobs: 250_000,
+} as const;
 
 /** Returns a stored job as JSON, in Dkron's format. */
 export function jobJson(job: JobRecord): string {

@@ -1,5 +1,4 @@
 import { assertNever } from '../../../common/assert.ts';
-import { limits } from '../../../common/limits.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import type { Instant, WallMs } from '../../../common/units.ts';
 import type { ZonedInstant } from '../../../encoding/json-time.ts';
@@ -8,6 +7,7 @@ import type { CalendarRecord } from '../../calendars/records.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
 import { executorsWithEnvironment, runsOutsideNodes } from '../executors.ts';
 import { type FieldType, jobFields, keyOf, leastOf, namedFields, type Part } from '../job-fields.ts';
+import { jobLimits } from '../limits.ts';
 import { declarationError, getParamVariableName, unattendedError } from '../params.ts';
 import { readContainerConfig } from './container-config.ts';
 import type { JobDraft } from './job-json.ts';
@@ -143,7 +143,7 @@ export function nameError(name: string): string | null {
   if (name === '') return 'name cannot be empty';
   const illegal = /[^\p{Ll}0-9_-]/u.exec(name);
   if (illegal !== null) return `name contains illegal character '${illegal[0]}'`;
-  if (Buffer.byteLength(name) > limits.jobNameBytes) return `name is longer than ${limits.jobNameBytes} bytes`;
+  if (Buffer.byteLength(name) > jobLimits.jobNameBytes) return `name is longer than ${jobLimits.jobNameBytes} bytes`;
   return null;
 }
 
@@ -318,8 +318,8 @@ function concurrencyError(concurrency: string, isPlain: boolean): string | null 
 
 /** Checks a pool name. Returns an error message, or null if it is valid. */
 export function poolNameError(name: string): string | null {
-  if (/^[\p{Ll}0-9_-]+$/u.test(name) && Buffer.byteLength(name) <= limits.jobNameBytes) return null;
-  return `pool must be a name of lower-case letters, digits, - and _, with at most ${limits.jobNameBytes} bytes`;
+  if (/^[\p{Ll}0-9_-]+$/u.test(name) && Buffer.byteLength(name) <= jobLimits.jobNameBytes) return null;
+  return `pool must be a name of lower-case letters, digits, - and _, with at most ${jobLimits.jobNameBytes} bytes`;
 }
 
 function envSecretsError({ envSecrets, executor, params }: JobDraft): string | null {
@@ -348,7 +348,7 @@ function afterError({ name, parentJob, after }: JobDraft): string | null {
   if (after === null) return null;
   const [first] = after.jobs;
   if (first === undefined) return 'after.jobs must not be empty: list the jobs that this job runs after';
-  if (after.jobs.length > limits.parentsPerJob) return `after.jobs can have at most ${limits.parentsPerJob} jobs`;
+  if (after.jobs.length > jobLimits.parentsPerJob) return `after.jobs can have at most ${jobLimits.parentsPerJob} jobs`;
   if (after.jobs.includes(name)) return 'the job can not have itself as parent';
   const wrong = after.jobs.find((parent) => nameError(parent) !== null);
   if (wrong !== undefined) return `after.jobs: ${JSON.stringify(wrong)} is not a valid job name`;
@@ -358,8 +358,8 @@ function afterError({ name, parentJob, after }: JobDraft): string | null {
 
 function notifyError({ notify, ownerEmail }: JobDraft, rules: OwnRules): JobError | null {
   if (notify === null) return null;
-  if (notify.to.length > limits.recipientsPerJob)
-    return at('notify.to', `notify.to can have at most ${limits.recipientsPerJob} recipients`);
+  if (notify.to.length > jobLimits.recipientsPerJob)
+    return at('notify.to', `notify.to can have at most ${jobLimits.recipientsPerJob} recipients`);
   if (notify.to.length === 0 && ownerEmail === '')
     return at('notify.to', 'notify requires a recipient: set notify.to or owner_email');
   for (const recipient of notify.to) {

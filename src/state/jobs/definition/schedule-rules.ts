@@ -1,4 +1,3 @@
-import { limits } from '../../../common/limits.ts';
 import { compareInstants, type Instant, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
@@ -17,9 +16,15 @@ import {
 } from '../../../schedule/schedule.ts';
 import { checkTimezone, type ZoneSource } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
+import { jobLimits } from '../limits.ts';
 import { readTimingText } from '../listed-job.ts';
 import type { JobRules, Preview, PreviewRange, TimedJobs, Timing, Wording } from './job-rules.ts';
 import { parseMemoryLimit, parseSuccessCodes } from './shell-config.ts';
+
+export const limits = {
+  /** Maximum length of a schedule. Cron fields that list each of their values take about 500 characters. */
+  scheduleCharacters: 4_096,
+} as const;
 
 export class ScheduleRules implements JobRules {
   readonly #zones: ZoneSource;
@@ -90,7 +95,7 @@ export class ScheduleRules implements JobRules {
     const dueTimes = timesOf(compiled.schedule, count);
     const last = dueTimes.length < count ? null : (dueTimes.at(-1)?.instant ?? null);
     const isDue = new Set(dueTimes.map(({ instant }) => instant.join()));
-    const leftOut = timesOf(whole.schedule, limits.previewedDueTimes)
+    const leftOut = timesOf(whole.schedule, jobLimits.previewedDueTimes)
       .filter(({ instant }) => !isDue.has(instant.join()) && (last === null || compareInstants(instant, last) < 0))
       .map((time) => ({ ...time, why: this.#whyLeftOut(timing, time) }));
     return { ok: true, dueTimes, leftOut };

@@ -1,9 +1,15 @@
-import { limits } from '../../../common/limits.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
+import { jobLimits } from '../../jobs/limits.ts';
 import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
+import { runLimits } from '../limits.ts';
 import type { LaunchParent, ParentEnd } from '../records.ts';
+
+const limits = {
+  /** How many lines of each parent's output are passed to a job in its environment. */
+  parentOutputLines: 20,
+} as const;
 
 type Follower = Pick<JobDefinition, 'parentJob' | 'after'>;
 
@@ -47,7 +53,7 @@ export function findParentCycle(
 }
 
 /** How long the result of a finished parent is valid while the job waits for its other parents. */
-export const getParentWaitMs = ({ within }: AfterRule): number => goDurationMs(within) ?? limits.maxParentWaitMs;
+export const getParentWaitMs = ({ within }: AfterRule): number => goDurationMs(within) ?? jobLimits.maxParentWaitMs;
 
 /** Describes a job that waits for its remaining parents, because some of them have finished and others haven't. */
 export interface AwaitedParents {
@@ -133,10 +139,10 @@ export type ReadValues =
 
 /** Parses the file of `name=value` lines in which an execution passes values to the jobs that follow it. */
 export function readValues(file: Uint8Array): ReadValues {
-  if (file.length > limits.valuesBytes) {
+  if (file.length > runLimits.valuesBytes) {
     return {
       ok: false,
-      error: `has more than ${limits.valuesBytes} bytes: store larger data in a separate file`,
+      error: `has more than ${runLimits.valuesBytes} bytes: store larger data in a separate file`,
     };
   }
   const values: Record<string, string> = {};

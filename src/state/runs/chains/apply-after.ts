@@ -1,4 +1,3 @@
-import { limits } from '../../../common/limits.ts';
 import { type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import type { AfterRule, JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
@@ -6,9 +5,15 @@ import { release06Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { PlannedStep, Rerun } from '../../reruns/records.ts';
 import { stepsPrefix } from '../../reruns/reruns.ts';
+import { runLimits } from '../limits.ts';
 import type { LaunchRef, OpenLaunch, ParentEnd } from '../records.ts';
 import { awaitsAll, followsStatus, getParentWaitMs, hasCompatibleOrigins, parentsOf } from './after.ts';
 import { originsOf, ParentCycles } from './parent-cycles.ts';
+
+const limits = {
+  /** Maximum number of finished parent runs that a job stores until its other parents have finished. */
+  parentEndsPerJob: 200,
+} as const;
 
 /**
  * Returns the origins of a new run, which are the runs at the start of the chain that led to it. Undefined if no job
@@ -45,7 +50,7 @@ class Ancestry {
     // The set grows while it is iterated, so this visits all ancestors.
     const found = new Set([name]);
     for (const one of found) {
-      if (found.size > limits.ancestorsCompared) break;
+      if (found.size > runLimits.ancestorsCompared) break;
       const job = this.#ledger.job(one);
       if (job !== undefined) for (const parent of parentsOf(job)) found.add(parent);
     }

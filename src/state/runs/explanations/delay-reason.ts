@@ -1,8 +1,8 @@
-import { limits } from '../../../common/limits.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import { parentsOf } from '../chains/after.ts';
+import { runLimits } from '../limits.ts';
 import { isPausedReason } from '../note-reasons.ts';
 import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../records.ts';
 import { isFailedResult, lastAttempts, type RunResult, resultOfNote } from '../run-results.ts';
@@ -42,7 +42,7 @@ export function findLastRun(reads: RunReads, job: string, atMs: WallMs): LastRun
   const { result, executions } = last;
   const endMs = wallMs(Math.max(...executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs))));
   const retry = result === 'succeeded' ? undefined : reads.waitingWork(name).find(({ group }) => group === last.group);
-  if (result === null || retry !== undefined || endMs > atMs + limits.lateStartThresholdMs)
+  if (result === null || retry !== undefined || endMs > atMs + runLimits.lateStartThresholdMs)
     return { ...open, atMs: wallMsOf(run.startedAtNs), run, retry: retry ?? null };
   const isCorrected = result === 'succeeded' && lastAttempts(executions).some(({ late }) => late !== null);
   return { job, result, atMs: endMs, run, isCorrected, retry: null };

@@ -1,4 +1,3 @@
-import { limits } from '../../../common/limits.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import {
@@ -10,6 +9,7 @@ import {
   rolledBackReason,
   tooManyLaunches,
 } from '../launch-rules.ts';
+import { runLimits } from '../limits.ts';
 import { describeNoteReason, isCordonedReason, manualPrefix, reasonOfPause } from '../note-reasons.ts';
 
 interface SkipText {
@@ -34,7 +34,7 @@ const fixedTexts: ReadonlyMap<string, SkipText> = new Map([
   ],
   [
     tooManyLaunches,
-    { text: `the job had reached the maximum of ${limits.openLaunchesPerJob} unfinished runs`, kind: 'limit' },
+    { text: `the job had reached the maximum of ${runLimits.openLaunchesPerJob} unfinished runs`, kind: 'limit' },
   ],
 ]);
 
@@ -78,9 +78,9 @@ export function explainSkip(stored: string): SkipText {
     return { text: 'the job was disabled because of an error', kind: 'disabled' };
   const param = /^(\S+) is required and has no default/.exec(reason);
   if (param !== null) return { text: `the parameter ${param[1]} is required and has no default`, kind: 'definition' };
-  if (reason.startsWith(`${limits.queuedExecutionsPerJob} executions`))
+  if (reason.startsWith(`${runLimits.queuedExecutionsPerJob} executions`))
     return {
-      text: `more than ${limits.queuedExecutionsPerJob} executions of the job would have been waiting`,
+      text: `more than ${runLimits.queuedExecutionsPerJob} executions of the job would have been waiting`,
       kind: 'limit',
     };
   return { text: describeNoteReason(reason), kind: isCordonedReason(reason) ? 'nodes' : 'run' };

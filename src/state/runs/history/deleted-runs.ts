@@ -1,9 +1,9 @@
-import { limits } from '../../../common/limits.ts';
 import { executionId, stampOfText, type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { Change, DroppedEnd } from '../../machine/changes.ts';
 import { release06Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { FinishItem } from '../command-fields.ts';
+import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, OpenLaunch } from '../records.ts';
 import { lastAttempts, resultOf, statusOfResult } from '../run-results.ts';
 import { groupRuns } from '../runs.ts';
@@ -47,7 +47,7 @@ export function finishDeleted(
 const countEnd = (launch: OpenLaunch, { outcome }: ExecutionRecord): OpenLaunch =>
   outcome === 'success' ? { ...launch, succeeded: launch.succeeded + 1 } : { ...launch, failed: launch.failed + 1 };
 
-const RETENTION_NS = BigInt(limits.outcomeDays * 86_400) * 1_000_000_000n;
+const RETENTION_NS = BigInt(runLimits.outcomeDays * 86_400) * 1_000_000_000n;
 
 /**
  * Called before the executions of a deleted job are deleted. Lost ones are stored separately for a week, because their

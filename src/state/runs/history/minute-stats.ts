@@ -1,9 +1,17 @@
-import { limits } from '../../../common/limits.ts';
 import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { latenessNs } from '../../machine/reads.ts';
+import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, LaunchNote } from '../records.ts';
 import { type JobMinute, type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';
+
+export const limits = {
+  /**
+   * Number of minutes for which a job's statistics are stored. Only minutes with runs count, so they cover two months
+   * for a daily job.
+   */
+  statMinutesPerJob: 60,
+} as const;
 
 const noSpread: Spread = { count: 0, sumMs: 0, maxMs: 0, histogram: Array.from({ length: 17 }, () => 0) };
 
@@ -24,7 +32,7 @@ export const minuteOf = (atMs: WallMs): number => Math.floor(atMs / 60_000);
 /**
  * Key of the statistics of all jobs in one minute. These records form a ring buffer: each is overwritten after a week.
  */
-export const minuteKey = (minute: number): string => String(minute % limits.statMinutes).padStart(5, '0');
+export const minuteKey = (minute: number): string => String(minute % runLimits.statMinutes).padStart(5, '0');
 
 /** Key of the job's latest active minute. */
 const latestKey = (job: JobName): string => `${job}\0latest`;

@@ -1,4 +1,3 @@
-import { limits } from '../../../common/limits.ts';
 import { type JobName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { Static } from '../../../encoding/shapes.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
@@ -7,6 +6,7 @@ import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import type { StateReads } from '../../machine/reads.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
+import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, LaunchNote } from '../records.ts';
 import { isStoppedResult, type RunResult, resultOfNote } from '../run-results.ts';
 import {
@@ -24,6 +24,20 @@ import {
   withoutResult,
 } from './outcome-ranges.ts';
 import { type OutcomeRecord, outcomeCleanup } from './outcome-records.ts';
+
+const limits = {
+  /**
+   * Maximum number of ranges of due times with equal outcomes in a job's latest outcome record. Each run rewrites the
+   * record.
+   */
+  latestOutcomeRanges: 32,
+  /** Maximum length of the reason for a skipped or missed run in an outcome record. Longer reasons are truncated. */
+  outcomeReasonCharacters: 300,
+  /**
+   * Number of outcome records that are checked for expired outcomes every two minutes, which takes a few milliseconds.
+   */
+  outcomeRecordsPerCleanup: 500,
+} as const;
 
 /** A run that has ended. */
 interface EndedRun {
@@ -50,7 +64,7 @@ type OutcomeCleanup = Static<typeof outcomeCleanup>;
 export const isRunning = ({ outcome }: ExecutionRecord): boolean => outcome === 'running';
 
 const DAY_MS = 86_400_000;
-const retentionMs = limits.outcomeDays * DAY_MS;
+const retentionMs = runLimits.outcomeDays * DAY_MS;
 /** Minimum interval between two steps of the cleanup. */
 const CLEANUP_MINUTES = 2;
 /** Key of the only record of the table `outcomeCleanup`. */
@@ -62,7 +76,7 @@ const latestKey = (job: JobName): string => `${job}\0latest`;
  * Returns the key of an earlier record. The latest outcomes of a job are in the record `latest`. Earlier records form a
  * ring buffer: when there are too many, the oldest one is overwritten.
  */
-const earlierKey = (job: JobName, ordinal: number): string => `${job}\0${ordinal % limits.outcomeRecordsPerJob}`;
+const earlierKey = (job: JobName, ordinal: number): string => `${job}\0${ordinal % runLimits.outcomeRecordsPerJob}`;
 
 /**
  * Stores the results of runs. They are deleted together with the job's executions, but not before a week has passed.

@@ -1,4 +1,3 @@
-import { limits } from '../../../common/limits.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { release06Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
@@ -7,6 +6,11 @@ import { isManualRunReason, leavesOutNodesOf } from '../note-reasons.ts';
 import type { ExecutionRecord, LaunchRef, NodeCounts } from '../records.ts';
 import { lastAttempts } from '../run-results.ts';
 import { groupRuns, isRepetition, isTrialRun, type StoredRun } from '../runs.ts';
+
+const limits = {
+  /** After an upgrade, number of executions whose results are stored in one step, which takes about 20 ms. */
+  executionsPerUpgradeStep: 1_500,
+} as const;
 
 /** Stores the result of a run whose end was recorded by an earlier release, or restored from a backup. */
 export function recordPastRun(ledger: Ledger, run: StoredRun | undefined, nowMs: WallMs): void {

@@ -1,11 +1,19 @@
-import { limits } from '../../../common/limits.ts';
 import { type JobName, type WallMs, type WallNs, wallMs, wallNs, wallNsOf } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { Prune } from '../command-fields.ts';
+import { runLimits } from '../limits.ts';
 import type { ExecutionRecord } from '../records.ts';
+
+export const limits = {
+  /**
+   * Maximum number of executions that one command deletes. In measurements, this took 10 ms to apply and 30 ms to
+   * commit.
+   */
+  executionsPerPrune: 1_000,
+} as const;
 
 type Kept = Pick<JobRecord, 'executionsKept' | 'executionsRunning' | 'retention'>;
 
@@ -23,7 +31,8 @@ function countSurplusExecutions(kept: Kept): number {
   return Math.max(0, Math.min(executionsKept - maxExecutions(kept), executionsKept - executionsRunning));
 }
 
-const maxExecutions = ({ retention }: Pick<Kept, 'retention'>): number => retention?.count ?? limits.executionsPerJob;
+const maxExecutions = ({ retention }: Pick<Kept, 'retention'>): number =>
+  retention?.count ?? runLimits.executionsPerJob;
 
 /**
  * Whether so many executions exceed the job's limit that they should be deleted. They are deleted in groups of a tenth of

@@ -18,7 +18,7 @@ export interface Verdict {
 const processedOutput = 'Output in dkron log';
 /**
  * The expected values of some limits: stored records of missed and skipped runs per job, the longest delay of a late
- * run, and the number of concurrent starts. They aren't imported from `src/common/limits.ts`, because then a wrong
+ * run, and the number of concurrent starts. They aren't imported from the product, because then a wrong
  * value there wouldn't be detected.
  */
 const expectedLimits = { notesPerJob: 100, catchupWindowMs: 60_000, maxConcurrentStarts: 32 } as const;

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, loadavg, tmpdir } from 'node:os';
 import path from 'node:path';
-import { limits } from '../../../../src/common/limits.ts';
+import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { Observer } from '../../../support/observer/observer.ts';
 import type { NodeProcess } from '../../../support/processes/node-process.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
@@ -19,7 +19,7 @@ export const rated = { getsPerSecond: 1_000, createsPerSecond: 100 } as const;
  * launches are affected: all jobs must start, and none more than `mostMs` late. Later starts would be listed as late by
  * the node.
  */
-const required = { times: 10, webSockets: 10_000, mostRatio: 2, mostMs: limits.lateStartThresholdMs } as const;
+const required = { times: 10, webSockets: 10_000, mostRatio: 2, mostMs: runLimits.lateStartThresholdMs } as const;
 /**
  * A load only counts if at least this share of its requests was answered or rejected. Some may still be pending at the
  * end.

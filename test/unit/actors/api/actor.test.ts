@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { type ApiConfig, definition } from '../../../../actors/api/actor.ts';
+import { type ApiConfig, limits as apiActorLimits, definition } from '../../../../actors/api/actor.ts';
 import type { ApiCommand } from '../../../../actors/api/protocol.ts';
-import { hashOf } from '../../../../actors/api/server/authentication.ts';
+import { limits as authenticationLimits, hashOf } from '../../../../actors/api/server/authentication.ts';
+import { limits as eventHubLimits } from '../../../../actors/api/server/events/event-hub.ts';
 import type {
   HttpAnswer,
   HttpHandler,
@@ -10,9 +11,9 @@ import type {
   RequestHeaders,
   WebSocketListener,
 } from '../../../../actors/api/server/http.ts';
+import { limits as writePacerLimits } from '../../../../actors/api/server/write-pacer.ts';
 import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.ts';
 import { AssertionFailed } from '../../../../src/common/assert.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import {
   type ExecutionId,
   executionId,
@@ -32,6 +33,7 @@ import type { Change } from '../../../../src/state/machine/changes.ts';
 import { oldestLevel, release05Level } from '../../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../../src/state/machine/command-results.ts';
 import { decodeEntry, type Entry } from '../../../../src/state/machine/log-entries.ts';
+import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { JobSecrets } from '../../../../src/state/secrets/job-secrets.ts';
 import { header, testRules, textOf } from '../../../support/api/api-harness.ts';
 import { FakeSocket } from '../../../support/api/fake-socket.ts';
@@ -350,7 +352,7 @@ describe('the API at startup', () => {
       const { answer } = api.request('GET', '/v1/members', '', { authorization: 'Bearer carillon_made-elsewhere' });
       return answer === null ? null : [answer.status, JSON.parse(textOf(answer)).code];
     };
-    for (let tries = 0; tries < 2 * limits.maxInvalidTokenAttempts; tries += 1)
+    for (let tries = 0; tries < 2 * authenticationLimits.maxInvalidTokenAttempts; tries += 1)
       expect(ask()).toEqual([503, 'not_ready']);
     api.catchUp(0);
     expect(ask(), 'the latest tokens are checked first').toBeNull();
@@ -646,13 +648,15 @@ describe('a change through the API', () => {
   });
 
   it('a change waits while too many other changes are in progress, and is rejected after a timeout', () => {
-    const clients = Array.from({ length: limits.minConcurrentWrites + 2 }, () => api.request('POST', '/v1/jobs', job));
+    const clients = Array.from({ length: writePacerLimits.minConcurrentWrites + 2 }, () =>
+      api.request('POST', '/v1/jobs', job),
+    );
     const proposals = api.actor.takeMessages<{ type: string; sequence: number }>().filter(isProposal);
-    expect(proposals).toHaveLength(limits.minConcurrentWrites);
+    expect(proposals).toHaveLength(writePacerLimits.minConcurrentWrites);
     const [first] = proposals;
     api.actor.deliver({ type: 'proposalRefused', sequence: first?.sequence ?? 0, reason: 'storage_full' });
     expect(api.actor.takeMessages<{ type: string }>().filter(isProposal)).toHaveLength(1);
-    api.actor.advance(limits.pendingWriteTimeoutMs + 1_000);
+    api.actor.advance(writePacerLimits.pendingWriteTimeoutMs + 1_000);
     const statuses = clients.map(({ answer }) => answer?.status);
     expect([statuses[0], statuses[1], statuses.at(-2), statuses.at(-1)]).toEqual([507, undefined, undefined, 503]);
     const last = clients.at(-1)?.answer;
@@ -669,12 +673,12 @@ describe('a change through the API', () => {
     const monoNow = vi.spyOn(api.actor.context, 'monoNow');
     let nowMs = api.actor.context.monoNow();
     monoNow.mockImplementation(() => {
-      nowMs = monoMs(nowMs + limits.requestTurnMs);
+      nowMs = monoMs(nowMs + apiActorLimits.requestTurnMs);
       return nowMs;
     });
     const ask = (): number | undefined => api.request('GET', '/v1/jobs/a').answer?.status;
     const turns = vi.spyOn(api.actor.context, 'enter').mockImplementation((turn) => turn());
-    const statuses = Array.from({ length: limits.requestsPerTurn + 1 }, ask);
+    const statuses = Array.from({ length: apiActorLimits.requestsPerTurn + 1 }, ask);
     expect([statuses.at(0), statuses.at(-2), statuses.at(-1)]).toEqual([200, 200, 503]);
     expect(api.request('GET', '/health').answer?.status).toBe(200);
     turns.mockRestore();
@@ -1119,15 +1123,15 @@ describe('the output of an execution in the API', () => {
     expect(api.actor.messages('dispatcher')).toHaveLength(2);
     tell('soFar', 0, 'not told');
     tell('live', 0, 'told');
-    tell('last', 4, 'x'.repeat(limits.liveOutputBytes + 1));
+    tell('last', 4, 'x'.repeat(outputLimits.liveOutputBytes + 1));
     expect(sockets[0]?.take().slice(1)).toMatchObject([
       // Output that was in transit when the dispatcher restarted is lost.
       { type: 'missed' },
       { topic: 'output', offset: 0, text: 'told' },
-      { topic: 'output', offset: 5, bytes: limits.liveOutputBytes },
+      { topic: 'output', offset: 5, bytes: outputLimits.liveOutputBytes },
     ]);
     sockets[0]?.leave();
-    api.actor.advance(limits.outputLingerMs - 1);
+    api.actor.advance(eventHubLimits.outputLingerMs - 1);
     expect(api.actor.messages('dispatcher')).toHaveLength(2);
     api.actor.advance(1);
     expect(api.actor.messages('dispatcher').at(-1)).toMatchObject({ type: 'followAllOutput', isWanted: false });

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { TurnBudget } from '../../../../actors/api/actor.ts';
-import { limits } from '../../../../src/common/limits.ts';
+import { limits, TurnBudget } from '../../../../actors/api/actor.ts';
 import { monoMs } from '../../../../src/common/units.ts';
 import { ApiHarness, header } from '../../../support/api/api-harness.ts';
 

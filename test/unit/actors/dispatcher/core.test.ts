@@ -1,9 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
-import { giveUpTimeoutMs } from '../../../../actors/dispatcher/core/open-executions.ts';
+import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
+import { DispatcherCore, limits as dispatcherLimits } from '../../../../actors/dispatcher/core/dispatcher.ts';
+import { giveUpTimeoutMs, limits as openExecutionsLimits } from '../../../../actors/dispatcher/core/open-executions.ts';
+import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
 import type { WorkerReport } from '../../../../actors/executor/core/types.ts';
-import { limits } from '../../../../src/common/limits.ts';
+import { logLimits } from '../../../../actors/log/limits.ts';
 import {
   type ExecutionId,
   epoch,
@@ -19,6 +21,8 @@ import {
 } from '../../../../src/common/units.ts';
 import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
+import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import type { UnplacedWork } from '../../../../src/state/runs/records.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
@@ -106,7 +110,9 @@ describe('the dispatcher', () => {
   });
 
   it('repeats its requests in batches if many nodes have not responded', () => {
-    const fleet = Array.from({ length: limits.maxAttachRetriesPerTurn + 2 }, (_, index) => nodeName(`n${index}`));
+    const fleet = Array.from({ length: reportRequestsLimits.maxAttachRetriesPerTurn + 2 }, (_, index) =>
+      nodeName(`n${index}`),
+    );
     core.setWorkers(
       fleet.map((node) => ({ node, epoch: epoch(3), tags: {} })),
       [],
@@ -115,9 +121,9 @@ describe('the dispatcher', () => {
     core.begin(at(0), term(5), [], [], out);
     const asked = () => effects('attach').map(({ node }) => node);
     expect(asked()).toEqual(fleet);
-    core.tick(at(limits.attachRetryIntervalMs), out);
+    core.tick(at(reportRequestsLimits.attachRetryIntervalMs), out);
     expect(asked()).toEqual(fleet.slice(0, -2));
-    core.tick(at(2 * limits.attachRetryIntervalMs), out);
+    core.tick(at(2 * reportRequestsLimits.attachRetryIntervalMs), out);
     expect(asked()).toEqual([...fleet.slice(-2), ...fleet.slice(0, -4)]);
   });
 
@@ -168,7 +174,7 @@ describe('the dispatcher', () => {
     const one = start(1n);
     core.begin(at(0), term(5), [one], [], out);
     core.reported(at(0), report({ running: [one.id] }), out);
-    for (let ms = 0; ms <= giveUpTimeoutMs; ms += limits.leaseRenewMs) core.tick(at(ms), out);
+    for (let ms = 0; ms <= giveUpTimeoutMs; ms += nodeLimits.leaseRenewMs) core.tick(at(ms), out);
     expect(effects('giveUp')).toEqual([{ type: 'giveUp', node: N0, ids: [one.id] }]);
     core.finished(at(giveUpTimeoutMs), N0, finished(one.id), out);
     core.tick(at(giveUpTimeoutMs + 5), out);
@@ -259,8 +265,8 @@ describe('the dispatcher', () => {
     core.tick(at(3), out);
     expect(effects('propose')).toMatchObject([{ command: { type: 'launch', items: [{}, {}] } }]);
     expect(due(4)).toBe(0);
-    expect(core.nextDeadline()).toBe(at(4 + limits.batchWaitMs).monoMs);
-    core.tick(at(4 + limits.batchWaitMs), out);
+    expect(core.nextDeadline()).toBe(at(4 + batchingLimits.batchWaitMs).monoMs);
+    core.tick(at(4 + batchingLimits.batchWaitMs), out);
     expect(effects('propose')).toHaveLength(1);
   });
 
@@ -278,7 +284,7 @@ describe('the dispatcher', () => {
     core.tick(at(3), out);
     expect(effects('propose')).toMatchObject([{ command: { type: 'run' } }, { command: { type: 'run' } }]);
     expect(run(4)).toBe(0);
-    core.tick(at(4 + limits.batchWaitMs), out);
+    core.tick(at(4 + batchingLimits.batchWaitMs), out);
     expect(effects('propose')).toHaveLength(1);
   });
 
@@ -328,18 +334,21 @@ describe('the dispatcher', () => {
     core.processed(at(100), one.id, output);
     core.tick(at(105), out);
     const [item] = effects('propose').flatMap(({ command }) => (command.type === 'finish' ? command.items : []));
-    expect([item?.output.length, item?.droppedBytes]).toEqual([limits.outputBytes, 2_000_000 - limits.outputBytes]);
+    expect([item?.output.length, item?.droppedBytes]).toEqual([
+      outputLimits.outputBytes,
+      2_000_000 - outputLimits.outputBytes,
+    ]);
   });
 
   it('stores how many bytes of an output were dropped, unless a processor has replaced the output with a note', () => {
-    const output = Buffer.alloc(limits.outputBytes, 'x');
+    const output = Buffer.alloc(outputLimits.outputBytes, 'x');
     const [noted, edited] = [start(1n, { processors: { fluent: {} } }), start(2n, { processors: { mask: {} } })];
     core.begin(at(0), term(5), [noted, edited], [], out);
     core.reported(at(0), report({ running: [noted.id, edited.id] }), out);
     for (const { id } of [noted, edited]) core.finished(at(0), N0, { ...finished(id), output, droppedBytes: 7 }, out);
     out.length = 0;
     core.processed(at(100), noted.id, Buffer.from('Output sent to Fluent'));
-    core.processed(at(100), edited.id, Buffer.alloc(limits.outputBytes - 100, '*'));
+    core.processed(at(100), edited.id, Buffer.alloc(outputLimits.outputBytes - 100, '*'));
     core.tick(at(105), out);
     const items = effects('propose').flatMap(({ command }) => (command.type === 'finish' ? command.items : []));
     expect(items.map(({ droppedBytes }) => droppedBytes)).toEqual([0, 7]);
@@ -372,7 +381,7 @@ describe('the dispatcher', () => {
     core.tick(at(1_000), out);
     expect(out).toEqual([]);
     // The only timer left is the one that checks the node's lease.
-    expect(core.nextDeadline()).toBe(at(1_000 + limits.leaseRenewMs).monoMs);
+    expect(core.nextDeadline()).toBe(at(1_000 + nodeLimits.leaseRenewMs).monoMs);
     core.setWorkers([{ node: N0, epoch: epoch(3), tags: {} }], [], out);
     core.reported(at(2_000), report(), out);
     expect(effects('start')).toHaveLength(1);
@@ -445,14 +454,14 @@ describe('the dispatcher', () => {
     for (const items of batches) {
       const origin = { node: N0, actor: 'dispatcher', epoch: 1, sequence: 1 };
       const entry = encodeEntry(origin, { type: 'launch', nowNs: at(0).wallNs, items });
-      expect(entry.length).toBeLessThan(limits.bytesPerAppend);
+      expect(entry.length).toBeLessThan(logLimits.bytesPerAppend);
     }
   });
 
   it('holds back due launches while too many starts are pending, until half of them are acknowledged', () => {
     core.begin(at(0), term(1), [], [], out);
     core.reported(at(0), report(), out);
-    const starts = Array.from({ length: limits.maxPendingStarts }, (_, index) => start(BigInt(index + 1)));
+    const starts = Array.from({ length: dispatcherLimits.maxPendingStarts }, (_, index) => start(BigInt(index + 1)));
     const opened = starts.map((each): Change => ({ type: 'executionOpened', start: each }));
     core.changed(at(1), opened.slice(1), out);
     core.tick(at(1), out);
@@ -460,7 +469,7 @@ describe('the dispatcher', () => {
     core.changed(at(2), opened.slice(0, 1), out);
     core.tick(at(2), out);
     expect(core.launchDemand.isHeld).toBe(true);
-    const half = limits.maxPendingStarts / 2;
+    const half = dispatcherLimits.maxPendingStarts / 2;
     for (const { id } of starts.slice(0, half)) core.startAcknowledged(id, wallNs(1n));
     core.tick(at(3), out);
     expect(core.launchDemand.isHeld).toBe(true);
@@ -472,7 +481,9 @@ describe('the dispatcher', () => {
   it('records results less often while many starts are pending', () => {
     core.begin(at(0), term(1), [], [], out);
     core.reported(at(0), report(), out);
-    const starts = Array.from({ length: limits.endBatchingThreshold + 1 }, (_, index) => start(BigInt(index + 1)));
+    const starts = Array.from({ length: dispatcherLimits.endBatchingThreshold + 1 }, (_, index) =>
+      start(BigInt(index + 1)),
+    );
     core.changed(
       at(1),
       starts.map((each): Change => ({ type: 'executionOpened', start: each })),
@@ -485,16 +496,18 @@ describe('the dispatcher', () => {
     core.finished(at(2), N0, finished(first.id), out);
     core.tick(at(2), out);
     const dueMs = core.nextDeadline() ?? 0;
-    expect(dueMs).toBeGreaterThan(at(2).monoMs + limits.endBatchDelayMs);
+    expect(dueMs).toBeGreaterThan(at(2).monoMs + dispatcherLimits.endBatchDelayMs);
     for (const { id } of starts) core.startAcknowledged(id, wallNs(1n));
     for (const ms of [3, 4]) core.tick(at(ms), out);
-    expect(core.nextDeadline()).toBeLessThanOrEqual(dueMs - limits.endBatchDelayMs);
+    expect(core.nextDeadline()).toBeLessThanOrEqual(dueMs - dispatcherLimits.endBatchDelayMs);
   });
 
   it('repeats a limited number of start requests per second, oldest first', () => {
     core.begin(at(0), term(1), [], [], out);
     core.reported(at(0), report(), out);
-    const starts = Array.from({ length: limits.maxStartResendsPerTurn + 3 }, (_, index) => start(BigInt(index + 1)));
+    const starts = Array.from({ length: openExecutionsLimits.maxStartResendsPerTurn + 3 }, (_, index) =>
+      start(BigInt(index + 1)),
+    );
     core.changed(
       at(0),
       starts.map((each): Change => ({ type: 'executionOpened', start: each })),
@@ -503,7 +516,7 @@ describe('the dispatcher', () => {
     expect(effects('start')).toHaveLength(starts.length);
     core.tick(at(1_000), out);
     const again = effects('start').map((effect) => effect.start.id);
-    expect(again).toEqual(starts.slice(0, limits.maxStartResendsPerTurn).map(({ id }) => id));
+    expect(again).toEqual(starts.slice(0, openExecutionsLimits.maxStartResendsPerTurn).map(({ id }) => id));
     core.tick(at(1_999), out);
     expect(effects('start')).toEqual([]);
     core.tick(at(2_000), out);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { retryPauseMs } from '../../../../actors/dispatcher/core/waiting-work.ts';
-import { limits } from '../../../../src/common/limits.ts';
+import { limits } from '../../../../src/state/jobs/job-fields.ts';
 import { retryPauses } from '../../../../src/state/runs/launch-rules.ts';
 
 const longest = { below: () => 0 };

@@ -1,9 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
 import { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
+import { limits as placementLimits } from '../../../../actors/dispatcher/core/placement.ts';
+import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import { STAMP_AHEAD_MS } from '../../../../actors/dispatcher/core/rollback-check.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
 import type { AttachRefusal } from '../../../../actors/executor/core/leader-fence.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import {
   epoch,
   jobName,
@@ -39,7 +41,7 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
   const launch = (atMs: number): void => {
     const due = { name: jobName('job1'), scheduleRevision: 1, scheduledAtMs: wallMs(WALL_MS + atMs), next: null };
     core.due(at(atMs), [{ ...due, tags: null }], [], out);
-    core.tick(at(atMs + limits.batchWaitMs), out);
+    core.tick(at(atMs + batchingLimits.batchWaitMs), out);
   };
 
   beforeEach(() => {
@@ -52,7 +54,7 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
     );
     core.begin(at(0), term(2), [], [], out, { lastStamp: stamp(5n), rollback: null });
     core.reported(at(1), reportOf(own), out);
-    core.tick(at(limits.registrationMs), out);
+    core.tick(at(placementLimits.registrationMs), out);
     out.length = 0;
   });
 
@@ -100,7 +102,7 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
     const outcomeAt = (atMs: number): unknown => {
       const due = { name: jobName('job1'), scheduleRevision: 1, scheduledAtMs: wallMs(WALL_MS + atMs), next: null };
       core.due(at(atMs), [{ ...due, tags: { kind: 'agent:1' } }], [], out);
-      core.tick(at(atMs + limits.batchWaitMs), out);
+      core.tick(at(atMs + batchingLimits.batchWaitMs), out);
       const [launched] = take('propose');
       return launched?.type === 'propose' && launched.command.type === 'launch' ? launched.command.items[0] : null;
     };
@@ -116,7 +118,7 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
 
   it('a leader logs once that a connected node never responds, because its release is probably older', () => {
     core.linkChanged(other, false, out);
-    for (let ms = 300; ms < 25_000; ms += limits.attachRetryIntervalMs) core.tick(at(ms), out);
+    for (let ms = 300; ms < 25_000; ms += reportRequestsLimits.attachRetryIntervalMs) core.tick(at(ms), out);
     expect(take('notReporting')).toEqual([{ type: 'notReporting', node: agent }]);
   });
 
@@ -127,7 +129,7 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
     const [launched] = take('propose');
     const items = launched?.type === 'propose' && launched.command.type === 'launch' ? launched.command.items : [];
     expect(items[0]?.targets.map(({ node }) => node)).toEqual([own, other]);
-    core.tick(at(450 + limits.refusedAttachRetryMs), out);
+    core.tick(at(450 + reportRequestsLimits.refusedAttachRetryMs), out);
     expect(take('attach')).toEqual([{ type: 'attach', node: agent, term: 2 }]);
   });
 });

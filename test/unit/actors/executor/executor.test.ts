@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { executorActor } from '../../../../actors/executor/actor.ts';
+import { executorActor, limits as executorActorLimits } from '../../../../actors/executor/actor.ts';
+import { limits as journalWriterLimits } from '../../../../actors/executor/core/journal-writer.ts';
 import { noGuard } from '../../../../actors/executor/guard.ts';
+import { executorLimits } from '../../../../actors/executor/limits.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import {
   type Epoch,
   executionId,
@@ -183,7 +184,7 @@ describe('the executor of a starting node', () => {
     harness.advance(0);
     expect([harness.isReady, harness.stoppedNode, harness.messages('membership')]).toEqual([true, null, []]);
     journal.failure = null;
-    harness.advance(limits.journalRetryMs);
+    harness.advance(executorLimits.journalRetryMs);
     journal.settle();
     harness.advance(0);
     expect(harness.messages('membership')).toMatchObject([{ type: 'announceEpoch' }]);
@@ -254,7 +255,7 @@ describe('an execution', () => {
     expect(end).toMatchObject({ type: 'executionFinished', id: idOf(1), success: true, droppedBytes: 0 });
     expect(end?.type === 'executionFinished' && end.finishedAtNs - end.startedAtNs).toBe(200_000_000n);
     run.harness.deliver({ type: 'committed', ids: [idOf(1)] });
-    run.advance(limits.journalCheckpointMs);
+    run.advance(executorActorLimits.journalCheckpointMs);
     expect(machine.stores.open('work').size).toBe(2);
     expect(machine.files.numbers()).toEqual([]);
   });
@@ -270,7 +271,7 @@ describe('an execution', () => {
     const start = startOf(1, run.epoch, { output, fail: `no \${secret.token}` });
     const ofSecret = { ...start, envSecrets: { TOKEN: 'token' }, secrets: given };
     run.harness.deliver({ type: 'start', term: term(3), start: ofSecret });
-    run.advance(limits.journalCheckpointMs);
+    run.advance(executorActorLimits.journalCheckpointMs);
     expect(requests).toMatchObject([
       { config: { output: 'it is hunter22, indeed' }, variables: { TOKEN: 'hunter22' } },
     ]);
@@ -341,7 +342,7 @@ describe('an execution', () => {
     expect(machine.processes.begun).toEqual([]);
     expect(run.events().at(-1)).toMatchObject({ type: 'executionFinished', success: false });
     machine.files.failure = null;
-    run.advance(limits.journalRetryMs);
+    run.advance(executorLimits.journalRetryMs);
     run.start(2, { run_ms: '5' });
     expect(machine.processes.begun).toMatchObject([{ executionId: idOf(2) }]);
   });
@@ -379,7 +380,7 @@ describe('a node whose process was killed', () => {
       const config = { run_ms: runMs };
       before.harness.deliver({ type: 'start', term: term(3), start: startOf(number, before.epoch, config) });
     }
-    before.harness.advance(5 + limits.journalBatchDelayMs);
+    before.harness.advance(5 + journalWriterLimits.journalBatchDelayMs);
     expect(machine.processes.begun).toHaveLength(2);
     machine.stores.open('work').crash();
 
@@ -428,7 +429,7 @@ describe('a node whose process was killed', () => {
     const before = machine.run();
     before.attach();
     before.start(1, { output: 'kept' });
-    before.advance(1 + limits.journalBatchDelayMs);
+    before.advance(1 + journalWriterLimits.journalBatchDelayMs);
     machine.stores.open('work').crash();
 
     const run = machine.run();

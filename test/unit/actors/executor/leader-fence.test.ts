@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { LeaderFence } from '../../../../actors/executor/core/leader-fence.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { monoMs, term } from '../../../../src/common/units.ts';
+import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 
-const silence = limits.leaderSilenceMs;
+const silence = nodeLimits.leaderSilenceMs;
 
 describe('a node that followed a leader of its cluster in term 7', () => {
   const fenceOf = (clusterId: string | null = 'own'): LeaderFence => new LeaderFence(term(7), clusterId);

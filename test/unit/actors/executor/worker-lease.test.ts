@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { WorkerEffect, WorkerInput } from '../../../../actors/executor/core/types.ts';
 import { Worker } from '../../../../actors/executor/core/worker.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import {
   type ExecutionId,
   epoch,
@@ -14,6 +13,8 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 
@@ -141,14 +142,14 @@ describe('the lease of a node', () => {
     worker.step({ type: 'attach', term: term(3) });
     const events = worker.effects.flatMap((effect) => (effect.type === 'send' ? [effect.event.type] : []));
     expect(events).toEqual(['leaseRenewal', 'workerReport']);
-    worker.pass(limits.leaseRenewMs * 3);
+    worker.pass(nodeLimits.leaseRenewMs * 3);
     expect(worker.renewals()).toHaveLength(4);
   });
 
   it('a node requests no lease while it knows no leader', () => {
     const worker = leasedNode();
     worker.step({ type: 'start', term: term(4), start: startOf(1) });
-    worker.pass(limits.leaseMs);
+    worker.pass(nodeLimits.leaseMs);
     expect(worker.renewals()).toHaveLength(1);
   });
 
@@ -156,7 +157,7 @@ describe('the lease of a node', () => {
     const worker = leasedNode();
     worker.start(1);
     worker.start(2, { job: jobName('job2'), exclusive: false });
-    worker.pass(limits.leaseMs - 1);
+    worker.pass(nodeLimits.leaseMs - 1);
     expect(worker.halted()).toEqual([]);
     worker.pass(1);
     expect(worker.halted()).toEqual([idOf(1)]);
@@ -186,7 +187,7 @@ describe('the lease of a node', () => {
     worker.start(2, { exclusive: false, limited: true });
     worker.start(3, { job: jobName('job2'), exclusive: false });
     expect(worker.begun()).toHaveLength(3);
-    worker.pass(limits.leaseMs);
+    worker.pass(nodeLimits.leaseMs);
     expect(worker.halted()).toEqual([idOf(1), idOf(2)]);
   });
 
@@ -198,7 +199,7 @@ describe('the lease of a node', () => {
     worker.start(2, { job: jobName('job2') });
     const types = worker.effects.map(({ type }) => type);
     expect(types.indexOf('guard')).toBeLessThan(types.lastIndexOf('begin'));
-    expect(worker.guarded()).toEqual([limits.leaseMs - 1_000]);
+    expect(worker.guarded()).toEqual([nodeLimits.leaseMs - 1_000]);
     // The next job needs no further message, because the guard already knows the end of the lease.
     worker.start(3, { job: jobName('job3') });
     expect(worker.guarded()).toHaveLength(1);
@@ -207,20 +208,20 @@ describe('the lease of a node', () => {
   it('the guard is notified of each renewal, and when no job needs the lease any more', () => {
     const worker = leasedNode();
     worker.start(1);
-    worker.pass(limits.leaseRenewMs);
+    worker.pass(nodeLimits.leaseRenewMs);
     worker.grant();
     worker.end(1);
-    worker.pass(limits.leaseRenewMs);
+    worker.pass(nodeLimits.leaseRenewMs);
     worker.grant();
-    worker.pass(limits.leaseRenewMs);
+    worker.pass(nodeLimits.leaseRenewMs);
     worker.grant();
-    expect(worker.guarded()).toEqual([limits.leaseMs, limits.leaseMs, null]);
+    expect(worker.guarded()).toEqual([nodeLimits.leaseMs, nodeLimits.leaseMs, null]);
   });
 
   it('if the guard has stopped a job while the node was frozen, the output says why', () => {
     const worker = leasedNode();
     worker.start(1);
-    worker.nowMs += limits.leaseMs + 5_000;
+    worker.nowMs += nodeLimits.leaseMs + 5_000;
     worker.end(1, 'signal: terminated');
     worker.step({ type: 'attach', term: term(3) });
     expect(worker.outputs().at(-1)).toContain('lost contact with the leader');
@@ -230,7 +231,7 @@ describe('the lease of a node', () => {
     const worker = leasedNode();
     worker.start(1);
     for (let round = 0; round < 10; round += 1) {
-      worker.pass(limits.leaseRenewMs);
+      worker.pass(nodeLimits.leaseRenewMs);
       worker.grant();
     }
     expect(worker.halted()).toEqual([]);
@@ -239,10 +240,10 @@ describe('the lease of a node', () => {
   it('the lease is measured from the moment when its renewal was sent, not from the response', () => {
     const worker = leasedNode();
     worker.start(1);
-    worker.pass(limits.leaseMs - 2_000);
+    worker.pass(nodeLimits.leaseMs - 2_000);
     const sentAtMs = worker.renewals().at(-1) ?? 0;
     worker.grant();
-    worker.pass(sentAtMs + limits.leaseMs - worker.nowMs - 1);
+    worker.pass(sentAtMs + nodeLimits.leaseMs - worker.nowMs - 1);
     expect(worker.halted()).toEqual([]);
     worker.pass(1);
     expect(worker.halted()).toEqual([idOf(1)]);
@@ -251,7 +252,7 @@ describe('the lease of a node', () => {
   it('the lease is not extended by a response for an earlier epoch', () => {
     const worker = leasedNode();
     worker.start(1);
-    worker.pass(limits.leaseMs - 1);
+    worker.pass(nodeLimits.leaseMs - 1);
     worker.step({ type: 'leaseGranted', epoch: epoch(6), sentAtMs: monoMs(worker.nowMs) });
     worker.pass(1);
     expect(worker.halted()).toEqual([idOf(1)]);
@@ -260,17 +261,17 @@ describe('the lease of a node', () => {
   it('if the node was suspended while its lease expired, it requests the lease once more before it stops jobs', () => {
     const worker = leasedNode();
     worker.start(1);
-    worker.nowMs += limits.leaseMs * 3;
+    worker.nowMs += nodeLimits.leaseMs * 3;
     worker.turn();
     expect(worker.halted()).toEqual([]);
     expect(worker.renewals().at(-1)).toBe(worker.nowMs);
     worker.grant();
-    worker.pass(limits.leaseRenewMs);
+    worker.pass(nodeLimits.leaseRenewMs);
     expect(worker.halted()).toEqual([]);
 
-    worker.nowMs += limits.leaseMs * 3;
+    worker.nowMs += nodeLimits.leaseMs * 3;
     worker.turn();
-    worker.pass(limits.punctualMs);
+    worker.pass(scheduleLimits.punctualMs);
     expect(worker.halted()).toEqual([idOf(1)]);
   });
 

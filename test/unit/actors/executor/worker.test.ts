@@ -1,4 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { limits as journalWriterLimits } from '../../../../actors/executor/core/journal-writer.ts';
+import { limits as startQueueLimits } from '../../../../actors/executor/core/start-queue.ts';
+import { limits as trackedExecutionsLimits } from '../../../../actors/executor/core/tracked-executions.ts';
 import type {
   JournalContents,
   JournalEntry,
@@ -9,7 +12,7 @@ import type {
   WorkerOptions,
 } from '../../../../actors/executor/core/types.ts';
 import { Worker } from '../../../../actors/executor/core/worker.ts';
-import { limits } from '../../../../src/common/limits.ts';
+import { executorLimits } from '../../../../actors/executor/limits.ts';
 import {
   type ExecutionId,
   epoch,
@@ -23,6 +26,8 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
+import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
+import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { unpackMarks } from '../../../../src/state/outputs/outputs.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
@@ -108,7 +113,7 @@ class Bench {
   /** Runs all journal writes, including those that nothing waits for. */
   settle(): JournalWrite[] {
     const written: JournalWrite[] = [];
-    this.nowMs += limits.journalBatchDelayMs;
+    this.nowMs += journalWriterLimits.journalBatchDelayMs;
     for (;;) {
       const commit = this.tick().find((effect) => effect.type === 'journal');
       if (commit === undefined) return written;
@@ -127,13 +132,13 @@ describe('a start request to a node', () => {
   it('a start request is not acknowledged while the node is already starting the maximum number of processes', () => {
     const bench = new Bench();
     bench.step({ type: 'attach', term: term(3) });
-    const numbers = Array.from({ length: limits.maxConcurrentStarts + 2 }, (_, index) => index + 1);
+    const numbers = Array.from({ length: startQueueLimits.maxConcurrentStarts + 2 }, (_, index) => index + 1);
     for (const number of numbers) bench.step({ type: 'start', term: term(3), start: startOf(number) });
     bench.settle();
     const began = (): number => bench.worker.runningCount;
     expect(began()).toBe(numbers.length);
     expect(
-      eventsOf(bench.step({ type: 'start', term: term(3), start: startOf(limits.maxConcurrentStarts + 1) })),
+      eventsOf(bench.step({ type: 'start', term: term(3), start: startOf(startQueueLimits.maxConcurrentStarts + 1) })),
     ).toEqual([]);
     // The next batch begins when enough executions have a process or have ended.
     const journalled = (): readonly ExecutionId[] => {
@@ -141,12 +146,12 @@ describe('a start request to a node', () => {
       return commit?.writes.flatMap((write) => (write.type === 'entry' ? [write.entry.id] : [])) ?? [];
     };
     const process = { pid: 7, startTicks: 1, bootId: 'boot' };
-    for (let number = 1; number < limits.startBatchSize; number += 1) {
+    for (let number = 1; number < nodeLimits.startBatchSize; number += 1) {
       bench.step({ type: 'processStarted', id: idOf(number), process });
       expect(journalled()).toEqual([]);
     }
-    bench.end(limits.startBatchSize);
-    const nextIds = [idOf(limits.maxConcurrentStarts + 1), idOf(limits.maxConcurrentStarts + 2)];
+    bench.end(nodeLimits.startBatchSize);
+    const nextIds = [idOf(startQueueLimits.maxConcurrentStarts + 1), idOf(startQueueLimits.maxConcurrentStarts + 2)];
     expect(journalled()).toEqual(expect.arrayContaining(nextIds));
     expect(typesOf(bench.step({ type: 'journalled' }))).toEqual(expect.arrayContaining(['startAcknowledged', 'begin']));
   });
@@ -154,7 +159,7 @@ describe('a start request to a node', () => {
   it('the limit for starting processes does not delay executors that need no process', () => {
     const bench = new Bench();
     bench.step({ type: 'attach', term: term(3) });
-    const numbers = Array.from({ length: 2 * limits.maxConcurrentStarts }, (_, index) => index + 1);
+    const numbers = Array.from({ length: 2 * startQueueLimits.maxConcurrentStarts }, (_, index) => index + 1);
     for (const number of numbers) {
       bench.step({ type: 'start', term: term(3), start: { ...startOf(number), executor: 'http' } });
     }
@@ -344,14 +349,14 @@ describe('a start request to a node', () => {
     expect(end).toMatchObject({ success: false });
     expect(end?.type === 'executionFinished' && text(end.output)).toContain(told);
     expect(bench.tick()).toEqual([]);
-    bench.nowMs += limits.journalRetryMs;
+    bench.nowMs += executorLimits.journalRetryMs;
     expect(bench.settle()).toMatchObject([{ type: 'term' }, { type: 'entry', entry: { end: { success: false } } }]);
   });
 
   it('a start request is not acknowledged while the node runs its maximum number of executions', () => {
-    const entries = Array.from({ length: limits.executionsPerWorker }, (_, number) => entryOf(number));
+    const entries = Array.from({ length: nodeLimits.executionsPerWorker }, (_, number) => entryOf(number));
     const bench = new Bench({ entries }).running();
-    const start = startOf(limits.executionsPerWorker);
+    const start = startOf(nodeLimits.executionsPerWorker);
     expect(bench.step({ type: 'start', term: term(3), start })).toEqual([]);
     bench.step({ type: 'committed', ids: [idOf(0)] });
     bench.step({ type: 'start', term: term(3), start });
@@ -383,11 +388,11 @@ describe('the result of an execution', () => {
     const endedMs = bench.nowMs;
     expect(typesOf(bench.end(1))).toEqual(['executionFinished']);
     bench.settle();
-    bench.nowMs = endedMs + limits.finishResendMs - 1;
+    bench.nowMs = endedMs + trackedExecutionsLimits.finishResendMs - 1;
     expect(bench.tick()).toEqual([]);
     bench.nowMs += 1;
     for (let round = 0; round < 3; round += 1) {
-      if (round > 0) bench.nowMs += limits.finishResendMs;
+      if (round > 0) bench.nowMs += trackedExecutionsLimits.finishResendMs;
       expect(bench.worker.nextDeadline()).toBeLessThanOrEqual(bench.nowMs);
       expect(typesOf(bench.tick())).toEqual(['executionFinished']);
     }
@@ -396,7 +401,7 @@ describe('the result of an execution', () => {
       { type: 'forget', id: idOf(1) },
       { type: 'term', term: 3, clusterId: null, seen: { lastStamp: startOf(1).stamp, lastEnded: idOf(1) } },
     ]);
-    bench.nowMs += limits.finishResendMs * 2;
+    bench.nowMs += trackedExecutionsLimits.finishResendMs * 2;
     expect(bench.tick()).toEqual([]);
   });
 
@@ -418,7 +423,7 @@ describe('the result of an execution', () => {
   });
 
   it('results are sent in batches while many jobs are starting, but immediately to a new leader or while the node stops', () => {
-    const numbers = Array.from({ length: limits.nodeEndBatchingThreshold + 3 }, (_, index) => index + 1);
+    const numbers = Array.from({ length: startQueueLimits.nodeEndBatchingThreshold + 3 }, (_, index) => index + 1);
     const ends = (effects: readonly WorkerEffect[]): readonly ExecutionId[] =>
       eventsOf(effects).flatMap((event) => (event.type === 'executionFinished' ? [event.id] : []));
     const busy = (): Bench => {
@@ -427,7 +432,7 @@ describe('the result of an execution', () => {
       return bench;
     };
     const gathered = busy();
-    gathered.nowMs += limits.nodeEndBatchDelayMs;
+    gathered.nowMs += trackedExecutionsLimits.nodeEndBatchDelayMs;
     expect(gathered.worker.nextDeadline()).toBeLessThanOrEqual(gathered.nowMs);
     expect(ends(gathered.tick())).toEqual([idOf(1), idOf(2)]);
     expect(ends(gathered.end(3))).toEqual([]);
@@ -435,7 +440,7 @@ describe('the result of an execution', () => {
 
     const ledAnew = busy();
     expect(ends(ledAnew.step({ type: 'attach', term: term(4) }))).toEqual([idOf(1), idOf(2)]);
-    ledAnew.nowMs += limits.nodeEndBatchDelayMs;
+    ledAnew.nowMs += trackedExecutionsLimits.nodeEndBatchDelayMs;
     expect(ends(ledAnew.tick())).toEqual([]);
 
     const stopping = busy();
@@ -444,14 +449,14 @@ describe('the result of an execution', () => {
 
   it('a restarted node sends the results in its journal in batches if there are many', () => {
     const end = { finishedAtNs: wallNs(9n), success: true, output: bytes('x'), droppedBytes: 0 };
-    const count = limits.finishesPerTurn * 2 + 5;
+    const count = trackedExecutionsLimits.finishesPerTurn * 2 + 5;
     const bench = new Bench({ entries: Array.from({ length: count }, (_, number) => entryOf(number, { end })) });
     const sent: number[] = [bench.step({ type: 'attach', term: term(3) }).length - 1];
     while (sent.reduce((sum, part) => sum + part) < count) {
       bench.nowMs = bench.worker.nextDeadline() ?? 0;
       sent.push(eventsOf(bench.tick()).length);
     }
-    expect(sent).toEqual([limits.finishesPerTurn, limits.finishesPerTurn, 5]);
+    expect(sent).toEqual([trackedExecutionsLimits.finishesPerTurn, trackedExecutionsLimits.finishesPerTurn, 5]);
   });
 });
 
@@ -546,13 +551,13 @@ describe('live output', () => {
     bench.step({ type: 'output', id: idOf(1), chunk: bytes('a') });
     bench.step({ type: 'output', id: idOf(1), chunk: bytes('b') });
     expect(bench.tick()).toEqual([]);
-    bench.nowMs += limits.liveOutputMs;
+    bench.nowMs += outputLimits.liveOutputMs;
     const [chunk] = eventsOf(bench.tick());
     expect(chunk?.type === 'outputChunk' && text(chunk.chunk)).toBe('ab');
     bench.step({ type: 'output', id: idOf(1), chunk: bytes('c') });
     bench.end(1);
     bench.settle();
-    bench.nowMs += limits.liveOutputMs;
+    bench.nowMs += outputLimits.liveOutputMs;
     expect(bench.tick()).toEqual([]);
   });
 
@@ -567,7 +572,7 @@ describe('live output', () => {
     const written = { output: bytes('cd'), droppedBytes: 2 };
     expect(partsOf(bench.step({ type: 'watchOutput', id: idOf(1), written }))).toEqual([['soFar', 2, 'cd', '']]);
     expect(bench.step({ type: 'watchOutput', id: idOf(7), written: null })).toEqual([]);
-    bench.nowMs += limits.liveOutputMs;
+    bench.nowMs += outputLimits.liveOutputMs;
     expect(partsOf(bench.tick())).toEqual([['live', 0, 'abcd', '']]);
     bench.step({ type: 'output', id: idOf(1), chunk: bytes('ef') });
     const result = { success: false, error: 'no', output: bytes('bcdefg'), droppedBytes: 1 };
@@ -621,9 +626,9 @@ describe('live output', () => {
 
   it('live output is reduced to its last bytes if the job writes faster than it can be sent', () => {
     const bench = new Bench().running(1);
-    const chunk = (byte: number) => new Uint8Array(limits.liveOutputBytes / 2).fill(byte);
+    const chunk = (byte: number) => new Uint8Array(outputLimits.liveOutputBytes / 2).fill(byte);
     for (const byte of [1, 2, 3, 4, 5]) bench.step({ type: 'output', id: idOf(1), chunk: chunk(byte) });
-    bench.nowMs += limits.liveOutputMs;
+    bench.nowMs += outputLimits.liveOutputMs;
     const [sent] = eventsOf(bench.tick());
     expect(sent?.type === 'outputChunk' && Buffer.concat([chunk(4), chunk(5)]).equals(sent.chunk)).toBe(true);
   });

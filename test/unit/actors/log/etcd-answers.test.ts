@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { EtcdCore } from '../../../../actors/log/etcd/core.ts';
 import type { EtcdEffect } from '../../../../actors/log/etcd/io.ts';
+import { etcdLimits } from '../../../../actors/log/etcd/limits.ts';
 import type { Etcd } from '../../../../actors/log/etcd/port.ts';
 import { encodeHead, encodeIdentity, etcdKeys, markText } from '../../../../actors/log/etcd/records.ts';
 import { SnapshotKeeper } from '../../../../actors/log/etcd/snapshots.ts';
 import type { LogCommand } from '../../../../actors/log/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { voterId } from '../../../../src/common/servers.ts';
 import { logIndex, monoMs, term, wallMs } from '../../../../src/common/units.ts';
 import { encodePart } from '../../../../src/store/parts.ts';
@@ -36,7 +36,7 @@ describe('a server whose state has applied entry 5', () => {
     let now = 0;
     const step = (input: Parameters<EtcdCore['step']>[0]): void => {
       const out: EtcdEffect[] = [];
-      now += limits.etcdRetryMs;
+      now += etcdLimits.etcdRetryMs;
       core.step(input, { monoMs: monoMs(now), wallMs: wallMs(now) }, out);
       effects = [...effects, ...out];
     };

@@ -2,6 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { definition } from '../../../../actors/log/actor.ts';
 import { Appends } from '../../../../actors/log/etcd/appends.ts';
+import { limits } from '../../../../actors/log/etcd/core.ts';
+import { etcdLimits } from '../../../../actors/log/etcd/limits.ts';
 import type { Etcd, EtcdOutcome, EtcdRecord, EtcdTransaction } from '../../../../actors/log/etcd/port.ts';
 import {
   encodeHead,
@@ -16,7 +18,7 @@ import { EntryStream, placeOf, type TakeResult } from '../../../../actors/log/et
 import type { Proposal } from '../../../../actors/log/proposals.ts';
 import type { LogCommand, LogRefusal } from '../../../../actors/log/protocol.ts';
 import type { Member } from '../../../../actors/membership/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
+import { limits as treeLimits } from '../../../../actors/tree.ts';
 import { voterId } from '../../../../src/common/servers.ts';
 import { logIndex, nodeName, term, wallMs } from '../../../../src/common/units.ts';
 import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
@@ -73,7 +75,7 @@ describe('log entries in etcd', () => {
         const entries = lengths.map((length, at) => new Uint8Array(length).fill(at + 1));
         appends.propose(entries.map(proposalOf));
         const { records, head } = written(appends, start);
-        for (const { value } of records) expect(value.length).toBeLessThan(limits.etcdValueBytes + 1_000);
+        for (const { value } of records) expect(value.length).toBeLessThan(etcdLimits.etcdValueBytes + 1_000);
         const first = streamFrom(start);
         for (const record of records) expect(first.takeRecord(record, clusterId)).toBe('taken');
         const taken = first.cachedEntries(logIndex(1), 99, Number.POSITIVE_INFINITY) ?? [];
@@ -196,7 +198,11 @@ describe('a server that loses its connection to the leader', () => {
     };
     const harness = new ActorHarness<LogCommand>('log');
     const place = { nodeName: nodeName('b'), region: 'global', isAlone: false, joins: false, expect: 3 };
-    harness.start(definition, { ...place, raftMultiplier: 1, retention: limits }, { store: new MemoryStores(), etcd });
+    harness.start(
+      definition,
+      { ...place, raftMultiplier: 1, retention: treeLimits },
+      { store: new MemoryStores(), etcd },
+    );
     return harness;
   }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Feed } from '../../../../actors/log/feed.ts';
+import { logLimits } from '../../../../actors/log/limits.ts';
 import type { LogEvent } from '../../../../actors/log/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { logIndex } from '../../../../src/common/units.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
 
@@ -12,7 +12,7 @@ describe('the feed of committed entries', () => {
     const feed = feedAfter(3);
     expect(feed.next(logIndex(3))).toBeNull();
     expect(feed.next(logIndex(5))).toMatchObject({ from: 4, to: 5 });
-    expect(feed.next(logIndex(100_000))).toMatchObject({ from: 4, to: 3 + limits.entriesPerAppend });
+    expect(feed.next(logIndex(100_000))).toMatchObject({ from: 4, to: 3 + logLimits.entriesPerAppend });
   });
 
   it('continues after the entries that an earlier feed has already sent to the state', () => {

@@ -1,7 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { definition } from '../../../../actors/log/actor.ts';
 import type { RaftMessage } from '../../../../actors/log/core/types.ts';
-import type { RetentionConfig } from '../../../../actors/log/disk-space.ts';
+import { limits as diskSpaceLimits, type RetentionConfig } from '../../../../actors/log/disk-space.ts';
+import { logLimits } from '../../../../actors/log/limits.ts';
+import { limits as logStoreLimits } from '../../../../actors/log/log-store.ts';
 import type {
   CommittedEntry,
   LeadershipEvent,
@@ -11,13 +13,14 @@ import type {
 } from '../../../../actors/log/protocol.ts';
 import { decodeIdentity, encodeIdentity, entryKey, logKeys } from '../../../../actors/log/records.ts';
 import type { Member } from '../../../../actors/membership/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
+import { limits as treeLimits } from '../../../../actors/tree.ts';
 import { voterId } from '../../../../src/common/servers.ts';
 import { logIndex, nodeName, term } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
 import { commandLevel, oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import type { Purpose } from '../../../../src/state/machine/command-row.ts';
+import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
 import type { UntaggedRule } from '../../../../src/state/settings/records.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
 import { memberOf } from '../../../support/cluster/members.ts';
@@ -35,7 +38,7 @@ let store: MemoryStore;
 let log: ActorHarness<LogCommand>;
 /** The number of bytes in the state's store that it reports as reusable. */
 let stateReusable = 0;
-let retention: RetentionConfig = limits;
+let retention: RetentionConfig = treeLimits;
 
 function boot(bootstrap = true, untagged: UntaggedRule = 'all'): void {
   store.crash();
@@ -82,13 +85,13 @@ function newDisk(): void {
 beforeEach(() => {
   newDisk();
   stateReusable = 0;
-  retention = limits;
+  retention = treeLimits;
 });
 
 describe('a log with a single voter', () => {
   it('writes no more entries in one commit than fit into one append message', () => {
     bootLeader();
-    const large = new Uint8Array(limits.bytesPerAppend / 4);
+    const large = new Uint8Array(logLimits.bytesPerAppend / 4);
     for (let sequence = 1; sequence <= 6; sequence += 1) propose(sequence, large);
     store.flush();
     store.flush();
@@ -140,8 +143,8 @@ describe('a log with a single voter', () => {
 
   it('rejects an entry that does not fit into one append message', () => {
     bootLeader();
-    propose(1, new Uint8Array(limits.bytesPerAppend + 1));
-    propose(2, new Uint8Array(limits.bytesPerAppend));
+    propose(1, new Uint8Array(logLimits.bytesPerAppend + 1));
+    propose(2, new Uint8Array(logLimits.bytesPerAppend));
     store.settle();
     expect(refusals()).toEqual([{ type: 'proposalRefused', sequence: 1, reason: 'too_large' }]);
     expect(entriesSent()).toHaveLength(2);
@@ -149,8 +152,8 @@ describe('a log with a single voter', () => {
 
   it('rejects proposals above the limit for uncommitted bytes', () => {
     bootLeader();
-    const large = new Uint8Array(limits.bytesPerAppend);
-    const fit = limits.uncommittedBytes / limits.bytesPerAppend;
+    const large = new Uint8Array(logLimits.bytesPerAppend);
+    const fit = logLimits.uncommittedBytes / logLimits.bytesPerAppend;
     for (let sequence = 1; sequence <= fit + 2; sequence += 1) propose(sequence, large);
     expect(refusals().map(({ sequence, reason }) => [sequence, reason])).toEqual([
       [fit + 1, 'overloaded'],
@@ -288,24 +291,24 @@ it('the log notifies proposers on its own node if another leader replaced their 
 describe('the entries sent to the state', () => {
   it('sends the state at most limits.unappliedEntries entries that are not applied yet', () => {
     bootLeader();
-    const total = limits.unappliedEntries + 500;
+    const total = stateMachineLimits.unappliedEntries + 500;
     for (let sequence = 1; sequence < total; sequence += 1) {
       propose(sequence);
       // Each turn checks all uncommitted entries, so too many of them would make the test slow.
       if (sequence % 100 === 0) store.settle();
     }
     store.settle();
-    expect(entriesSent()).toHaveLength(limits.unappliedEntries);
+    expect(entriesSent()).toHaveLength(stateMachineLimits.unappliedEntries);
     applied(100);
-    expect(entriesSent()).toHaveLength(limits.unappliedEntries + 100);
-    applied(limits.unappliedEntries);
+    expect(entriesSent()).toHaveLength(stateMachineLimits.unappliedEntries + 100);
+    applied(stateMachineLimits.unappliedEntries);
     expect(entriesSent().map((entry) => entry.index)).toEqual(Array.from({ length: total }, (_, at) => at + 1));
   });
 
   it('sends the state at most limits.unappliedBytes of entries that are not applied yet', () => {
     bootLeader();
-    const large = new Uint8Array(limits.bytesPerAppend);
-    const fit = limits.unappliedBytes / limits.bytesPerAppend;
+    const large = new Uint8Array(logLimits.bytesPerAppend);
+    const fit = stateMachineLimits.unappliedBytes / logLimits.bytesPerAppend;
     for (let sequence = 1; sequence <= fit + 3; sequence += 1) {
       propose(sequence, large);
       store.settle();
@@ -318,7 +321,7 @@ describe('the entries sent to the state', () => {
   it('sends entries from any index on if the state requests them after a restart', () => {
     bootLeader();
     const large = new Uint8Array(1 << 20);
-    const total = limits.cachedBytes / large.length + 20;
+    const total = logStoreLimits.cachedBytes / large.length + 20;
     for (let sequence = 1; sequence < total; sequence += 1) {
       propose(sequence, large);
       store.settle();
@@ -356,7 +359,7 @@ describe('a restarted log', () => {
 
 describe('a full disk', () => {
   it.each([
-    ['64 MiB', 1_000 * limits.diskReserveBytes, limits.diskReserveBytes],
+    ['64 MiB', 1_000 * diskSpaceLimits.diskReserveBytes, diskSpaceLimits.diskReserveBytes],
     ['5 % of a small disk', 20_000, 1_000],
   ])('reserves %s for job starts, half for results, a quarter for deletions (P6)', (_, totalBytes, reserveBytes) => {
     const purposes = ['change', 'launch', 'end', 'deletion'] as const;
@@ -397,8 +400,8 @@ describe('a full disk', () => {
 
   it("doesn't block writes if both stores have reusable space, because their files never shrink", () => {
     bootLeader();
-    store.room = { freeBytes: 0, totalBytes: 1000 * limits.diskReserveBytes };
-    const enough = limits.diskReserveBytes + 100;
+    store.room = { freeBytes: 0, totalBytes: 1000 * diskSpaceLimits.diskReserveBytes };
+    const enough = diskSpaceLimits.diskReserveBytes + 100;
     const reusable = [
       [0, enough],
       [enough, 0],

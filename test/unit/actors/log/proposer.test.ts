@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { type ProposalOutcome, Proposer } from '../../../../actors/log/client.ts';
 import type { LogCommand, LogRefusal } from '../../../../actors/log/protocol.ts';
 import type { ProposalApplied } from '../../../../actors/state/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { jobName, logIndex, nodeName, term, wallNs } from '../../../../src/common/units.ts';
 import type { Command } from '../../../../src/state/machine/commands.ts';
+import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
 import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 
@@ -148,9 +148,9 @@ describe('a proposer', () => {
   });
 
   it('limits its concurrent commands to the number of results that the state remembers, so that no command is applied twice', () => {
-    for (let index = 0; index < limits.rememberedResultsPerOrigin + 2; index += 1) propose();
+    for (let index = 0; index < stateMachineLimits.rememberedResultsPerOrigin + 2; index += 1) propose();
     const underWay = sent();
-    expect(underWay).toHaveLength(limits.rememberedResultsPerOrigin);
+    expect(underWay).toHaveLength(stateMachineLimits.rememberedResultsPerOrigin);
     const [first, second, third] = underWay;
     if (first === undefined || second === undefined || third === undefined)
       throw new Error('there should be at least three proposals');
@@ -162,14 +162,16 @@ describe('a proposer', () => {
       [1, 2].map((offset) => (underWay.at(-1)?.sequence ?? 0) + offset),
     );
     proposer.peerStarted('log');
-    expect(sent()).toHaveLength(limits.rememberedResultsPerOrigin);
+    expect(sent()).toHaveLength(stateMachineLimits.rememberedResultsPerOrigin);
   });
 
   it('rejects a command that could not be sent before its timeout', () => {
-    for (let index = 0; index < limits.rememberedResultsPerOrigin + 1; index += 1) propose();
+    for (let index = 0; index < stateMachineLimits.rememberedResultsPerOrigin + 1; index += 1) propose();
     sent();
     owner.advance(31_000);
-    expect(outcomes.filter(({ type }) => type === 'unknown')).toHaveLength(limits.rememberedResultsPerOrigin);
+    expect(outcomes.filter(({ type }) => type === 'unknown')).toHaveLength(
+      stateMachineLimits.rememberedResultsPerOrigin,
+    );
     expect(outcomes.at(-1)).toEqual({ type: 'refused', reason: 'overloaded' });
     expect(sent()).toEqual([]);
   });

@@ -1,10 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { definition } from '../../../../actors/notifier/actor.ts';
 import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { jobName, logIndex, term, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import { runtimeLimits } from '../../../../src/runtime/limits.ts';
 import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
 import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { NODE, StateHarness, T0 } from '../../../support/state/state-harness.ts';
@@ -72,7 +73,7 @@ describe('while the clock can not be trusted', () => {
     tellChanges();
     notifier.advance(20_000);
     notifier.setWallClock(T0 + 20_000);
-    notifier.advance(limits.clockSettlesMs);
+    notifier.advance(scheduleLimits.clockSettlesMs);
     expect(sent).toEqual([]);
     notifier.advance(5_000);
     expect(sent).toEqual([expect.stringMatching(/^earlier did not run: no server launched it in time/)]);
@@ -175,7 +176,7 @@ describe('failures that this node committed before another server became the lea
   });
 
   it.each([
-    ['reported', 'soon', limits.sendSoonMs, 1],
+    ['reported', 'soon', runtimeLimits.sendSoonMs, 1],
     ['ignored', 'much later', 1_000, 0],
   ])('are %s if they arrive %s', (_, __, delayMs, reports) => {
     lead(false);
@@ -188,9 +189,9 @@ describe('failures that this node committed before another server became the lea
   it('are also reported if the node stops', async () => {
     lead(false);
     const stopped = notifier.stop();
-    notifier.advance(limits.sendSoonMs);
+    notifier.advance(runtimeLimits.sendSoonMs);
     tellChanges();
-    notifier.advance(limits.sendSoonMs);
+    notifier.advance(runtimeLimits.sendSoonMs);
     await stopped;
     expect(sent).toEqual(['backup failed on n0: exit status 1']);
   });

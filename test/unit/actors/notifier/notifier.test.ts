@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { definition, type NotifierConfig } from '../../../../actors/notifier/actor.ts';
+import { definition, type NotifierConfig, limits as notifierActorLimits } from '../../../../actors/notifier/actor.ts';
 import { Alarms } from '../../../../actors/notifier/alarms.ts';
 import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { epoch, instantOfMs, jobName, logIndex, term, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
 import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
-import { type Change, isTroubleChange } from '../../../../src/state/machine/changes.ts';
+import { type Change, limits as changesLimits, isTroubleChange } from '../../../../src/state/machine/changes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { alarmReads } from '../../../support/state/alarm-reads.ts';
@@ -49,7 +49,7 @@ beforeEach(() => {
     { store, senders, secretKeys, timers: systemTimers, rules: () => testRules },
   );
   // The notifier only reports missed runs after the clock has been stable for a while.
-  notifier.advance(limits.clockSettlesMs);
+  notifier.advance(scheduleLimits.clockSettlesMs);
 });
 
 /** Reports all state changes since the last call to the notifier. Returns the messages that it has sent. */
@@ -274,7 +274,7 @@ describe('the notifier', () => {
     expect(lines()).toEqual([['a run was missed', expect.stringContaining('no target nodes')]]);
     state.setJob('tardy', { notify: { on: ['late'], to: ['mail:a@b.c'] } });
     const dueAtMs = state.nowMs;
-    for (const lateMs of [limits.lateNotificationThresholdMs, limits.lateNotificationThresholdMs + 1]) {
+    for (const lateMs of [changesLimits.lateNotificationThresholdMs, changesLimits.lateNotificationThresholdMs + 1]) {
       const { scheduleRevision } = state.job('tardy');
       const targets = [{ node: NODE, epoch: epoch(1) }];
       const scheduledAtMs = wallMs(dueAtMs + lateMs);
@@ -370,15 +370,17 @@ describe('the notifier', () => {
 
   it('logs a limited number of failures per second, and counts the rest', async () => {
     state.setJob('flood');
-    for (let run = 1; run <= limits.failureLinesPerSecond + 5; run++) {
+    for (let run = 1; run <= notifierActorLimits.failureLinesPerSecond + 5; run++) {
       state.launch('flood', run);
       end('flood', 'failed');
     }
     await told();
-    expect(lines()).toHaveLength(limits.failureLinesPerSecond);
+    expect(lines()).toHaveLength(notifierActorLimits.failureLinesPerSecond);
     notifier.advance(1_000);
     expect(notifier.lines.map(({ fields }) => fields)).toEqual([{ suppressed: 5 }]);
-    expect(notifier.counters.get('executions_failed_total{outcome="failed"}')).toBe(limits.failureLinesPerSecond + 5);
+    expect(notifier.counters.get('executions_failed_total{outcome="failed"}')).toBe(
+      notifierActorLimits.failureLinesPerSecond + 5,
+    );
   });
 
   it('pings different URLs when a run starts, succeeds and fails', async () => {

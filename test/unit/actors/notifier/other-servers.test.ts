@@ -1,11 +1,11 @@
 import { beforeEach, expect, it } from 'vitest';
 import { definition, type NotifierConfig } from '../../../../actors/notifier/actor.ts';
 import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { epoch, logIndex, nodeName, term } from '../../../../src/common/units.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
@@ -51,7 +51,7 @@ function serverOf(name: string, settings: Settings): ActorHarness<NotifierComman
     { store, senders, secretKeys: new SecretKeys(null), timers: systemTimers, rules: () => testRules },
   );
   // Runs are only reported when they are due.
-  server.advance(limits.clockSettlesMs);
+  server.advance(scheduleLimits.clockSettlesMs);
   return server;
 }
 

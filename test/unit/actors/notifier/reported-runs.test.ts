@@ -1,9 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Notifier } from '../../../../actors/notifier/notifier.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { epoch, type JobName, jobName, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import { readVersion } from '../../../../src/state/jobs/job-changes.ts';
-import { type Change, isTroubleChange } from '../../../../src/state/machine/changes.ts';
+import { type Change, isTroubleChange, limits } from '../../../../src/state/machine/changes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { NODE, StateHarness } from '../../../support/state/state-harness.ts';
 

@@ -2,11 +2,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { processorActor } from '../../../../actors/processor/actor.ts';
+import { limits, processorActor } from '../../../../actors/processor/actor.ts';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
 import type { ProcessorCommand, ProcessorEvent } from '../../../../actors/processor/protocol.ts';
 import type { ProcessedExecution, Processor } from '../../../../actors/processor/types.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import {
   type ExecutionId,
   executionId,
@@ -17,6 +16,7 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
+import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { sendingOptions } from '../../../support/fakes/sending.ts';
 
@@ -118,7 +118,10 @@ describe('the output of a run', () => {
     };
     const harness = startActor({ email, log });
     harness.deliver(command(1, { email: {}, log: {} }, 'x'.repeat(2_000_000)));
-    expect([email, log].map(({ calls }) => calls[0]?.execution.output.length)).toEqual([limits.outputBytes, 2_000_000]);
+    expect([email, log].map(({ calls }) => calls[0]?.execution.output.length)).toEqual([
+      outputLimits.outputBytes,
+      2_000_000,
+    ]);
   });
 
   it('the output is returned unchanged if there are no processors', () => {
@@ -152,10 +155,10 @@ describe('a processor leaves the output unchanged', () => {
     const harness = startActor({ a: late, b: new Appending('B'), c: silent });
     harness.deliver(command(1, { a: {}, b: {}, c: {} }));
     expect(answers(harness)).toEqual([]);
-    harness.advance(limits.processorMs);
+    harness.advance(outputLimits.processorMs);
     answer(bytes('too late'));
     expect(answers(harness)).toEqual([]);
-    harness.advance(limits.processorMs);
+    harness.advance(outputLimits.processorMs);
     answer(bytes('too late'));
     expect(answers(harness)).toEqual([[idOf(1), 'hi\nB']]);
   });

@@ -10,11 +10,11 @@ import {
   lastDueTimes,
   planDue,
 } from '../../../../actors/scheduler/core/due-times.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { instantOfMs, wallMs } from '../../../../src/common/units.ts';
 import { cronExtensions } from '../../../../src/schedule/cron-extensions.ts';
-import { getNextRun, nextDueMs, nextInstant, ScheduleInterner } from '../../../../src/schedule/schedule.ts';
+import { getNextRun, limits, nextDueMs, nextInstant, ScheduleInterner } from '../../../../src/schedule/schedule.ts';
 import type { CatchupPolicy } from '../../../../src/state/jobs/records.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { compiled, testZones } from '../../../support/state/schedules.ts';
 
 const at = (time: string) => wallMs(Date.parse(time));
@@ -194,7 +194,7 @@ describe('planDue', () => {
     const { missed, launches } = plan('* * * * * *', all('1h', 3), 60_000);
     expect(launches).toEqual([T0 + 58_000, T0 + 59_000, T0 + 60_000]);
     expect(missed).toMatchObject({ fromMs: T0 + 1_000, toMs: T0 + 57_000, count: 57 });
-    expect(plan('* * * * * *', all('24h', 1_000_000), 7_200_000).launches).toHaveLength(limits.maxCatchupCap);
+    expect(plan('* * * * * *', all('24h', 1_000_000), 7_200_000).launches).toHaveLength(scheduleLimits.maxCatchupCap);
   });
 
   test('launches only the last due time in the catch-up window if the catch-up policy is `once`', () => {

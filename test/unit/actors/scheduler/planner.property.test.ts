@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { firstDueTimes } from '../../../../actors/scheduler/core/due-times.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { wallMs } from '../../../../src/common/units.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { jobOf, PlannerWorld, START } from '../../../support/state/planner-world.ts';
 import { compiled } from '../../../support/state/schedules.ts';
 
 /** Late runs are always caught up, because these tests are not about the catch-up policy. */
-const catchup = { policy: 'all', window: '8760h', cap: limits.maxCatchupCap } as const;
+const catchup = { policy: 'all', window: '8760h', cap: scheduleLimits.maxCatchupCap } as const;
 
 const specs = [
   '@every 7s',
@@ -56,7 +56,7 @@ describe('the planner', () => {
         // At the end, the clock is correct again, and one node leads for long enough.
         world.step({ type: 'lead' });
         world.nowMs = wallMs(latestMs);
-        world.run(3 * limits.dueRetryMs, () => world.commit());
+        world.run(3 * scheduleLimits.dueRetryMs, () => world.commit());
         for (const spec of chosen) {
           const records = world.recorded.get(spec) ?? [];
           expect(records, spec).toEqual(dueUpTo(spec, world.nowMs));

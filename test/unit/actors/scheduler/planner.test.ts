@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
+import { limits } from '../../../../actors/scheduler/core/planner.ts';
 import { instantOfMs, wallMs } from '../../../../src/common/units.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { jobOf, PlannerWorld, START } from '../../../support/state/planner-world.ts';
 
 let world: PlannerWorld;
@@ -48,13 +49,13 @@ describe('the planner of a leader', () => {
 
   test('limits the number of launches that are not recorded yet, and sends more once records arrive', () => {
     const ofEach = 60;
-    const handedOver = Math.ceil(limits.maxPendingLaunches / ofEach);
+    const handedOver = Math.ceil(scheduleLimits.maxPendingLaunches / ofEach);
     for (let index = 0; index < handedOver + 3; index += 1) world.set(jobOf(`job${index}`, '@every 1s'));
     world.pass(ofEach * 1_000);
     const jobs = (): number => new Set(world.handedOver.map((key) => key.split('@')[0])).size;
     expect(jobs()).toBe(handedOver);
     // The planner waits for records or for its next retry, instead of checking in a loop.
-    expect(world.planner.nextDeadline()).toBe(START + ofEach * 1_000 + limits.dueRetryMs);
+    expect(world.planner.nextDeadline()).toBe(START + ofEach * 1_000 + scheduleLimits.dueRetryMs);
     world.commit();
     world.pass(1);
     expect(jobs()).toBe(handedOver + 3);

@@ -1,9 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RetentionSchedule } from '../../../../actors/scheduler/core/retention.ts';
-import { limits } from '../../../../src/common/limits.ts';
+import { schedulerLimits } from '../../../../actors/scheduler/limits.ts';
 import { monoMs, wallMs } from '../../../../src/common/units.ts';
 import type { PruneItem } from '../../../../src/state/runs/command-fields.ts';
+import { limits } from '../../../../src/state/runs/history/retention.ts';
+import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { jobOf } from '../../../support/state/planner-world.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
 
@@ -69,25 +71,25 @@ describe('RetentionSchedule', () => {
 
   it('prunes repeatedly until a lowered or removed retention count is reached', () => {
     const world = new World();
-    const count = limits.executionsPerJob + limits.executionsPerPrune + 10;
+    const count = runLimits.executionsPerJob + limits.executionsPerPrune + 10;
     world.state.setJob('a', { retention: { count, age: null } });
     world.state.runOnMany('a', count);
     world.look();
     world.state.setJob('a');
     expect(world.pass(5).length).toBeGreaterThan(0);
-    expect(world.state.executions('a')).toHaveLength(limits.executionsPerJob);
+    expect(world.state.executions('a')).toHaveLength(runLimits.executionsPerJob);
     expect(world.pass(5)).toEqual([]);
   });
 
   it('checks a limited number of jobs per second, in turn', () => {
     const keeper = new RetentionSchedule();
-    const names = Array.from({ length: 2 * limits.historiesPerPruneTurn + 1 }, (_, index) => `job-${index}`);
+    const names = Array.from({ length: 2 * schedulerLimits.historiesPerPruneTurn + 1 }, (_, index) => `job-${index}`);
     for (const name of names) keeper.jobSet(jobOf(name, '@daily', { retentionAgeMs: 5_000 }), T0);
     const checked = [0, 1, 1_000, 1_999, 2_000].map((afterMs) => keeper.takeDue(wallMs(T0 + afterMs), monoMs(afterMs)));
     expect(checked.map(({ length }) => length)).toEqual([
-      limits.historiesPerPruneTurn,
+      schedulerLimits.historiesPerPruneTurn,
       0,
-      limits.historiesPerPruneTurn,
+      schedulerLimits.historiesPerPruneTurn,
       0,
       1,
     ]);

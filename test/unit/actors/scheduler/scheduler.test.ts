@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.ts';
 import { definition } from '../../../../actors/scheduler/actor.ts';
+import { schedulerLimits } from '../../../../actors/scheduler/limits.ts';
 import type { SchedulerCommand } from '../../../../actors/scheduler/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { instantOfMs, jobName, logIndex, nodeName, term, wallMs } from '../../../../src/common/units.ts';
 import { cronExtensions } from '../../../../src/schedule/cron-extensions.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -72,7 +72,7 @@ describe('the scheduler', () => {
   );
 
   describe('with more jobs than it reads in one turn', () => {
-    const count = limits.jobsPerSchedulerTurn + 50;
+    const count = schedulerLimits.jobsPerSchedulerTurn + 50;
     beforeEach(() => {
       for (let index = 0; index < count; index += 1) scheduler.state.setJob(`job-${index}`, { schedule: '@every 1h' });
       scheduler.state.setJob('overdue', { schedule: '@every 10s' }, instantOfMs(wallMs(T0 + 10_000)));

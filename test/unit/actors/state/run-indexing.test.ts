@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { definition } from '../../../../actors/state/actor.ts';
+import { snapshotLimits } from '../../../../actors/state/limits.ts';
 import type { StateCommand } from '../../../../actors/state/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { jobName, stamp, wallMs } from '../../../../src/common/units.ts';
 import { isIndexComplete } from '../../../../src/state/runs/history/runs-by-time.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
@@ -37,7 +37,7 @@ it('creates the index of runs for the data of an earlier release, even if the di
   const actor = new ActorHarness<StateCommand>('state');
   actor.start(definition, { nodeName: NODE }, { store: stores });
   store.failure = new StoreFull('the disk is full');
-  actor.advance(limits.scanPauseMs);
+  actor.advance(snapshotLimits.scanPauseMs);
   expect(isIndexComplete(store)).toBe(false);
   store.failure = null;
   actor.advance(2_000);
@@ -71,7 +71,7 @@ it('creates the index again if a server of an earlier release has copied it from
 
   const actor = new ActorHarness<StateCommand>('state');
   actor.start(definition, { nodeName: NODE }, { store: stores });
-  actor.advance(limits.scanPauseMs);
+  actor.advance(snapshotLimits.scanPauseMs);
   const { stored, expected } = readRunIndex(store);
   expect(stored).toEqual(expected);
   expect(stored).not.toEqual(index);

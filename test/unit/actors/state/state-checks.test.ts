@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { CommittedEntry, LogCommand } from '../../../../actors/log/protocol.ts';
-import { definition } from '../../../../actors/state/actor.ts';
+import { definition, limits as stateActorLimits } from '../../../../actors/state/actor.ts';
+import { limits as consistencyCheckLimits } from '../../../../actors/state/consistency-check.ts';
+import { snapshotLimits } from '../../../../actors/state/limits.ts';
 import type { StateCommand } from '../../../../actors/state/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { epoch, jobName, logIndex, nodeName, term, wallNs } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { decodeJob, encodeJob } from '../../../../src/state/jobs/job-codec.ts';
@@ -90,7 +91,7 @@ describe('checks of the state hash', () => {
     server.lead();
     server.commit(jobAt(1));
     for (let refusal = 0; refusal < 3; refusal += 1) {
-      server.actor.advance(limits.stateCheckMs);
+      server.actor.advance(consistencyCheckLimits.stateCheckMs);
       expect(server.proposals().map(markedIn)).toEqual([0]);
       server.actor.deliver({ type: 'proposalRefused', sequence: refusal + 1, reason: 'storage_full' });
     }
@@ -98,14 +99,16 @@ describe('checks of the state hash', () => {
 
   it('checks of the state hash are proposed earlier if many entries are applied, and only by the leader', () => {
     const server = new Server();
-    server.commit(...Array.from({ length: limits.entriesPerStateCheck }, (_, index) => jobAt(index + 1)));
-    server.actor.advance(limits.stateCheckMs * 2);
+    server.commit(
+      ...Array.from({ length: consistencyCheckLimits.entriesPerStateCheck }, (_, index) => jobAt(index + 1)),
+    );
+    server.actor.advance(consistencyCheckLimits.stateCheckMs * 2);
     expect(server.proposals()).toEqual([]);
     server.lead();
     const [check = new Uint8Array(0), ...more] = server.proposals();
     expect(more).toEqual([]);
     expect(markedIn(check)).toBe(0);
-    server.commit(jobAt(limits.entriesPerStateCheck + 1));
+    server.commit(jobAt(consistencyCheckLimits.entriesPerStateCheck + 1));
     expect(server.proposals()).toEqual([]);
   });
 
@@ -118,7 +121,7 @@ describe('checks of the state hash', () => {
     const log = [jobAt(1)];
     for (const index of [2, 4]) {
       leader.commit(...log);
-      leader.actor.advance(limits.stateCheckMs);
+      leader.actor.advance(consistencyCheckLimits.stateCheckMs);
       const [check = new Uint8Array(0)] = leader.proposals();
       log.push(at(index, check));
       if (index === 2) log.push(jobAt(3));
@@ -151,18 +154,18 @@ describe('checks of the state hash', () => {
 });
 
 describe('the scan of the state store after a start', () => {
-  const jobs = Array.from({ length: limits.scannedRecords + 100 }, (_, index) => jobAt(index + 1));
+  const jobs = Array.from({ length: snapshotLimits.scannedRecords + 100 }, (_, index) => jobAt(index + 1));
   /** Long enough for the scan to read all records. */
-  const scanMs = limits.scanAfterMs + limits.scanPauseMs * 20;
+  const scanMs = stateActorLimits.scanAfterMs + snapshotLimits.scanPauseMs * 20;
 
   it("the scan of the store stops the node if the store doesn't contain what was written, even in the last records", () => {
     const server = new Server();
     server.commit(...jobs);
     server.damage('job999');
     server.boot();
-    server.actor.advance(limits.scanAfterMs);
+    server.actor.advance(stateActorLimits.scanAfterMs);
     expect(server.actor.stoppedNode).toBeNull();
-    server.actor.advance(limits.scanPauseMs * 20);
+    server.actor.advance(snapshotLimits.scanPauseMs * 20);
     expect(server.actor.stoppedNode?.exitCode).toBe(exitCodes.stateDiffers);
     server.commit(jobAt(jobs.length + 1));
     expect(new StateReader(server.store).job(jobName(`job${jobs.length + 1}`))).toBeUndefined();
@@ -172,9 +175,9 @@ describe('the scan of the state store after a start', () => {
     const server = new Server();
     server.commit(...jobs);
     server.boot();
-    server.actor.advance(limits.scanAfterMs - limits.scanPauseMs);
+    server.actor.advance(stateActorLimits.scanAfterMs - snapshotLimits.scanPauseMs);
     for (let turn = 0; turn < 20; turn += 1) {
-      server.actor.advance(limits.scanPauseMs);
+      server.actor.advance(snapshotLimits.scanPauseMs);
       server.commit(jobAt(jobs.length + turn + 1));
     }
     expect(server.actor.stoppedNode).toBeNull();
@@ -189,7 +192,7 @@ describe('the scan of the state store after a start', () => {
     server.actor.advance(scanMs);
     server.store.failure = null;
     server.actor.advance(1_000);
-    server.actor.advance(limits.scanPauseMs * 20);
+    server.actor.advance(snapshotLimits.scanPauseMs * 20);
     expect(server.actor.stoppedNode).toBeNull();
     server.damage('job1');
     server.boot();

@@ -1,14 +1,14 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { CommittedEntry } from '../../../../actors/log/protocol.ts';
-import { definition } from '../../../../actors/state/actor.ts';
+import { definition, limits } from '../../../../actors/state/actor.ts';
 import type { StateCommand, StateTextEvent } from '../../../../actors/state/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { logIndex, nodeName, term } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
 import { decodeChanges } from '../../../../src/state/machine/change-messages.ts';
 import type { Origin } from '../../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../../src/state/machine/commands.ts';
+import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
@@ -85,7 +85,7 @@ describe('the state', () => {
   });
 
   it('reports applied entries before they are flushed if the log would otherwise soon stop sending entries', () => {
-    const few = limits.unappliedEntries / 8;
+    const few = stateMachineLimits.unappliedEntries / 8;
     commit(...Array.from({ length: few - 1 }, (_, at) => barrierAt(at + 1)));
     expect(state.takeMessages()).toEqual([]);
     commit(barrierAt(few));

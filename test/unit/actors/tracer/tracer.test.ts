@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { definition, type SendFailure } from '../../../../actors/tracer/actor.ts';
+import { definition, limits, type SendFailure } from '../../../../actors/tracer/actor.ts';
 import type { Span } from '../../../../actors/tracer/otlp.ts';
 import type { TracerCommand } from '../../../../actors/tracer/protocol.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { executionId, jobName, logIndex, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
+import { notificationLimits } from '../../../../src/notifications/limits.ts';
 import type { Change } from '../../../../src/state/machine/changes.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 
@@ -67,11 +67,11 @@ it('the tracer keeps a limited number of spans while the collector does not resp
   const tracer = new Tracer();
   tracer.ends(limits.maxPendingSpans + 7);
   expect(tracer.counted('lost')).toBe(7);
-  for (let at = 0; at < limits.sendTries; at += 1) {
+  for (let at = 0; at < notificationLimits.sendTries; at += 1) {
     tracer.actor.advance(60_000);
     tracer.requests[at]?.done({ reason: 'no', isFinal: false });
   }
-  expect(tracer.requests).toHaveLength(limits.sendTries);
+  expect(tracer.requests).toHaveLength(notificationLimits.sendTries);
   expect(tracer.counted('lost')).toBe(7 + limits.spansPerRequest);
   expect(tracer.actor.lines.map(({ fields }) => fields.reason)).toEqual(['no']);
   tracer.actor.advance(60_000);
@@ -92,7 +92,7 @@ it('the tracer waits as long as the collector requests, without losing spans', (
   const tracer = new Tracer();
   tracer.ends(1);
   tracer.actor.advance(1_000);
-  for (let tries = 1; tries <= 2 * limits.sendTries; tries += 1) {
+  for (let tries = 1; tries <= 2 * notificationLimits.sendTries; tries += 1) {
     tracer.requests.at(-1)?.done({ reason: 'busy', isFinal: false, afterMs: 90_000 });
     tracer.actor.advance(89_999);
     expect(tracer.requests).toHaveLength(tries);

@@ -1,10 +1,10 @@
 import { afterEach, expect, it } from 'vitest';
 import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor/protocol.ts';
 import { Conversation } from '../../../../actors/transport/connection.ts';
-import { Links } from '../../../../actors/transport/links.ts';
+import { transportLimits } from '../../../../actors/transport/limits.ts';
+import { Links, limits } from '../../../../actors/transport/links.ts';
 import type { TransportCommand } from '../../../../actors/transport/protocol.ts';
 import type { Socket, SocketListener } from '../../../../actors/transport/sockets.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { epoch, monoMs, nodeName, term } from '../../../../src/common/units.ts';
 import { localRef, type Ref } from '../../../../src/runtime/types.ts';
 import { Keyring } from '../../../../src/security/keyring.ts';
@@ -88,8 +88,8 @@ it('a busy node gets more time to respond than an unreachable one', () => {
   caller.calls[1]?.listener.connected?.();
   expect(caller.lookAt(limits.connectMs - 1)).toEqual([]);
   expect(caller.lookAt(limits.connectMs)).toEqual(['1: no response']);
-  expect(caller.lookAt(limits.handshakeMs - 1)).toEqual(['1: no response']);
-  expect(caller.lookAt(limits.handshakeMs)).toEqual(['1: no response', '2: no response']);
+  expect(caller.lookAt(transportLimits.handshakeMs - 1)).toEqual(['1: no response']);
+  expect(caller.lookAt(transportLimits.handshakeMs)).toEqual(['1: no response', '2: no response']);
 });
 
 it('a node opens no connection while another node is connecting to it', () => {

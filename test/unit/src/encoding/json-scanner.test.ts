@@ -1,8 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
 import { runToCompletion } from '../../../../src/common/time-slices.ts';
-import { type DocumentScan, scanDocument, scanValue } from '../../../../src/encoding/json-reader.ts';
+import { type DocumentScan, limits, scanDocument, scanValue } from '../../../../src/encoding/json-reader.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const scanAll = (document: Uint8Array): DocumentScan => runToCompletion(scanDocument(document));

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
-import { HttpClients } from '../../../../src/http/client.ts';
-import { FileWork } from '../../../../src/platform/file-work.ts';
+import { HttpClients, limits as httpClientLimits } from '../../../../src/http/client.ts';
+import { FileWork, limits as fileWorkLimits } from '../../../../src/platform/file-work.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
 import { newAuthority, serverPair } from '../../../support/cluster/certificates.ts';
 import { HeldTimers } from '../../../support/fakes/held-timers.ts';
@@ -11,9 +10,9 @@ import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 it('an HTTP client that is evicted from the cache stays open until its last user releases it', async () => {
   const clients = new HttpClients(new FileWork(systemTimers));
   const held = clients.lease({ timeout: '1000' }, new Map());
-  for (let at = 0; at < limits.httpClients; at += 1)
+  for (let at = 0; at < httpClientLimits.httpClients; at += 1)
     clients.lease({ timeout: String(2_000 + at) }, new Map()).release();
-  expect(clients.size).toBe(limits.httpClients);
+  expect(clients.size).toBe(httpClientLimits.httpClients);
   expect(held.client.agent.closed).toBe(false);
   held.release();
   expect(held.client.agent.closed).toBe(true);
@@ -29,7 +28,7 @@ describe('the certificate files of an HTTP client', () => {
     tlsCertificateFile: join(folder.path, 'client.pem'),
     tlsCertificateKeyFile: join(folder.path, 'client.key'),
   };
-  const timers = new HeldTimers([limits.fileTaskTimeoutMs]);
+  const timers = new HeldTimers([fileWorkLimits.fileTaskTimeoutMs]);
   let nowMs: number;
   let clients: HttpClients;
 
@@ -78,7 +77,7 @@ describe('the certificate files of an HTTP client', () => {
     folder.write('client.pem', renewed.certificate);
     folder.write('client.key', renewed.key);
     const second = agentAfter(61);
-    timers.fire(limits.fileTaskTimeoutMs);
+    timers.fire(fileWorkLimits.fileTaskTimeoutMs);
     expect((await second).agent).toBe(first.agent);
     await clients.close();
   });

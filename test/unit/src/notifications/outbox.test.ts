@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
+import { notificationLimits } from '../../../../src/notifications/limits.ts';
 import type { Notification } from '../../../../src/notifications/notification.ts';
 import {
   createChatMessage,
@@ -11,6 +11,7 @@ import {
 } from '../../../../src/notifications/notifications.ts';
 import {
   type Delivery,
+  limits,
   Outbox,
   SendLater,
   SendLimited,
@@ -32,7 +33,7 @@ let outbox: Outbox;
 
 beforeEach(() => {
   harness = new ActorHarness<never>();
-  timers = new HeldTimers([limits.sendMs, ...pauses]);
+  timers = new HeldTimers([notificationLimits.sendMs, ...pauses]);
   outbox = new Outbox({
     log: harness.context.log,
     count: (name) => harness.context.count(name),
@@ -70,7 +71,7 @@ describe('notifications in the outbox', () => {
       timers.fire(pauseMs);
     }
     expect(await ended).toBe('no route');
-    expect(tries).toBe(limits.sendTries);
+    expect(tries).toBe(notificationLimits.sendTries);
     expect(harness.lines).toEqual([
       {
         level: 'error',
@@ -94,8 +95,8 @@ describe('notifications in the outbox', () => {
     const other = delivery(() => Promise.resolve(), { address: 'other' });
     outbox.post(other.delivery);
     expect(await other.ended).toBeNull();
-    expect(timers.count(limits.sendMs)).toBe(limits.maxConcurrentSendsPerAddress);
-    timers.fire(limits.sendMs);
+    expect(timers.count(notificationLimits.sendMs)).toBe(limits.maxConcurrentSendsPerAddress);
+    timers.fire(notificationLimits.sendMs);
     await turn();
     expect(outbox.held).toBe(1);
   });
@@ -140,9 +141,9 @@ describe('notifications in the outbox', () => {
     for (let sent = 0; sent < limits.maxPendingDeliveries; sent++) post('a@b.c');
     await turn();
     post('a@b.c');
-    expect(outbox.held).toBe(2 * limits.deliveriesPerAddress);
+    expect(outbox.held).toBe(2 * notificationLimits.deliveriesPerAddress);
     for (let sent = 0; sent < limits.maxPendingDeliveries; sent++) post('d@b.c');
-    expect(outbox.held).toBe(3 * limits.deliveriesPerAddress);
+    expect(outbox.held).toBe(3 * notificationLimits.deliveriesPerAddress);
   });
 
   it('a stopping node immediately tries to send the messages that are in a pause between two attempts', async () => {
@@ -270,13 +271,13 @@ describe('a slow or busy receiver of notifications', () => {
     const accepted: string[] = [];
     const send = (text: string): Promise<void> => {
       accepted.push(text);
-      return new Promise((resolve) => setTimeout(resolve, limits.sendMs + 2_000));
+      return new Promise((resolve) => setTimeout(resolve, notificationLimits.sendMs + 2_000));
     };
     for (let run = 0; run < 20; run += 1) {
       outbox.post({ address: 'a', bytes: 1, job: 'j', sequence: 'j', send: () => send(`${run}`) });
       await vi.advanceTimersByTimeAsync(10_000);
     }
-    expect(accepted.filter((text) => text === '0')).toHaveLength(limits.sendTries);
+    expect(accepted.filter((text) => text === '0')).toHaveLength(notificationLimits.sendTries);
   });
 
   it('a chat that is down for hours gets only the messages of the last minutes', async () => {
@@ -485,7 +486,7 @@ it('a webhook that does not work delays no messages to other URLs on the same se
 
 it("messages of one job can't use up the capacity of a receiver, even if it accepts them more slowly than they arrive", async () => {
   const never = (): Promise<void> => new Promise(() => undefined);
-  const most = limits.deliveriesPerAddress / 4;
+  const most = notificationLimits.deliveriesPerAddress / 4;
   for (let sent = 0; sent < most; sent++) outbox.post(delivery(never, { sequence: 'backup' }).delivery);
   const { delivery: surplus, ended } = delivery(never, { sequence: 'backup' });
   outbox.post(surplus);

@@ -2,8 +2,8 @@ import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { SMTPServer } from 'smtp-server';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
 import { retryAfterMs, sendHttp, withApiVersion } from '../../../../src/notifications/http.ts';
+import { notificationLimits } from '../../../../src/notifications/limits.ts';
 import { sendMail } from '../../../../src/notifications/mail.ts';
 import { SendLater, SendLimited, SendRefused, SendTimeout } from '../../../../src/notifications/outbox.ts';
 
@@ -200,7 +200,7 @@ describe('a receiver with a rate limit, or one that does not respond', () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const server = createTcpServer((socket) => {
       socket.on('error', () => undefined);
-      vi.advanceTimersByTime(protocol === 'http' ? limits.sendMs : limits.mailGreetingMs);
+      vi.advanceTimersByTime(protocol === 'http' ? notificationLimits.sendMs : notificationLimits.mailGreetingMs);
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as AddressInfo;

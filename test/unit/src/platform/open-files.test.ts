@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
+import { openFileLimits } from '../../../../src/platform/limits.ts';
 import { connectionLimit, FileReserve, openFileLimit } from '../../../../src/platform/open-files.ts';
 
 describe('the open-file limit of a process', () => {
@@ -29,7 +29,7 @@ describe('the open-file limit of a process', () => {
   });
 
   it("API clients can't use all file descriptors of the process", () => {
-    expect([null, 1_000_000].map(connectionLimit)).toEqual([limits.connections, limits.connections]);
+    expect([null, 1_000_000].map(connectionLimit)).toEqual([openFileLimits.connections, openFileLimits.connections]);
     for (const files of [20_000, 4_096, 1_024, 300]) expect(connectionLimit(files)).toBeLessThan(files);
     expect(connectionLimit(10)).toBeGreaterThan(0);
   });

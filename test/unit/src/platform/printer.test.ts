@@ -2,8 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
-import { Printer } from '../../../../src/platform/printer.ts';
+import { limits, Printer } from '../../../../src/platform/printer.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
-import { Counters, makeSharedMetrics } from '../../../../src/runtime/counters.ts';
+import { Counters, limits, makeSharedMetrics } from '../../../../src/runtime/counters.ts';
 
 describe('shared metrics', () => {
   it('add up the counts of all threads by name', () => {

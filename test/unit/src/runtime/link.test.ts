@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
 import type { Batch, Envelope } from '../../../../src/runtime/envelope.ts';
-import { ThreadLink } from '../../../../src/runtime/thread-link.ts';
+import { runtimeLimits } from '../../../../src/runtime/limits.ts';
+import { limits, ThreadLink } from '../../../../src/runtime/thread-link.ts';
 
 const envelope = (to: string, body: unknown): Envelope => ({ to, from: 'me', fromNode: null, body });
 
@@ -59,30 +59,30 @@ describe('a link between threads', () => {
     later('waits');
     link.flush(101);
     expect(bodies()).toEqual([]);
-    expect(link.wantedAt).toBe(100 + limits.sendSoonMs);
+    expect(link.wantedAt).toBe(100 + runtimeLimits.sendSoonMs);
     link.push(envelope('a', 'urgent'));
     link.flush(102);
     expect(bodies()).toEqual(['waits', 'urgent']);
     expect(link.wantedAt).toBe(null);
     later('alone');
-    link.flush(102 + limits.sendSoonMs);
+    link.flush(102 + runtimeLimits.sendSoonMs);
     expect(bodies()).toEqual(['alone']);
     later('last');
-    link.flush(103 + limits.sendSoonMs, true);
+    link.flush(103 + runtimeLimits.sendSoonMs, true);
     expect(bodies()).toEqual(['last']);
     later('after it');
-    link.flush(103 + 2 * limits.sendSoonMs);
+    link.flush(103 + 2 * runtimeLimits.sendSoonMs);
     expect(bodies()).toEqual(['after it']);
   });
 
   it('limits the size of a batch', () => {
     const { link, posted } = connected();
     link.granted({ type: 'open', actor: 'a', credits: 10_000 });
-    for (let body = 0; body < 2 * limits.messagesPerBatch + 1; body += 1) link.push(envelope('a', body));
+    for (let body = 0; body < 2 * runtimeLimits.messagesPerBatch + 1; body += 1) link.push(envelope('a', body));
     link.flush(0);
     expect(posted.map(({ envelopes }) => envelopes.length)).toEqual([
-      limits.messagesPerBatch,
-      limits.messagesPerBatch,
+      runtimeLimits.messagesPerBatch,
+      runtimeLimits.messagesPerBatch,
       1,
     ]);
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../src/common/limits.ts';
 import { monoMs } from '../../../../src/common/units.ts';
+import { limits } from '../../../../src/runtime/router.ts';
 import type { GroupSpec, Strategy } from '../../../../src/runtime/supervision.ts';
 import {
   type ActorDefinition,

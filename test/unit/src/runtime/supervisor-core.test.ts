@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../../bench/support/prng.ts';
-import { limits } from '../../../../src/common/limits.ts';
 import { monoMs } from '../../../../src/common/units.ts';
 import type { ChildSpec, GroupSpec, Strategy } from '../../../../src/runtime/supervision.ts';
-import { SupervisorCore, type SupervisorInput } from '../../../../src/runtime/supervisor.ts';
+import { limits, SupervisorCore, type SupervisorInput } from '../../../../src/runtime/supervisor.ts';
 
 const group = (id: string, strategy: Strategy): GroupSpec => ({
   id,

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { loginLimits } from '../../../../../actors/api/access/limits.ts';
 import { LoginRefused } from '../../../../../actors/api/access/sso/provider.ts';
-import { expiredSessions } from '../../../../../actors/api/access/sso/sessions.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { expiredSessions, limits } from '../../../../../actors/api/access/sso/sessions.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
 import type { LoginSession } from '../../../../../src/state/access/records.ts';
 import { type Grant, selectGrant } from '../../../../../src/state/access/sessions.ts';
@@ -56,7 +56,7 @@ describe('a session of a person who has logged in with single sign-on', () => {
 
   it('remains valid for 8 hours after the last confirmation while the provider is down', () => {
     provider.error = new Error('connection refused');
-    pass(limits.unconfirmedSessionMs - 1);
+    pass(loginLimits.unconfirmedSessionMs - 1);
     expect([status(), status(), provider.refreshes]).toEqual([200, 200, 1]);
     pass(1);
     expect(status()).toBe(401);
@@ -123,7 +123,7 @@ it('a login removes sessions that were not used for 30 days, and the oldest ones
     ...{ hash: String(at), name: '', groups: [], sealed: new Uint8Array(), refresh: '' },
     ...{ confirmedAtMs: wallMs(at), refreshAtMs: wallMs(0), refreshEndsMs: wallMs(0) },
   });
-  expect(expiredSessions([2, 1, 0].map(session), wallMs(limits.sessionMs + 2))).toEqual(['0', '1']);
+  expect(expiredSessions([2, 1, 0].map(session), wallMs(loginLimits.sessionMs + 2))).toEqual(['0', '1']);
   const many = Array.from({ length: limits.sessions }, (_, at) => session(at));
   expect(expiredSessions(many, wallMs(limits.sessions))).toEqual(['0']);
 });

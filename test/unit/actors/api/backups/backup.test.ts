@@ -1,10 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { limits as backupLimits } from '../../../../../actors/api/backups/backup.ts';
 import type { HttpAnswer } from '../../../../../actors/api/server/http.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits as serversLimits } from '../../../../../src/common/servers.ts';
 import { instantOfMs, jobName, wallMs } from '../../../../../src/common/units.ts';
 import { decodePlain, type Plain } from '../../../../../src/encoding/msgpack.ts';
 import { FrameParser, FrameWriter, frameKinds } from '../../../../../src/state/backups/backup.ts';
 import { jobJson } from '../../../../../src/state/jobs/definition/job-json.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 
 const bytesOf = ({ body }: HttpAnswer): Uint8Array => (typeof body === 'string' ? Buffer.from(body) : body);
@@ -254,7 +256,7 @@ describe('a backup', () => {
   });
 
   it('a backup that contains an invalid node name is rejected', () => {
-    source.state.launch('z-parent', 10_000, ['n'.repeat(limits.nodeNameBytes + 1)]);
+    source.state.launch('z-parent', 10_000, ['n'.repeat(serversLimits.nodeNameBytes + 1)]);
     const answer = restore(target, backupOf(source));
     expect([answer.status, header(answer, 'Carillon-Error')?.split(';')[0]]).toEqual([400, 'restore_file_invalid']);
   });
@@ -356,7 +358,7 @@ describe('a backup', () => {
   it('restores at most as many executions as a job may have', () => {
     const { state } = source;
     state.setJob('busy', { schedule: '@every 1s' });
-    for (let round = 0; round < limits.executionsPerJob; round += 1) {
+    for (let round = 0; round < runLimits.executionsPerJob; round += 1) {
       state.launch('busy', 1_000 * (round + 1));
       for (const record of state.running('busy')) state.finish(record, 'success');
     }
@@ -369,7 +371,7 @@ describe('a backup', () => {
     const before = target.state.executions('busy');
     restore(target, file);
     expect(target.state.executions('busy')).toEqual(before);
-    expect(target.state.job('busy').executionsKept).toBe(limits.executionsPerJob);
+    expect(target.state.job('busy').executionsKept).toBe(runLimits.executionsPerJob);
   });
 
   it('is restored without invalid jobs and their descendants, which are reported', () => {
@@ -422,7 +424,7 @@ describe('a backup', () => {
   });
 
   it('is refused if too many backups are in progress', () => {
-    source.services.running.backups = limits.maxConcurrentBackups;
+    source.services.running.backups = backupLimits.maxConcurrentBackups;
     const answer = source.send('GET', '/v1/backup');
     expect([answer.status, header(answer, 'Carillon-Error')?.split(';')[0]]).toEqual([503, 'overloaded']);
     source.services.running.backups = 0;

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { boundaryOf, filePart } from '../../../../../actors/api/backups/backup.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { boundaryOf, filePart, limits } from '../../../../../actors/api/backups/backup.ts';
 
 const type = 'multipart/form-data; boundary=b';
 const part = (disposition: string, content: string): string =>

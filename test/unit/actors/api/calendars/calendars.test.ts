@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits } from '../../../../../actors/api/server/services.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { rowOf } from '../../../../../src/state/machine/tables.ts';

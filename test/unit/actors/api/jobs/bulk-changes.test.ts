@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { previewEdit } from '../../../../../actors/api/jobs/bulk-edits.ts';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName } from '../../../../../src/common/units.ts';
 import type { Role } from '../../../../../src/state/access/records.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
+import { jobLimits } from '../../../../../src/state/jobs/limits.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
@@ -50,7 +50,7 @@ describe('a bulk change by a person with roles for several name prefixes', () =>
   it('can be undone even if it has changed too many jobs to store their names', () => {
     const api = new ApiHarness();
     const change = changeAs(api, ['operator', 'billing-'], ['operator', 'shop-'], ['runner', '']);
-    const names = addJobs(api, 'shop-', limits.keptBulkChangeNames + 1);
+    const names = addJobs(api, 'shop-', jobLimits.keptBulkChangeNames + 1);
     const { json } = change('delete', names);
     expect(progress(api)).toMatchObject({ isComplete: true, changed: names.length, names: [] });
     api.uuid = '2de66b1e';
@@ -61,7 +61,7 @@ describe('a bulk change by a person with roles for several name prefixes', () =>
   it('is rejected if it names too many jobs without a common prefix, because it could not be undone', () => {
     const api = new ApiHarness();
     const change = changeAs(api, ['operator', 'billing-'], ['operator', 'shop-'], ['runner', '']);
-    const names = ['billing-nightly', ...addJobs(api, 'shop-', limits.keptBulkChangeNames)];
+    const names = ['billing-nightly', ...addJobs(api, 'shop-', jobLimits.keptBulkChangeNames)];
     const message =
       'to change more than 500 jobs, select only jobs whose names start with the same prefix: billing- or shop-';
     expect(change('delete', names)).toMatchObject({ status: 400, json: { code: 'bulk_change_invalid', message } });

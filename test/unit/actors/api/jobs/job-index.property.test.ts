@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { type Instant, jobName } from '../../../../../src/common/units.ts';
+import { jobLimits } from '../../../../../src/state/jobs/limits.ts';
 import { type JobQuery, jobSortFields } from '../../../../../src/state/machine/reads.ts';
 import { everything, expectedPage, ListingWorld, type NamedPage, named } from '../../../../support/api/job-lists.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 /** A number of jobs that takes several turns to read. */
-const many = 2 * limits.jobsPerListingTurn;
+const many = 2 * jobLimits.jobsPerListingTurn;
 const fewNames = Array.from({ length: 12 }, (_, index) => `job-${index}`);
 
 const text = fc.oneof(
@@ -171,7 +171,7 @@ describe('the job index', () => {
     for (const name of names) state.setJob(name, { displayname: 'new' });
     lists.listing.changed(names);
     lists.runTurns();
-    expect(readFor({ search: 'new' }, many)).toBeLessThanOrEqual(limits.jobsPerListingTurn);
+    expect(readFor({ search: 'new' }, many)).toBeLessThanOrEqual(jobLimits.jobsPerListingTurn);
 
     // A few changed jobs are not read in advance, but when the next query arrives.
     lists.listing.changed(names.slice(0, 3));

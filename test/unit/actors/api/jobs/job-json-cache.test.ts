@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { JobJsonCache, type JobText } from '../../../../../actors/api/jobs/job-json-cache.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { JobJsonCache, type JobText, limits } from '../../../../../actors/api/jobs/job-json-cache.ts';
 import { jobName } from '../../../../../src/common/units.ts';
 
 const text = (json: string): JobText => ({ json, id: '1' });

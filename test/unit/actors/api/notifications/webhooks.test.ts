@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits } from '../../../../../actors/api/notifications/webhooks.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 
 const problemOf = (webhook: object, name = 'ops'): string => {

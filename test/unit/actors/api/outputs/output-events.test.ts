@@ -1,8 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { limits } from '../../../../../actors/api/server/events/event-hub.ts';
 import type { EventFilter } from '../../../../../actors/api/server/events/event-texts.ts';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName } from '../../../../../src/common/units.ts';
 import { compareIds, type EventId, formatId } from '../../../../../src/state/machine/change-messages.ts';
+import { outputLimits } from '../../../../../src/state/outputs/limits.ts';
 import {
   ALL,
   big,
@@ -32,8 +33,9 @@ function resumed(from: EventId, filter: EventFilter = ALL): Message[] {
 
 /** Writes so much output that the oldest output events are dropped. Returns the number of events. */
 function flood(): number {
-  const count = Math.ceil((limits.maxRetainedOutputEventBytes * 2) / limits.liveOutputBytes);
-  for (let at = 0; at < count; at += 1) told.output(at * limits.liveOutputBytes, 'x'.repeat(limits.liveOutputBytes));
+  const count = Math.ceil((limits.maxRetainedOutputEventBytes * 2) / outputLimits.liveOutputBytes);
+  for (let at = 0; at < count; at += 1)
+    told.output(at * outputLimits.liveOutputBytes, 'x'.repeat(outputLimits.liveOutputBytes));
   return count;
 }
 
@@ -285,11 +287,11 @@ describe('sending large output events', () => {
   it('large output events are sent over several turns of the event loop if there are many clients', () => {
     const sockets = Array.from({ length: 400 }, () => told.listen(null, OUTPUT));
     for (const each of sockets) each.pause();
-    told.output(0, 'x'.repeat(limits.liveOutputBytes));
+    told.output(0, 'x'.repeat(outputLimits.liveOutputBytes));
     for (const each of sockets) each.read();
     let turns = 1;
     while (told.hub.pump()) turns += 1;
-    expect(turns).toBeGreaterThanOrEqual((400 * limits.liveOutputBytes) / 1_024 / limits.eventsPerTurn);
+    expect(turns).toBeGreaterThanOrEqual((400 * outputLimits.liveOutputBytes) / 1_024 / limits.eventsPerTurn);
     for (const each of sockets) expect(each.kinds()).toEqual(['listening', 'output chunk']);
   });
 });

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { searchOutputs } from '../../../../../actors/api/outputs/search.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits as outputSearchLimits } from '../../../../../actors/api/outputs/output-search.ts';
+import { limits as searchLimits, searchOutputs } from '../../../../../actors/api/outputs/search.ts';
 import { runToCompletion } from '../../../../../src/common/time-slices.ts';
 import { jobName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { textPattern } from '../../../../../src/state/outputs/output-lines.ts';
@@ -80,7 +80,7 @@ describe('GET /v1/executions/matches', () => {
     // The clock jumps ahead when the first output is read.
     const { output } = api.state.reader;
     api.state.reader.output = (execution) => {
-      api.state.nowMs = wallMs(api.state.nowMs + limits.outputSearchMs);
+      api.state.nowMs = wallMs(api.state.nowMs + outputSearchLimits.outputSearchMs);
       return output.call(api.state.reader, execution);
     };
     const { matches, searched, reached } = search('text=deadlock');
@@ -121,7 +121,7 @@ describe('GET /v1/executions/matches', () => {
     run('a', `${'x'.repeat(5_000)} deadlock ${'y'.repeat(5_000)}`);
     const [{ text }] = search('text=deadlock').matches;
     expect(text).toMatch(/^…x+ deadlock y+…$/);
-    expect(text).toHaveLength(limits.excerptCharacters + 2);
+    expect(text).toHaveLength(searchLimits.excerptCharacters + 2);
   });
 
   it.each([
@@ -136,7 +136,7 @@ describe('GET /v1/executions/matches', () => {
   });
 
   it('rejects further searches while two are in progress', () => {
-    api.services.running.searches = limits.maxOutputSearches;
+    api.services.running.searches = outputSearchLimits.maxOutputSearches;
     const answer = api.send('GET', '/v1/executions/matches?text=a');
     expect([answer.status, textOf(answer)]).toEqual([503, expect.stringContaining('Too many searches')]);
   });

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits } from '../../../../../actors/api/runs/executions.ts';
 import { wallMs, wallNs } from '../../../../../src/common/units.ts';
 import type { Measurements } from '../../../../../src/state/runs/execution-result.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';

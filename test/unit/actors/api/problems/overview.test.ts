@@ -1,13 +1,16 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { jobListLimits } from '../../../../../actors/api/jobs/limits.ts';
+import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { noProblems } from '../../../../../actors/api/problems/problems.ts';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { rowOf } from '../../../../../src/state/machine/tables.ts';
+import { problemLimits } from '../../../../../src/state/problems/limits.ts';
 import { emptyMinute, minuteKey, minuteOf } from '../../../../../src/state/runs/history/minute-stats.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { problemSentence } from '../../../../../src/web/format/problem.ts';
 import { detailOf, effectOf } from '../../../../../src/web/pages/problems/words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
@@ -299,7 +302,7 @@ describe('job problems', () => {
       run('a', 'success');
       run('a', 'failed');
       const { since } = get('/v1/problems').problems[0];
-      for (let failure = 0; failure < limits.executionsPerJob; failure += 1) run('a', 'failed');
+      for (let failure = 0; failure < runLimits.executionsPerJob; failure += 1) run('a', 'failed');
       expect(get('/v1/problems').problems[0].since).toBe(since);
     },
   );
@@ -355,7 +358,8 @@ describe('job problems', () => {
 
   it('a problem can be acknowledged by a team even if other teams have more jobs that never run than are listed', () => {
     const tags = { role: 'gpu' };
-    for (let index = 0; index <= limits.listedProblemJobs; index += 1) api.state.setJob(`gpu${index}`, { tags });
+    for (let index = 0; index <= problemListLimits.listedProblemJobs; index += 1)
+      api.state.setJob(`gpu${index}`, { tags });
     api.state.setJob('payments-a', { tags: { role: 'typo' } });
     const headers = personWithRoles(api, ['operator', 'payments-']);
     const [cause] = JSON.parse(textOf(api.send('GET', '/v1/problems', { headers }))).causes;
@@ -369,7 +373,8 @@ describe('job problems', () => {
       run(name, 'failed', 'exit status 1\nno route\n');
     }
     api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
-    for (let count = 0; count <= limits.runsPerListedJob; count += 1) run('a', 'failed', 'exit status 1\nno route\n');
+    for (let count = 0; count <= jobListLimits.runsPerListedJob; count += 1)
+      run('a', 'failed', 'exit status 1\nno route\n');
     run('b', 'success');
     expect(causes()).toMatchObject([{ job_count: 1, acknowledged: { note: '' } }]);
     run('c', 'failed', 'exit status 1\nno route\n');
@@ -388,7 +393,7 @@ describe('job problems', () => {
   });
 
   it('problems count all affected jobs, even if there are too many to list them', () => {
-    const count = limits.listedProblems + 1;
+    const count = problemLimits.listedProblems + 1;
     for (let index = 0; index < count; index += 1)
       api.state.setJob(`gpu${index}`, { schedule: '@daily', tags: { role: 'gpu' } });
     expect(get('/v1/problems')).toMatchObject({ problems: { length: count - 1 }, open: { causes: 1, jobs: count } });
@@ -396,7 +401,8 @@ describe('job problems', () => {
 
   it('problems of a team include its jobs that can never run, even if other teams have too many such jobs to list', () => {
     const tags = { role: 'gpu' };
-    for (let index = 0; index <= limits.listedProblemJobs; index += 1) api.state.setJob(`gpu${index}`, { tags });
+    for (let index = 0; index <= problemListLimits.listedProblemJobs; index += 1)
+      api.state.setJob(`gpu${index}`, { tags });
     api.state.setJob('payments-a', { tags: { role: 'typo' }, owner: 'payments' });
     const expected = { counts: { never_runs: 1 }, problems: [{ job: 'payments-a' }] };
     expect(get('/v1/problems?owner=payments')).toMatchObject(expected);
@@ -423,7 +429,7 @@ describe('job problems', () => {
   });
 
   it('a failed job is counted only once if there is also no node that could run it', () => {
-    const names = Array.from({ length: limits.listedProblems + 20 }, (_, index) => `gpu${index}`);
+    const names = Array.from({ length: problemLimits.listedProblems + 20 }, (_, index) => `gpu${index}`);
     for (const name of names) api.state.setJob(name, { tags: { role: 'gpu' } });
     for (const name of names) run(name, 'failed');
     const { counts, open } = get('/v1/problems');
@@ -482,9 +488,9 @@ describe('job problems', () => {
     miss('a', 1);
     run('a', 'success');
     const firstMs = api.state.nowMs + 10_000;
-    for (let count = 0; count < limits.notesPerJob + 10; count += 1) miss('a', 1);
+    for (let count = 0; count < runLimits.notesPerJob + 10; count += 1) miss('a', 1);
     const since = new Date(firstMs).toISOString().replace('.000', '');
-    expect(get('/v1/problems').problems).toMatchObject([{ state: 'missed', since, count: limits.notesPerJob }]);
+    expect(get('/v1/problems').problems).toMatchObject([{ state: 'missed', since, count: runLimits.notesPerJob }]);
     // The next due time has passed, and nothing has started.
     create({ name: 'a', schedule: '@every 1m' });
     pass(70_000);
@@ -494,7 +500,7 @@ describe('job problems', () => {
 
   it.each(['/v1/problems', '/v1/runs/summary'])('%s reads few statistics after many jobs were missed', (path) => {
     const last = minuteOf(api.state.nowMs);
-    const writes = Array.from({ length: limits.statMinutes }, (_, index) => ({
+    const writes = Array.from({ length: runLimits.statMinutes }, (_, index) => ({
       key: tableKey('minutes', minuteKey(last - index)),
       value: rowOf('minutes').encode(emptyMinute(last - index)),
     }));
@@ -505,7 +511,7 @@ describe('job problems', () => {
     for (const name of names) miss(name, 2);
     const { visits } = api.state.store;
     get(path);
-    expect(api.state.store.visits - visits).toBeLessThan(limits.statMinutes / 10);
+    expect(api.state.store.visits - visits).toBeLessThan(runLimits.statMinutes / 10);
   });
 
   it('problems include late starts, until the next run starts on time', () => {

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { type ExecutionId, wallMs, wallNs } from '../../../../../src/common/units.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
@@ -135,7 +136,7 @@ describe('the list of executions of all jobs', () => {
     api.state.launch('team-b', 0, []);
     const to = new Date(api.state.nowMs + 5_000).toISOString();
     for (let count = 0; count < 150; count += 1) run('team-a');
-    for (let count = 0; count <= limits.groupedLaunches; count += 1) {
+    for (let count = 0; count <= problemListLimits.groupedLaunches; count += 1) {
       if (count % 100 === 0) api.state.setJob(`other${count}`);
       pass(10_000);
       api.state.launch(`other${count - (count % 100)}`, 0, []);
@@ -259,7 +260,7 @@ describe('the list of executions of all jobs', () => {
       '_order=ASC',
       '_start=x',
       '_end=-1',
-      `_start=${limits.listedLaunches + 1}`,
+      `_start=${runLimits.listedLaunches + 1}`,
     ]) {
       expect(api.send('GET', `/v1/executions?${query}`).status, query).toBe(400);
     }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { runListLimits } from '../../../../../actors/api/runs/limits.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';
@@ -170,9 +170,10 @@ it('returns a limited number of runs', () => {
   world.api.state.adoptRules();
   const state = world.api.state;
   state.setJob('root');
-  for (let at = 0; at < limits.chainRuns; at += 1) state.setJob(`child${at}`, { schedule: '', parentJob: 'root' });
+  for (let at = 0; at < runListLimits.chainRuns; at += 1)
+    state.setJob(`child${at}`, { schedule: '', parentJob: 'root' });
   world.run('root', day(10, '01:00'));
   state.assignAll(['n0']);
   const chain = chainOf(world, runOf(world, 'child7'));
-  expect([chain.complete, chain.runs.length]).toEqual([false, limits.chainRuns]);
+  expect([chain.complete, chain.runs.length]).toEqual([false, runListLimits.chainRuns]);
 });

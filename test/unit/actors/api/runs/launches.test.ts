@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { EPOCH_INSTANT, epoch, jobName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { runId } from '../../../../../src/state/runs/runs.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { NODE } from '../../../../support/state/state-harness.ts';
@@ -342,11 +342,11 @@ describe('launches in the API', () => {
   });
 
   it('missed, skipped and lost launches are listed as long as their records are stored', () => {
-    for (let index = 0; index < limits.notesPerJob; index += 1) miss('a');
+    for (let index = 0; index < runLimits.notesPerJob; index += 1) miss('a');
     skip('a');
     skip('a');
-    expect([ask('state=missed').total, ask('state=skipped').total]).toEqual([String(limits.notesPerJob - 2), '2']);
-    for (let index = 0; index < limits.executionsPerJob + 5; index += 1) lose('b');
+    expect([ask('state=missed').total, ask('state=skipped').total]).toEqual([String(runLimits.notesPerJob - 2), '2']);
+    for (let index = 0; index < runLimits.executionsPerJob + 5; index += 1) lose('b');
     expect([ask('state=lost').total, ask('state=lost&job=b').total]).toEqual(['100', '100']);
     expect(list('state=lost')).toEqual(list('state=lost&job=b'));
   });

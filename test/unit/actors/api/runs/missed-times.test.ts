@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { planDue } from '../../../../../actors/scheduler/core/due-times.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits, planDue } from '../../../../../actors/scheduler/core/due-times.ts';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';

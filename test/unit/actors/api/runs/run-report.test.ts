@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, type WallMs, wallMs } from '../../../../../src/common/units.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { encodeOutcomes } from '../../../../../src/state/runs/history/outcome-records.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, firstSecret, textOf } from '../../../../support/api/api-harness.ts';
 
 const DAY = Date.UTC(2026, 10, 21);
@@ -228,7 +228,7 @@ describe('GET /v1/runs/summary', () => {
     run('busy', -1);
     const key = tableKey('outcomes', 'busy\0latest').slice();
     const latest = api.state.reader.get('outcomes', 'busy\0latest');
-    const ordinal = limits.outcomeRecordsPerJob + 1;
+    const ordinal = runLimits.outcomeRecordsPerJob + 1;
     api.state.store.publish([{ key, value: encodeOutcomes({ ordinal, ranges: latest?.ranges ?? [] }) }]);
     expect(summary().incomplete_jobs).toBe(1);
   });

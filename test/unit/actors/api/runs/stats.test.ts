@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { tableRange } from '../../../../../src/state/machine/keys.ts';
-import { addStats, emptyMinute, permilleMs } from '../../../../../src/state/runs/history/minute-stats.ts';
+import { addStats, emptyMinute, limits, permilleMs } from '../../../../../src/state/runs/history/minute-stats.ts';
 import { decodeMinute, encodeMinute } from '../../../../../src/state/runs/history/stats-records.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 
 const MINUTE = 60_000;
@@ -188,7 +188,7 @@ describe('run statistics', () => {
     expect(steps(day)).toHaveLength(limits.statMinutesPerJob + 20);
     // After a week, the ring buffer uses the same slot for another minute.
     const since = api.state.nowMs;
-    api.state.nowMs = wallMs(START + limits.statMinutes * MINUTE);
+    api.state.nowMs = wallMs(START + runLimits.statMinutes * MINUTE);
     launch('b', [1, 1]);
     expect(steps('step=1h&from=2026-11-21T08:00:00Z')[0]).toMatchObject({
       launches: limits.statMinutesPerJob / 2,
@@ -198,7 +198,7 @@ describe('run statistics', () => {
   });
 
   it('are complete for a period that crosses the end of the ring buffer', () => {
-    const end = Math.ceil(START / MINUTE / limits.statMinutes) * limits.statMinutes;
+    const end = Math.ceil(START / MINUTE / runLimits.statMinutes) * runLimits.statMinutes;
     for (const minute of [end - 2, end - 1, end, end + 1]) {
       api.state.nowMs = wallMs(minute * MINUTE);
       launch('a', [1, 1]);

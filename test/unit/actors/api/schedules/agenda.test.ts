@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits } from '../../../../../actors/api/schedules/agenda-routes.ts';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';

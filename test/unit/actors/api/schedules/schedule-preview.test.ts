@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
+import { limits } from '../../../../../src/state/jobs/definition/schedule-rules.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 

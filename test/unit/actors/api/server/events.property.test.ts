@@ -1,30 +1,29 @@
 import fc from 'fast-check';
-import { describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { limits } from '../../../../../actors/api/server/events/event-hub.ts';
 import {
   type EventFilter,
   isWanted,
   type Topic,
   topicBits,
 } from '../../../../../actors/api/server/events/event-texts.ts';
-import type * as Limits from '../../../../../src/common/limits.ts';
 import { jobName, logIndex, nodeName } from '../../../../../src/common/units.ts';
 import { compareIds, type EventId, parseId } from '../../../../../src/state/machine/change-messages.ts';
 import { ALL, deleted, EventHubHarness } from '../../../../support/api/event-hub-harness.ts';
 import type { FakeSocket, Message } from '../../../../support/api/fake-socket.ts';
 
 // Such low limits that the buffers drop events in each run, and that sending them takes many turns.
-vi.mock('../../../../../src/common/limits.ts', async (original) => {
-  const { limits } = await original<typeof Limits>();
-  const small = {
-    maxRetainedEvents: 7,
-    maxSerializedEventBytes: 300,
-    maxRetainedOutputEvents: 5,
-    maxRetainedOutputEventBytes: 2_000,
-    eventsPerVisit: 2,
-    eventsPerTurn: 5,
-  } satisfies Partial<Record<keyof typeof limits, number>>;
-  return { limits: { ...limits, ...small } };
-});
+const small = {
+  maxRetainedEvents: 7,
+  maxSerializedEventBytes: 300,
+  maxRetainedOutputEvents: 5,
+  maxRetainedOutputEventBytes: 2_000,
+  eventsPerVisit: 2,
+  eventsPerTurn: 5,
+} satisfies Partial<Record<keyof typeof limits, number>>;
+const usual = { ...limits };
+beforeAll(() => Object.assign(limits, small));
+afterAll(() => Object.assign(limits, usual));
 
 interface Missed {
   readonly from: EventId;

@@ -1,9 +1,14 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
+import { limits as eventHubLimits } from '../../../../../actors/api/server/events/event-hub.ts';
 import { isWanted, readSubscription, topicBits } from '../../../../../actors/api/server/events/event-texts.ts';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, logIndex, nodeName, stamp, wallMs } from '../../../../../src/common/units.ts';
-import { compareIds, encodeChanges } from '../../../../../src/state/machine/change-messages.ts';
+import { httpLimits } from '../../../../../src/http/limits.ts';
+import {
+  limits as changeMessagesLimits,
+  compareIds,
+  encodeChanges,
+} from '../../../../../src/state/machine/change-messages.ts';
 import { testMember } from '../../../../support/api/api-harness.ts';
 import { big, deleted, EventHubHarness, idOf, NOW, OTHERS } from '../../../../support/api/event-hub-harness.ts';
 import type { Message } from '../../../../support/api/fake-socket.ts';
@@ -210,7 +215,7 @@ describe('an event client', () => {
     const first = told.listen();
     told.change(deleted('first'));
     const from = idOf(first.take().at(-1));
-    const size = limits.maxRetainedEventBytes / 8;
+    const size = eventHubLimits.maxRetainedEventBytes / 8;
     for (let batch = 0; batch < 10; batch += 1) told.change(big(`a${batch}`, size));
     const again = told.listen(from);
     told.pump();
@@ -220,7 +225,7 @@ describe('an event client', () => {
     expect(rest.length).toBeGreaterThan(4);
     expect(rest.length).toBeLessThan(8);
     expect(idOf(rest[0]).index).toBe(Number(String(missed?.to).split('.')[0]) + 1);
-    expect(told.hub.keptBytes.others).toBeLessThanOrEqual(limits.maxRetainedEventBytes);
+    expect(told.hub.keptBytes.others).toBeLessThanOrEqual(eventHubLimits.maxRetainedEventBytes);
   });
 
   it('an event client is notified of missed events after a restart of the server, even if nothing was logged meanwhile', () => {
@@ -292,7 +297,7 @@ describe('sending events to several clients', () => {
     const told = new EventHubHarness();
     const [slow, quick] = [told.listen(), told.listen()];
     slow.pause(3);
-    const count = limits.maxRetainedEvents + 1_000;
+    const count = eventHubLimits.maxRetainedEvents + 1_000;
     const heard: Message[] = [];
     for (let batch = 0; batch < count / 100; batch += 1) {
       told.change(...Array.from({ length: 100 }, (_, at) => deleted(`a${batch}x${at}`)));
@@ -313,7 +318,7 @@ describe('sending events to several clients', () => {
   it('events are sent over several turns of the event loop if there are many events and clients', () => {
     const told = new EventHubHarness();
     const sockets = Array.from({ length: 300 }, () => told.listen());
-    const changes = Array.from({ length: limits.eventsPerVisit * 3 }, (_, at) => deleted(`a${at}`));
+    const changes = Array.from({ length: eventHubLimits.eventsPerVisit * 3 }, (_, at) => deleted(`a${at}`));
     const index = logIndex(11);
     told.hub.changed(logIndex(10), index, encodeChanges(changes, [{ index, end: changes.length }]));
     let rounds = 1;
@@ -328,7 +333,9 @@ describe('event clients that resume from different positions', () => {
     const told = new EventHubHarness();
     const places = 40;
     const from = Array.from({ length: places }, (_, place) => {
-      told.change(...Array.from({ length: limits.changesPerText }, (_, at) => deleted(`a${place}x${at}`)));
+      told.change(
+        ...Array.from({ length: changeMessagesLimits.changesPerText }, (_, at) => deleted(`a${place}x${at}`)),
+      );
       return { index: told.index, ordinal: 0 };
     });
     const sockets = from.map((id) => told.listen(id));
@@ -338,7 +345,7 @@ describe('event clients that resume from different positions', () => {
     expect(greeted()).toBeGreaterThan(places / 2);
     told.pump();
     for (const [place, socket] of sockets.entries()) {
-      expect(socket.messages).toHaveLength(1 + (places - place) * limits.changesPerText);
+      expect(socket.messages).toHaveLength(1 + (places - place) * changeMessagesLimits.changesPerText);
     }
   });
 });
@@ -346,7 +353,7 @@ describe('event clients that resume from different positions', () => {
 describe('event connections', () => {
   it('event connections are limited in number, and closed when the server stops', () => {
     const told = new EventHubHarness();
-    const sockets = Array.from({ length: limits.eventConnections }, () => told.listen());
+    const sockets = Array.from({ length: httpLimits.eventConnections }, () => told.listen());
     expect(told.hub.connect(OTHERS, null)).toBeNull();
     sockets[0]?.leave();
     sockets[0]?.leave();

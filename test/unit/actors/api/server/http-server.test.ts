@@ -12,9 +12,10 @@ import type {
   ListenOutcome,
 } from '../../../../../actors/api/server/http.ts';
 import { NodeServer } from '../../../../../actors/api/server/node-server.ts';
+import { limits } from '../../../../../actors/api/server/request-intake.ts';
 import { loadUws } from '../../../../../actors/api/server/uws-package.ts';
 import { UwsServer } from '../../../../../actors/api/server/uws-server.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { openFileLimits } from '../../../../../src/platform/limits.ts';
 import { send } from '../../../../support/api/http-client.ts';
 import { RawSocket } from '../../../../support/api/raw-socket.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
@@ -93,12 +94,12 @@ const listen = (server: HttpServer, port = 0): Promise<ListenOutcome> =>
 const loaded = loadUws();
 type MakeServer = (handler: HttpHandler, options?: HttpServerOptions) => HttpServer;
 const engines: [string, MakeServer][] = [
-  ['node:http', (handler, options) => new NodeServer(handler, limits.connections, options)],
+  ['node:http', (handler, options) => new NodeServer(handler, openFileLimits.connections, options)],
 ];
 if (loaded.ok)
   engines.push([
     'uWebSockets.js',
-    (handler, options) => new UwsServer(loaded.uws, handler, limits.connections, options),
+    (handler, options) => new UwsServer(loaded.uws, handler, openFileLimits.connections, options),
   ]);
 
 describe.each(engines)('HTTP server on %s', (engine, make) => {

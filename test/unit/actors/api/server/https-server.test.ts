@@ -7,7 +7,7 @@ import type { HttpAnswer, HttpHandler, HttpServer } from '../../../../../actors/
 import { NodeServer } from '../../../../../actors/api/server/node-server.ts';
 import { loadUws } from '../../../../../actors/api/server/uws-package.ts';
 import { UwsServer } from '../../../../../actors/api/server/uws-server.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { openFileLimits } from '../../../../../src/platform/limits.ts';
 import type { KeyPairPaths } from '../../../../../src/security/tls-files.ts';
 import { joinToken, newAuthority, serverPair, writePair } from '../../../../support/cluster/certificates.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -23,10 +23,10 @@ const authority = newAuthority();
 
 const loaded = loadUws();
 const engines: [string, (tls: KeyPairPaths) => HttpServer][] = [
-  ['node:http', (tls) => new NodeServer(handler, limits.connections, { tls })],
+  ['node:http', (tls) => new NodeServer(handler, openFileLimits.connections, { tls })],
 ];
 if (loaded.ok) {
-  engines.push(['uWebSockets.js', (tls) => new UwsServer(loaded.uws, handler, limits.connections, { tls })]);
+  engines.push(['uWebSockets.js', (tls) => new UwsServer(loaded.uws, handler, openFileLimits.connections, { tls })]);
 }
 
 /** Sends a request over a new connection. Returns the name in the server's certificate, and the response body. */

@@ -1,12 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { AnswerStream } from '../../../../../actors/api/server/http.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits } from '../../../../../actors/api/server/long-answers.ts';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { indentJson } from '../../../../../src/encoding/json-writer.ts';
 import { jobJson } from '../../../../../src/state/jobs/definition/job-json.ts';
+import { jobLimits } from '../../../../../src/state/jobs/limits.ts';
+import { outputLimits } from '../../../../../src/state/outputs/limits.ts';
 import { ApiHarness } from '../../../../support/api/api-harness.ts';
 
-const SLICE = limits.jobsPerListingTurn;
+const SLICE = jobLimits.jobsPerListingTurn;
 const names = Array.from({ length: 2 * SLICE + 1 }, (_, at) => `job${String(at).padStart(4, '0')}`);
 
 interface Pieces {
@@ -107,7 +109,7 @@ it('a list of large jobs is sent over several turns of the event loop', () => {
 it('a list of executions with large outputs is sent over several turns of the event loop', () => {
   const harness = new ApiHarness();
   harness.state.setJob('wordy');
-  const output = 'x'.repeat(limits.outputBytes);
+  const output = 'x'.repeat(outputLimits.outputBytes);
   for (let run = 0; run < 10; run += 1) {
     harness.state.nowMs = wallMs(harness.state.nowMs + 1_000);
     harness.state.run('wordy');

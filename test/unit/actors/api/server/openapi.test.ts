@@ -1,14 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { LoginRefused } from '../../../../../actors/api/access/sso/provider.ts';
+import { limits as sessionsLimits } from '../../../../../actors/api/access/sso/sessions.ts';
 import { Router } from '../../../../../actors/api/api.ts';
+import { limits as backupLimits } from '../../../../../actors/api/backups/backup.ts';
 import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
+import { limits as outputSearchLimits } from '../../../../../actors/api/outputs/output-search.ts';
 import { routes } from '../../../../../actors/api/routes.ts';
-import { accessRules } from '../../../../../actors/api/server/authentication.ts';
+import { accessRules, limits as authenticationLimits } from '../../../../../actors/api/server/authentication.ts';
 import { executionStates } from '../../../../../actors/api/server/query.ts';
 import type { Route } from '../../../../../actors/api/server/route.ts';
+import { limits as subscriptionsLimits } from '../../../../../actors/api/server/subscriptions.ts';
 import type { CrontabsCommand } from '../../../../../actors/crontabs/protocol.ts';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, nodeName, wallMs, wallNs } from '../../../../../src/common/units.ts';
+import { httpLimits } from '../../../../../src/http/limits.ts';
 import type { ReportedLine } from '../../../../../src/importers/crontab/reported-lines.ts';
 import { SecretKeys } from '../../../../../src/security/secret-keys.ts';
 import { crontabKey, hashKey, lineKey } from '../../../../../src/state/crontabs/crontab-switches.ts';
@@ -487,7 +491,7 @@ const nodeCases: Case[] = [
     code: 'overloaded',
     isUpgrade: true,
     given: (api) => {
-      for (let opened = 0; opened < limits.eventConnections; opened += 1)
+      for (let opened = 0; opened < httpLimits.eventConnections; opened += 1)
         api.send('GET', '/v1/events', { isUpgrade: true });
     },
   },
@@ -497,7 +501,7 @@ const nodeCases: Case[] = [
   {
     ask: 'GET /v1/backup',
     given: ({ services }) => {
-      services.running.backups = limits.maxConcurrentBackups;
+      services.running.backups = backupLimits.maxConcurrentBackups;
     },
     code: 'overloaded',
   },
@@ -784,7 +788,7 @@ const executionCases: Case[] = [
     code: 'overloaded',
     given: (api) => {
       const path = `/v1/jobs/runs/executions/${api.state.executions('runs').at(-1)?.stamp}-n0/output?follow`;
-      for (let followers = 0; followers < limits.outputFollowers; followers += 1) api.request('GET', path);
+      for (let followers = 0; followers < subscriptionsLimits.outputFollowers; followers += 1) api.request('GET', path);
     },
   },
   { ask: 'GET /v1/jobs/none/executions/1-n0/output', code: 'job_not_found' },
@@ -808,7 +812,7 @@ const executionCases: Case[] = [
   {
     ask: 'GET /v1/executions/matches?text=e',
     given: ({ services }) => {
-      services.running.searches = limits.maxOutputSearches;
+      services.running.searches = outputSearchLimits.maxOutputSearches;
     },
     code: 'overloaded',
   },
@@ -917,7 +921,7 @@ function withCalendar(api: ApiHarness): void {
 }
 
 function withWrongTries(api: ApiHarness): void {
-  for (let tries = 0; tries < limits.maxInvalidTokenAttempts; tries += 1)
+  for (let tries = 0; tries < authenticationLimits.maxInvalidTokenAttempts; tries += 1)
     api.send('POST', '/v1/login', { body: '{"token":"x"}' });
 }
 /** Cases with single sign-on, without it, and with each error of the login provider. */
@@ -930,7 +934,7 @@ function loginCases(ask: string, sent: SentRequest, codes: readonly string[]): C
     else if (ask.endsWith('/token') || ask.includes('callback')) api.failNext = code;
     else {
       provider.isSilent = true;
-      for (let count = 0; count < limits.providerRequests; count += 1) api.request('POST', '/v1/login/device');
+      for (let count = 0; count < sessionsLimits.providerRequests; count += 1) api.request('POST', '/v1/login/device');
     }
   };
   return [

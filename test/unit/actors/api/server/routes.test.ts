@@ -1,6 +1,9 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits as errorsLimits } from '../../../../../actors/api/server/errors.ts';
+import { requestLimits } from '../../../../../actors/api/server/limits.ts';
+import { limits as metricsLimits } from '../../../../../actors/api/server/metrics.ts';
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { backupLimits } from '../../../../../src/state/backups/limits.ts';
 import { ApiHarness, firstSecret, header, testMember, textOf } from '../../../../support/api/api-harness.ts';
 
 let api: ApiHarness;
@@ -64,7 +67,7 @@ describe('headers of API requests and responses', () => {
     expect(errorOf('GET', `/v1/jobs/${encodeURIComponent('é\r\nX: y')}`)).toBe(
       'job_not_found; job \\u00e9?X: y does not exist',
     );
-    expect(errorOf('GET', `/v1/jobs/${'a'.repeat(2_000)}`)?.length).toBe(limits.errorHeaderBytes);
+    expect(errorOf('GET', `/v1/jobs/${'a'.repeat(2_000)}`)?.length).toBe(errorsLimits.errorHeaderBytes);
     expect(errorOf('POST', '/v1/jobs', '{')).toBe(
       'payload_unreadable; Unable to parse payload: line 1: unexpected EOF.',
     );
@@ -129,10 +132,10 @@ describe('request targets', () => {
 
   it('only routes that read a request body accept one', () => {
     const limit = (method: string, target: string): number => api.api.bodyLimit(method, target);
-    expect(limit('POST', '/v1/jobs?x')).toBe(limits.requestBodyBytes);
-    expect(limit('PUT', '/v1/jobs/a')).toBe(limits.requestBodyBytes);
-    expect(limit('POST', '/v1/restore')).toBe(limits.restoreBodyBytes);
-    expect(limit('POST', '/v1/jobs/a')).toBe(limits.requestBodyBytes);
+    expect(limit('POST', '/v1/jobs?x')).toBe(requestLimits.requestBodyBytes);
+    expect(limit('PUT', '/v1/jobs/a')).toBe(requestLimits.requestBodyBytes);
+    expect(limit('POST', '/v1/restore')).toBe(backupLimits.restoreBodyBytes);
+    expect(limit('POST', '/v1/jobs/a')).toBe(requestLimits.requestBodyBytes);
     expect([limit('POST', '/v1/jobs/a/toggle'), limit('GET', '/v1/jobs'), limit('POST', '/%zz')]).toEqual([0, 0, 0]);
   });
 });
@@ -489,7 +492,7 @@ describe('pages outside /v1', () => {
   });
 
   it('the metrics contain the time of the last failure of each job, even of jobs without counters', () => {
-    const names = Array.from({ length: limits.jobsInMetrics + 1 }, (_, index) => `job${index}`);
+    const names = Array.from({ length: metricsLimits.jobsInMetrics + 1 }, (_, index) => `job${index}`);
     for (const name of names) api.state.setJob(name, { errorCount: 2 });
     api.state.setJob('new');
     api.state.nowMs = wallMs(api.state.nowMs + 1_000);

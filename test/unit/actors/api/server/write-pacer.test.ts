@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { WritePacer } from '../../../../../actors/api/server/write-pacer.ts';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits, WritePacer } from '../../../../../actors/api/server/write-pacer.ts';
 import { monoMs } from '../../../../../src/common/units.ts';
 
 let nowMs: number;

@@ -3,9 +3,9 @@ import { createServer } from 'node:http';
 import path from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { LogFrames } from '../../../../../src/executors/container/engine.ts';
 import { createContainerExecutor } from '../../../../../src/executors/container/executor.ts';
+import { executionLimits } from '../../../../../src/executors/limits.ts';
 import type { ExecutionResult } from '../../../../../src/state/jobs/executors.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -59,7 +59,7 @@ async function runOnEngine(
   });
   server.listen(socket);
   await once(server, 'listening');
-  const timers = new HeldTimers([limits.engineCallTimeoutMs]);
+  const timers = new HeldTimers([executionLimits.engineCallTimeoutMs]);
   const executor = createContainerExecutor({ socket, nodeKey: 'bells', stopGraceMs: 10_000, timers });
   const request = { executionId: '1-n0', jobName: 'bell', scheduledAtMs: 0, attempt: 1, outputLimitBytes: 1_000 };
   const result = await new Promise<ExecutionResult>((ended) => {
@@ -70,7 +70,7 @@ async function runOnEngine(
     if (silentAt === null) return;
     void waitUntil(() => asked.includes(silentAt), { what: 'the engine receives the call' }).then(() => {
       handle.stop(0);
-      setTimeout(() => timers.fire(limits.engineCallTimeoutMs), 1);
+      setTimeout(() => timers.fire(executionLimits.engineCallTimeoutMs), 1);
     });
   });
   await new Promise<void>((closed) => executor.close(closed));

@@ -1,9 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { createHttpExecutor } from '../../../../../src/executors/http/executor.ts';
-import { FileWork } from '../../../../../src/platform/file-work.ts';
+import { FileWork, limits } from '../../../../../src/platform/file-work.ts';
 import type { ExecutionHandle, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';

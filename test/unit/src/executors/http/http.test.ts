@@ -8,8 +8,12 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
-import { limits } from '../../../../../src/common/limits.ts';
-import { createHttpExecutor, PreparedRequestCache } from '../../../../../src/executors/http/executor.ts';
+import {
+  createHttpExecutor,
+  limits as httpExecutorLimits,
+  PreparedRequestCache,
+} from '../../../../../src/executors/http/executor.ts';
+import { limits as httpClientLimits } from '../../../../../src/http/client.ts';
 import type { ExecutionHandle, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 
@@ -284,9 +288,9 @@ describe('stopping an HTTP job that waits for a connection', () => {
     });
     const url = await serveRaw(() => {
       arrived += 1;
-      if (arrived === limits.httpConnectionsPerHost) allArrived();
+      if (arrived === httpClientLimits.httpConnectionsPerHost) allArrived();
     });
-    const busy = Array.from({ length: limits.httpConnectionsPerHost }, () => begin({ url, method: 'GET' }));
+    const busy = Array.from({ length: httpClientLimits.httpConnectionsPerHost }, () => begin({ url, method: 'GET' }));
     await arrivals;
     const { handle, ended } = begin({ url, method: 'GET' });
     await Promise.resolve();
@@ -294,7 +298,7 @@ describe('stopping an HTTP job that waits for a connection', () => {
     expect(await ended).toMatchObject({ success: false, error: `Get "${url}": context canceled` });
     for (const each of busy) each.handle.stop(0);
     await Promise.all(busy.map((each) => each.ended));
-    expect(arrived).toBe(limits.httpConnectionsPerHost);
+    expect(arrived).toBe(httpClientLimits.httpConnectionsPerHost);
   });
 });
 
@@ -309,9 +313,10 @@ describe('the request of an HTTP job', () => {
 
   it('the cache of prepared requests has a maximum number and size of requests', () => {
     const requests = new PreparedRequestCache('test');
-    for (let n = 0; n < limits.httpRequests + 10; n += 1) requests.of({ url: `http://a/${n}`, method: 'GET' });
-    requests.of({ url: `http://a/${'x'.repeat(limits.httpRequestChars)}`, method: 'GET' });
-    expect(requests.size).toBe(limits.httpRequests);
+    for (let n = 0; n < httpExecutorLimits.httpRequests + 10; n += 1)
+      requests.of({ url: `http://a/${n}`, method: 'GET' });
+    requests.of({ url: `http://a/${'x'.repeat(httpExecutorLimits.httpRequestChars)}`, method: 'GET' });
+    expect(requests.size).toBe(httpExecutorLimits.httpRequests);
   });
 
   it('the request has the configured method, path, headers and body', async () => {

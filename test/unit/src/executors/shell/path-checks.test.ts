@@ -1,9 +1,8 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { PathChecks } from '../../../../../src/executors/shell/programs.ts';
-import { FileWork } from '../../../../../src/platform/file-work.ts';
+import { FileWork, limits } from '../../../../../src/platform/file-work.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits } from '../../../../../src/executors/shell/execution.ts';
 import {
   openProcessTable,
   type ProcessRow,

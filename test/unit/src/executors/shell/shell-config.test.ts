@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { type Config, modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 
 const isRoot = process.getuid?.() === 0;
@@ -190,7 +190,7 @@ describe.each(modes)('a shell job in %s mode', (mode) => {
     expect(await left('rows: 12')).toMatch(
       /^true the file that CARILLON_VALUES points to has an invalid line 1, "rows: 12": expected name=value/,
     );
-    const most = limits.valuesBytes;
+    const most = runLimits.valuesBytes;
     expect(await left(`rows=${'x'.repeat(most)}`)).toContain(`has more than ${most} bytes`);
     if (isRoot) expect(await left('rows=1', { su: 'nobody' })).toEqual({ rows: '1' });
     const link = 'ln -s /etc/passwd "$CARILLON_VALUES"';

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits } from '../../../../../src/executors/shell/executor.ts';
 import { lmdbStores } from '../../../../../src/store/lmdb-store.ts';
 import type { Store, StoreName } from '../../../../../src/store/port.ts';
 import { modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';

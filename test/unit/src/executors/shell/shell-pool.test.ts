@@ -2,8 +2,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits as shellExecutorLimits } from '../../../../../src/executors/shell/executor.ts';
+import { limits as pooledShellLimits } from '../../../../../src/executors/shell/pooled-shell.ts';
 import { LinuxProcessTable } from '../../../../../src/executors/shell/process-table.ts';
+import { limits as shellPoolLimits } from '../../../../../src/executors/shell/shell-pool.ts';
 import { systemTimers } from '../../../../../src/platform/timers.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { ShellJobs } from '../../../../support/processes/shell-jobs.ts';
@@ -16,7 +18,7 @@ let jobs: ShellJobs | null = null;
 
 function open(): ShellJobs {
   // The initial test of the shells never times out, even if the machine is busy.
-  const timers = new HeldTimers([limits.shellTrialMs]);
+  const timers = new HeldTimers([shellPoolLimits.shellTrialMs]);
   jobs = new ShellJobs({
     mode: 'pool',
     niceness: 5,
@@ -54,12 +56,14 @@ describe('pre-forked shells', () => {
 
   it('do not delay short jobs, however many long jobs are running', async () => {
     const shells = open();
-    const long = Array.from({ length: limits.maxPooledShells + 6 }, () => shells.start({ command: 'sleep 1000' }));
+    const long = Array.from({ length: shellPoolLimits.maxPooledShells + 6 }, () =>
+      shells.start({ command: 'sleep 1000' }),
+    );
     const short = shells.start({ command: 'echo short' });
     expect(Buffer.from((await short.ended).output).toString()).toBe('short\n');
     const pids = await Promise.all(long.map(async ({ started }) => (await started).pid));
     const parents = pids.map(parentOf);
-    expect(new Set(parents.filter((parent) => parent !== process.pid)).size).toBe(limits.maxPooledShells);
+    expect(new Set(parents.filter((parent) => parent !== process.pid)).size).toBe(shellPoolLimits.maxPooledShells);
     await shells.close();
     jobs = null;
     const results = await Promise.all(long.map(({ ended }) => ended));
@@ -68,9 +72,9 @@ describe('pre-forked shells', () => {
   });
 
   it('are tested again if their first test timed out on a busy machine', async () => {
-    const timers = new HeldTimers([limits.shellTrialMs, limits.shellTrialRetryDelayMs]);
+    const timers = new HeldTimers([shellPoolLimits.shellTrialMs, shellPoolLimits.shellTrialRetryDelayMs]);
     jobs = new ShellJobs({ mode: 'pool', timers });
-    timers.fire(limits.shellTrialMs);
+    timers.fire(shellPoolLimits.shellTrialMs);
     const parentOfNext = async (): Promise<number> => {
       const job = (jobs as ShellJobs).start({ command: 'sleep 1000' });
       const { pid } = await job.started;
@@ -80,17 +84,19 @@ describe('pre-forked shells', () => {
       return parent;
     };
     expect(await parentOfNext()).toBe(process.pid);
-    timers.fire(limits.shellTrialRetryDelayMs);
+    timers.fire(shellPoolLimits.shellTrialRetryDelayMs);
     // The second test runs in the background. Until it has succeeded, jobs don't use the pool.
     while ((await parentOfNext()) === process.pid);
-    expect([timers.count(limits.shellTrialMs), timers.count(limits.shellTrialRetryDelayMs)]).toEqual([0, 0]);
+    expect([timers.count(shellPoolLimits.shellTrialMs), timers.count(shellPoolLimits.shellTrialRetryDelayMs)]).toEqual([
+      0, 0,
+    ]);
   });
 
   it('pass their initial test even if its output is closed before its result arrives', async () => {
     // Jobs are monitored without the usual delay, so that the closed pipe is detected before the shell can report its
     // result.
     const after = (delayMs: number, fire: () => void): (() => void) =>
-      systemTimers.after(delayMs === limits.outputFollowMs ? 0 : delayMs, fire);
+      systemTimers.after(delayMs === pooledShellLimits.outputFollowMs ? 0 : delayMs, fire);
     for (let round = 0; round < 8; round += 1) {
       const shells = new ShellJobs({ mode: 'pool', timers: { after } });
       jobs = shells;
@@ -130,7 +136,7 @@ describe('pre-forked shells', () => {
     jobs = new ShellJobs({
       mode: 'pool',
       nodeKey,
-      timers: new HeldTimers([limits.shellTrialMs, limits.outputFollowMs]),
+      timers: new HeldTimers([shellPoolLimits.shellTrialMs, pooledShellLimits.outputFollowMs]),
     });
     const directory = mkdtempSync(join(tmpdir(), 'carillon-shells-'));
     const file = join(directory, 'pids');
@@ -179,7 +185,7 @@ describe('pre-forked shells', () => {
       'SHLVL=0',
       `USER=${username}`,
     ];
-    for (let round = 0; round < 2 * limits.shellPoolSize; round += 1) {
+    for (let round = 0; round < 2 * shellExecutorLimits.shellPoolSize; round += 1) {
       const env = `TOLL=${round}'"$HOME,LC_ALL=POSIX`;
       expect(await environmentOf({ env })).toEqual([...usual, 'LC_ALL=POSIX', `TOLL=${round}'"$HOME`].sort());
       expect(await environmentOf({})).toEqual(usual);

@@ -1,7 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import type { ProcessRow } from '../../../../../src/executors/shell/process-table.ts';
-import { UsageWatch } from '../../../../../src/executors/shell/usage-watch.ts';
+import { limits, UsageWatch } from '../../../../../src/executors/shell/usage-watch.ts';
 import { modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 import { sampleOf } from '../../../../support/sample.ts';
 

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { limits as authenticationLimits } from '../../../../../actors/api/server/authentication.ts';
 import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { limits as accessLimits } from '../../../../../src/state/access/access.ts';
 import type { Requester } from '../../../../../src/state/access/records.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
@@ -149,10 +150,10 @@ describe('invalid tokens', () => {
     api.asksForTokens = true;
     const ask = (sent: SentRequest): number => statusOf('GET', '/v1/pause', sent);
     expect(ask(right)).toBe(200);
-    for (let tries = 0; tries < limits.maxInvalidTokenAttempts; tries += 1)
+    for (let tries = 0; tries < authenticationLimits.maxInvalidTokenAttempts; tries += 1)
       expect(ask(withToken(`x${tries}`))).toBe(401);
     expect([ask(withToken('y')), ask(later), ask(right)]).toEqual([429, 429, 200]);
-    api.state.nowMs = wallMs(api.state.nowMs + limits.invalidTokenPenaltyMs);
+    api.state.nowMs = wallMs(api.state.nowMs + authenticationLimits.invalidTokenPenaltyMs);
     expect([ask(later), ask(withToken('y')), ask(withToken('z'))]).toEqual([200, 401, 429]);
   });
 });
@@ -216,7 +217,7 @@ describe('the audit log', () => {
     };
     for (const atMs of [1, 2, 3]) note(atMs);
     state.restart();
-    note(limits.auditMs + 3);
+    note(accessLimits.auditMs + 3);
     expect(state.reader.access.audit.range()).toEqual({ first: 2, end: 4 });
     expect(state.reader.access.audit.record(1)).toBeUndefined();
     expect(state.reader.access.audit.record(2)?.atMs).toBe(3);

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
+import { schedulerLimits } from '../../../../../actors/scheduler/limits.ts';
 import { jobName } from '../../../../../src/common/units.ts';
 import type { BulkChange } from '../../../../../src/state/jobs/bulk-changes.ts';
+import { limits } from '../../../../../src/state/jobs/job-changes.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../../../src/state/jobs/records.ts';
 import { completeBulkChanges } from '../../../../support/state/bulk-changes.ts';
@@ -36,7 +37,7 @@ describe('a bulk change', () => {
 
   it('is applied in several commands if there are many jobs', () => {
     const state = new StateHarness();
-    const count = limits.jobsPerSchedulerTurn + 1;
+    const count = schedulerLimits.jobsPerSchedulerTurn + 1;
     for (let index = 0; index < count; index += 1) state.setJob(`job${index}`);
     expect(change(state)).toBe(2);
     expect(disabled(state)).toHaveLength(count);
@@ -82,7 +83,7 @@ describe('a bulk change', () => {
   it('restores all deleted jobs completely, parents first, except for those that were created again', () => {
     const state = new StateHarness();
     state.adoptRules();
-    const count = limits.jobsPerSchedulerTurn + 2;
+    const count = schedulerLimits.jobsPerSchedulerTurn + 2;
     const names = Array.from({ length: count }, (_, index) => jobName(`job${index}`));
     for (const [index, name] of names.entries())
       state.setJob(name, { parentJob: names[index - 1] ?? '', owner: 'billing', successCount: index, retries: 2 });

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { runToCompletion } from '../../../../../src/common/time-slices.ts';
 import {
   decodeJob,
@@ -9,6 +8,7 @@ import {
   draftOfStored,
   emptyDraft,
   type JobDraft,
+  limits,
   submittedJob,
 } from '../../../../../src/state/jobs/definition/job-json.ts';
 

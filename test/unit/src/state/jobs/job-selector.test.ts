@@ -1,8 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName } from '../../../../../src/common/units.ts';
 import { readJson } from '../../../../../src/encoding/json-schema.ts';
-import { describeSelector, everyJob, givenSelector, selectsJob } from '../../../../../src/state/jobs/job-selector.ts';
+import {
+  describeSelector,
+  everyJob,
+  givenSelector,
+  limits,
+  selectsJob,
+} from '../../../../../src/state/jobs/job-selector.ts';
 
 const invoices = {
   name: jobName('billing-invoices'),

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
-import { OverlayTable } from '../../../../../src/state/machine/overlay.ts';
+import { limits, OverlayTable } from '../../../../../src/state/machine/overlay.ts';
 
 describe('the cache of a state table', () => {
   const committed = new Map<string, number>();

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { epoch, jobName, logIndex, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { findRunObstacle, hasTooManyLaunches } from '../../../../../src/state/runs/launch-rules.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const HOUR_MS = 3_600_000;
@@ -144,9 +144,9 @@ describe('limits of the state', () => {
   it('a launch is rejected if too many launches of the job have not ended', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
-    const full = { ...harness.job('job1'), openLaunches: limits.openLaunchesPerJob };
+    const full = { ...harness.job('job1'), openLaunches: runLimits.openLaunchesPerJob };
     expect(findRunObstacle(full, T0)).toBe('16384 launches of the job have not ended: it takes no more');
-    expect(hasTooManyLaunches({ ...full, openLaunches: limits.openLaunchesPerJob - 1 })).toBe(false);
+    expect(hasTooManyLaunches({ ...full, openLaunches: runLimits.openLaunchesPerJob - 1 })).toBe(false);
   });
 
   it('all jobs with non-standard statuses are counted under the status `other`', () => {
@@ -162,7 +162,7 @@ describe('limits of the state', () => {
   it('running executions are never deleted, even if there are more than the retention count', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
-    for (let index = 1; index <= limits.executionsPerJob + 20; index += 1) harness.launch('job1', index);
+    for (let index = 1; index <= runLimits.executionsPerJob + 20; index += 1) harness.launch('job1', index);
     expect(harness.job('job1')).toMatchObject({ executionsKept: 120, executionsRunning: 120 });
     for (const record of harness.running('job1').slice(0, 5)) harness.finish(record, 'success');
     harness.launch('job1', 1_000);

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { wallNs } from '../../../../../src/common/units.ts';
-import { marksOf, OutputClock, TimedLines, unpackMarks } from '../../../../../src/state/outputs/outputs.ts';
+import { limits, marksOf, OutputClock, TimedLines, unpackMarks } from '../../../../../src/state/outputs/outputs.ts';
 
 const T0 = Date.parse('2026-03-05T04:03:02.001Z');
 const all = Number.MAX_SAFE_INTEGER;

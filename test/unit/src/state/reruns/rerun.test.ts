@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { orderSteps } from '../../../../../src/state/reruns/order.ts';
 import type { PlannedStep } from '../../../../../src/state/reruns/records.ts';
-import { rerunKey } from '../../../../../src/state/reruns/reruns.ts';
+import { limits, rerunKey } from '../../../../../src/state/reruns/reruns.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const step = (job: string, hour: number, ...after: readonly number[]): PlannedStep => ({

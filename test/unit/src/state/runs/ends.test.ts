@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { StoredOutcomes } from '../../../../../src/state/runs/history/outcomes.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import { storeLimits } from '../../../../../src/store/limits.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -103,6 +103,6 @@ describe('child jobs', () => {
     harness.run('parent');
     for (const record of harness.running('parent')) harness.finish(record, 'success');
     expect(harness.changesOf('workOpened').map(({ work }) => work.job)).toEqual(['child']);
-    expect(Math.max(...get.mock.calls.map(([key]) => key.length))).toBeLessThan(limits.storeKeyBytes);
+    expect(Math.max(...get.mock.calls.map(([key]) => key.length))).toBeLessThan(storeLimits.storeKeyBytes);
   });
 });

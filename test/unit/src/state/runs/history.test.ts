@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { jobLimits } from '../../../../../src/state/jobs/limits.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
+import { limits } from '../../../../../src/state/runs/history/retention.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 /** Runs a job `count` times, once per second. Each run ends and has an output. */
@@ -35,10 +37,10 @@ describe('execution history', () => {
   it('retains the number of executions set in the job, which may be lower or higher than the default', () => {
     const harness = new StateHarness();
     harness.setJob('few', { retention: { count: 3, age: null } });
-    harness.setJob('many', { retention: { count: limits.executionsPerJob + 20, age: null } });
+    harness.setJob('many', { retention: { count: runLimits.executionsPerJob + 20, age: null } });
     fill(harness, 'few', 10);
-    fill(harness, 'many', limits.executionsPerJob + 30);
-    expect([kept(harness, 'few'), kept(harness, 'many')]).toEqual([3, limits.executionsPerJob + 20]);
+    fill(harness, 'many', runLimits.executionsPerJob + 30);
+    expect([kept(harness, 'few'), kept(harness, 'many')]).toEqual([3, runLimits.executionsPerJob + 20]);
     expect(harness.job('few')).toMatchObject({ executionsKept: 3, executionsRunning: 0, successCount: 10 });
   });
 
@@ -126,7 +128,7 @@ describe('execution history', () => {
     const harness = new StateHarness();
     const count = limits.executionsPerPrune - 100;
     for (const name of ['a', 'b']) {
-      harness.setJob(name, { retention: { count: limits.maxRetentionCount, age: '10s' } });
+      harness.setJob(name, { retention: { count: jobLimits.maxRetentionCount, age: '10s' } });
       harness.runOnMany(name, count);
     }
     prune(harness, ['gone', 'a', 'b'], harness.nowMs + 1_000_000);

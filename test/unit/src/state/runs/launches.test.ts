@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { epoch, jobName, wallNs } from '../../../../../src/common/units.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 function one(harness: StateHarness, name = 'job1') {
@@ -13,16 +13,16 @@ describe('scheduled launches (P1)', () => {
   it('leave a limited number of notes per job if they are skipped', () => {
     const harness = new StateHarness();
     harness.setJob('job1', { disabled: true });
-    for (let second = 1; second <= limits.notesPerJob + 5; second += 1) harness.launch('job1', second * 1_000);
+    for (let second = 1; second <= runLimits.notesPerJob + 5; second += 1) harness.launch('job1', second * 1_000);
     const notes = harness.reader.notes(jobName('job1'));
-    expect(notes).toHaveLength(limits.notesPerJob);
-    expect(notes.at(-1)?.toMs).toBe(T0 + (limits.notesPerJob + 5) * 1_000);
-    expect(harness.job('job1').notesKept).toBe(limits.notesPerJob);
+    expect(notes).toHaveLength(runLimits.notesPerJob);
+    expect(notes.at(-1)?.toMs).toBe(T0 + (runLimits.notesPerJob + 5) * 1_000);
+    expect(harness.job('job1').notesKept).toBe(runLimits.notesPerJob);
   });
 });
 
 describe('rollouts on more nodes than executions of a job may wait', () => {
-  const nodes = Array.from({ length: limits.queuedExecutionsPerJob + 100 }, (_, index) => `n${index}`);
+  const nodes = Array.from({ length: runLimits.queuedExecutionsPerJob + 100 }, (_, index) => `n${index}`);
   const rollout = { atOnce: 10, stopAfter: null };
 
   it('run on all nodes, but further launches are refused until enough of these have finished', () => {
@@ -106,16 +106,16 @@ describe('the default retention', () => {
     harness.setJob('job1');
     harness.launch('job1', 1);
     const unfinished = one(harness);
-    for (let index = 2; index <= limits.executionsPerJob + 3; index += 1) {
+    for (let index = 2; index <= runLimits.executionsPerJob + 3; index += 1) {
       harness.launch('job1', index);
       const record = harness.running('job1').at(-1);
       if (record === undefined) throw new Error('no execution is running');
       harness.finish(record, 'success', 'out');
     }
     const kept = harness.executions('job1');
-    expect(kept).toHaveLength(limits.executionsPerJob);
+    expect(kept).toHaveLength(runLimits.executionsPerJob);
     expect(kept[0]?.stamp).toBe(unfinished.stamp);
-    expect(harness.job('job1').executionsKept).toBe(limits.executionsPerJob);
-    expect(harness.job('job1').successCount).toBe(limits.executionsPerJob + 2);
+    expect(harness.job('job1').executionsKept).toBe(runLimits.executionsPerJob);
+    expect(harness.job('job1').successCount).toBe(runLimits.executionsPerJob + 2);
   });
 });

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { jobName, logIndex, type WallMs, wallMs } from '../../../../../src/common/units.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { addOutcome, type OutcomeRange } from '../../../../../src/state/runs/history/outcome-ranges.ts';
 import { StoredOutcomes } from '../../../../../src/state/runs/history/outcomes.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import type { RunResult } from '../../../../../src/state/runs/run-results.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
@@ -135,7 +135,7 @@ it('the number of ranges per job is limited, and the oldest outcomes are dropped
     recorder.ended(job, dueMs, kinds[(at * 7 + (at >> 3)) % 4] ?? 'succeeded');
   }
   const times = [...recorder.expected.keys()];
-  expect(recorder.records(job).length).toBe(limits.outcomeRecordsPerJob + 1);
+  expect(recorder.records(job).length).toBe(runLimits.outcomeRecordsPerJob + 1);
   const stored = recorder.stored();
   const found = times.map((time) => told(stored.of(wallMs(time))));
   const firstStored = found.findIndex((outcome) => outcome !== null);
@@ -149,7 +149,7 @@ it('outcomes are removed after 7 days, even if their job never runs again', () =
   const recorder = new Recorder();
   recorder.ended(job, T0, 'succeeded');
   recorder.ended('other', T0, 'failed');
-  const endMs: WallMs = wallMs(T0 + limits.outcomeDays * DAY_MS);
+  const endMs: WallMs = wallMs(T0 + runLimits.outcomeDays * DAY_MS);
   recorder.ended('busy', endMs, 'succeeded');
   recorder.commit();
   recorder.ended('busy', endMs + 120_000, 'succeeded');

@@ -1,9 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { epoch, jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { rowOf } from '../../../../../src/state/machine/tables.ts';
+import { rerunLimits } from '../../../../../src/state/reruns/limits.ts';
+import { limits } from '../../../../../src/state/runs/apply-planned-run.ts';
 import { plannedPrefix, plannedRunKey, readPlannedRuns } from '../../../../../src/state/runs/planned-runs.ts';
 import type { PlannedRun, UnplacedWork } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
@@ -260,7 +261,7 @@ describe('a planned run', () => {
   });
 
   it('remains listed if it could not start, until there are too many such runs', () => {
-    const runs = Array.from({ length: limits.finishedPlannedRuns + 5 }, (_, index) =>
+    const runs = Array.from({ length: rerunLimits.finishedPlannedRuns + 5 }, (_, index) =>
       run({ id: String(1000 + index) }),
     );
     for (const each of runs) plan(each);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 it('removes expired idempotency keys when new ones are stored', () => {
@@ -12,6 +12,6 @@ it('removes expired idempotency keys when new ones are stored', () => {
     expect(result.type).toBe('launched');
     for (const execution of state.running('load')) state.finish(execution, 'success');
   }
-  expect(state.reader.list('runKeys')).toHaveLength(limits.runKeyMs / 3_600_000);
-  expect(state.reader.list('runKeyOrder')).toHaveLength(limits.runKeyMs / 3_600_000);
+  expect(state.reader.list('runKeys')).toHaveLength(runLimits.runKeyMs / 3_600_000);
+  expect(state.reader.list('runKeyOrder')).toHaveLength(runLimits.runKeyMs / 3_600_000);
 });

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../../../src/common/limits.ts';
 import { instantOfMs, jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const hourMs = 3_600_000;
@@ -65,12 +65,12 @@ describe('after a clock that was ahead is corrected', () => {
   it('a job is due again after the clock is corrected, even if the note about its missed runs was deleted', () => {
     harness.setJob('a', { concurrency: 'forbid' });
     missed(10_000, hourMs);
-    for (let count = 1; count <= limits.notesPerJob + 1; count += 1) harness.launch('a', hourMs + count * 10_000);
+    for (let count = 1; count <= runLimits.notesPerJob + 1; count += 1) harness.launch('a', hourMs + count * 10_000);
     expect(harness.reader.notes(jobName('a')).every(({ kind }) => kind === 'skipped')).toBe(true);
     rewind(5_000);
     expect(harness.job('a').highWaterMs).toBe(later(5_000));
     expect(harness.job('a').recordedAhead).toEqual([
-      { fromMs: later(hourMs + 10_000), toMs: later(hourMs + (limits.notesPerJob + 1) * 10_000) },
+      { fromMs: later(hourMs + 10_000), toMs: later(hourMs + (runLimits.notesPerJob + 1) * 10_000) },
     ]);
   });
 

@@ -1,0 +1,4 @@
+export const configLimits = {
+  /** Maximum size of a configuration file, in bytes. */
+  configFileBytes: 1 << 20,
+} as const;

@@ -1,0 +1,24 @@
+export const nodeLimits = {
+  /**
+   * Maximum number of executions on one node that are running or whose end isn't committed yet. Further executions
+   * wait.
+   */
+  executionsPerWorker: 16_384,
+  /**
+   * After `maxConcurrentStarts` is reached, further executions wait until this many can start together and share one
+   * journal write.
+   */
+  startBatchSize: 8,
+  /**
+   * How long a node that can't reach its leader may keep running a job whose concurrency is limited. Electing a new
+   * leader takes much less time.
+   */
+  leaseMs: 20_000,
+  /**
+   * Interval at which a node renews its lease, with one message for all its executions. Three renewals in a row may be
+   * lost.
+   */
+  leaseRenewMs: 5_000,
+  /** After this time without a response from its leader, a node may accept another leader. */
+  leaderSilenceMs: 3_000,
+} as const;

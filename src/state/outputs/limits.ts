@@ -1,0 +1,11 @@
+export const outputLimits = {
+  /** Time limit for an output processor. After that, the output is stored unprocessed. */
+  processorMs: 30_000,
+  /** Default maximum size of a stored output, in bytes, as in Dkron. Only the end of a longer output is stored. */
+  outputBytes: 256_000,
+  /** Largest value of `--output-limit`, in bytes. A result with its output must fit into one append message. */
+  outputLimitBytes: 4 << 20,
+  /** Maximum number of bytes per update of a running execution's live output, and the interval between updates. */
+  liveOutputBytes: 64 << 10,
+  liveOutputMs: 50,
+} as const;

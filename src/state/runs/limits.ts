@@ -1,0 +1,37 @@
+export const runLimits = {
+  /** Default number of stored executions per job, as in Dkron. */
+  executionsPerJob: 100,
+  /** Maximum number of missed and skipped runs stored per job. The oldest are deleted first. */
+  notesPerJob: 100,
+  /** Number of days for which the outcome of each due time is stored. */
+  outcomeDays: 7,
+  /**
+   * Maximum number of older outcome records per job, each with about 24 ranges of due times. The oldest are overwritten
+   * first.
+   */
+  outcomeRecordsPerJob: 100,
+  /** How long the `Idempotency-Key` of a run is stored. */
+  runKeyMs: 24 * 3_600_000,
+  /** Number of minutes for which cluster-wide statistics are stored: one week. */
+  statMinutes: 10_080,
+  /** Maximum number of unfinished runs of one job, the same as `executionsPerWorker`. */
+  openLaunchesPerJob: 16_384,
+  /**
+   * Default limit for executions of a job that wait for capacity. It is reached after 17 minutes if the job is due
+   * every second.
+   */
+  queuedExecutionsPerJob: 1_000,
+  /** Maximum number of attempts per run, including reruns of lost executions. */
+  attemptsPerLaunch: 1_000,
+  /**
+   * Maximum size of the values that an execution passes to the jobs that follow it, in bytes. They are stored in its
+   * record.
+   */
+  valuesBytes: 4_096,
+  /** Maximum number of ancestors that are searched to determine which runs of a job's parents belong together. */
+  ancestorsCompared: 1_000,
+  /** Maximum number of missed, skipped, lost or late runs in a list, newest first. Reading more would block the API. */
+  listedLaunches: 10_000,
+  /** An execution is listed as late if it started more than this after its due time. */
+  lateStartThresholdMs: 1_000,
+} as const;
