@@ -191,7 +191,9 @@ export class OutputArchive {
     // While the storage is down, the same error would be logged for each output.
     if (this.#failures === 0)
       this.#log.error('an output could not be stored in S3. The node tries again until it succeeds', {
-        ...{ job: upload.job, id: upload.id, reason },
+        job: upload.job,
+        id: upload.id,
+        reason,
       });
     this.#failures += 1;
     if (this.#isPaused) return;

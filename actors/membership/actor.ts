@@ -103,7 +103,15 @@ export function memberOf(state: MemberState): Member {
   const { name, address, port, details } = state.announcement;
   const { tags, epoch: nodeEpoch, storeId, clusterId, commandLevel } = details;
   return {
-    ...{ name, address, port, tags, status: statusOf(state), epoch: nodeEpoch, storeId, clusterId, commandLevel },
+    name,
+    address,
+    port,
+    tags,
+    status: statusOf(state),
+    epoch: nodeEpoch,
+    storeId,
+    clusterId,
+    commandLevel,
     ...(hasLeft(state) ? { hasLeft: true } : {}),
   };
 }

@@ -607,7 +607,8 @@ export class Notifier {
     this.#postTogether(
       messages.map((one) => ({
         ...one,
-        ...{ bytes: sizeOf(message.lines.map(({ text }) => text).join()), job: notification.job },
+        bytes: sizeOf(message.lines.map(({ text }) => text).join()),
+        job: notification.job,
         ...(isOnce ? { queue: `summary ${one.address}`, tries: 1, postponedMs: 0 } : {}),
       })),
       done,

@@ -226,9 +226,15 @@ const lineRef = { source: text(), id: text(), hash: text() };
 const crontabsReply = struct<CrontabsReply>({
   lines: listOf(
     struct<ReportedLine>({
-      ...{ path: text(), line: count(), ...lineRef },
-      ...{ schedule: text(), user: text(), command: text(), hasPassword: flag },
-      ...{ state: oneOf(...lineStates), reason: text() },
+      path: text(),
+      line: count(),
+      ...lineRef,
+      schedule: text(),
+      user: text(),
+      command: text(),
+      hasPassword: flag,
+      state: oneOf(...lineStates),
+      reason: text(),
     }),
   ),
   notes: listOf(text()),

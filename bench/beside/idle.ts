@@ -47,7 +47,10 @@ async function measure(scope: Scope, { ours, other }: Pair, effort: Effort): Pro
   await Promise.all(clusters.map((cluster) => cluster.stop()));
   const [ourAgent, ourServer, otherAgent, otherServer] = found;
   const reading = (what: string, unit: ReadingUnit, mine = 0, theirs = 0): Reading => ({
-    ...{ what, unit, ours: mine, target: null },
+    what,
+    unit,
+    ours: mine,
+    target: null,
     baseline: { contender: other.name, value: theirs },
   });
   return {

@@ -39,7 +39,10 @@ async function restoreAndSearch(scope: Scope, effort: Effort, jobs: number): Pro
   const atOnceMs = await search(0);
   const laterMs = await search(effort.amount(5, 0) * secondMs);
   const reading = (what: string, unit: 'ms' | 'MB', ours: number, bound: number): Reading => ({
-    ...{ what, unit, ours, baseline: null },
+    what,
+    unit,
+    ours,
+    baseline: null,
     target: effort.isSmoke ? null : atMost(bound, ''),
   });
   return {

@@ -80,8 +80,12 @@ export class AccountFiles {
             `carillon-processor-s3.yml: the endpoint ${endpoint} is not a URL such as https://s3.example.com`,
           );
         return {
-          ...{ endpoint, region, bucket: textOf(entry, 'bucket'), prefix: textOf(entry, 'prefix') },
-          ...{ accessKey: textOf(entry, 'access_key'), secretKey: textOf(entry, 'secret_key') },
+          endpoint,
+          region,
+          bucket: textOf(entry, 'bucket'),
+          prefix: textOf(entry, 'prefix'),
+          accessKey: textOf(entry, 'access_key'),
+          secretKey: textOf(entry, 'secret_key'),
         };
       }),
       fluent: this.#fluent(),

@@ -29,7 +29,10 @@ export function describeSharedSettings(config: Compared): string {
     email: listOf(accounts.mail, accountOf),
     elasticsearch: listOf(accounts.elastic, ({ urls, index, indexDateFormat, username, password }) => [
       ...urls.map(originOf),
-      ...[index, indexDateFormat, username, password !== ''],
+      index,
+      indexDateFormat,
+      username,
+      password !== '',
     ]),
     s3: listOf(accounts.s3, ({ endpoint, region, bucket, prefix }) => [originOf(endpoint), region, bucket, prefix]),
     processors: listOf(processors, ({ type }) => type),
@@ -53,7 +56,12 @@ export function describeSharedSettings(config: Compared): string {
 const hashOf = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 6);
 
 const accountOf = ({ host, port, username, password, from, subjectPrefix }: MailAccount): readonly unknown[] => [
-  ...[host, port, username, password !== '', from, subjectPrefix],
+  host,
+  port,
+  username,
+  password !== '',
+  from,
+  subjectPrefix,
 ];
 
 /** The template of the body isn't compared, because it may contain a token. */

@@ -314,7 +314,11 @@ function alertData(
   const linkText = areLinksRejected ? `\n\n${link}` : '';
   const hasLinks = publicUrl !== '' && !areLinksRejected;
   return {
-    ...{ ...ofRun, JobName: job, ReportingNode: nodeName, Event: event, IsProblem: isProblem },
+    ...ofRun,
+    JobName: job,
+    ReportingNode: nodeName,
+    Event: event,
+    IsProblem: isProblem,
     Title: isRunSummary ? text : `${words[event]}: ${about}`,
     Text: text,
     Message: `${messageText(text, list === undefined ? output : shownJobs(list, CHATTED_JOBS))}${linkText}`,

@@ -26,8 +26,13 @@ export function summaryNotification(message: RunSummaryMessage): Notification {
     output: '',
     run: null,
     list: {
-      ...{ title, jobs: [], headlines: [], lines: texts, count: texts.length },
-      ...{ page, pages: lines.map((line) => line.page) },
+      title,
+      jobs: [],
+      headlines: [],
+      lines: texts,
+      count: texts.length,
+      page,
+      pages: lines.map((line) => line.page),
     },
   };
 }

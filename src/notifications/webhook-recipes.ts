@@ -13,7 +13,10 @@ export interface WebhookRecipe extends Omit<NamedWebhook, 'name'> {
 }
 
 const recipe = (given: Pick<WebhookRecipe, 'service' | 'secret' | 'hint' | 'body'> & Partial<WebhookRecipe>) => ({
-  ...{ target: '', url: `\${secret}`, headers: [], accepted: '' },
+  target: '',
+  url: `\${secret}`,
+  headers: [],
+  accepted: '',
   ...given,
 });
 

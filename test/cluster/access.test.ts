@@ -152,7 +152,10 @@ it("the CLI uses the local server's token, creates and revokes tokens, and store
   const carillon = (home: string, args: readonly string[], input = '') => {
     const env = { PATH: process.env.PATH, HOME: join(folder.path, home), CARILLON_API: node.url };
     const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], {
-      ...{ cwd: folder.path, env, input, encoding: 'utf8' },
+      cwd: folder.path,
+      env,
+      input,
+      encoding: 'utf8',
     });
     return { status, out: stdout, error: stderr };
   };

@@ -44,7 +44,11 @@ describe.runIf(agents !== undefined)('a cluster after a disaster', () => {
 
 describe('the checks of the disaster campaign', () => {
   const started = (execution: string, atMs: number, scheduledAtMs = 0) => ({
-    ...{ job: 'probe', execution, atMs, scheduledAtMs, beside: [] },
+    job: 'probe',
+    execution,
+    atMs,
+    scheduledAtMs,
+    beside: [],
   });
 
   it("the test's checks report nodes that have started no job since a given time", () => {

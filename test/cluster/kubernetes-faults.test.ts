@@ -23,7 +23,9 @@ it.runIf(faults > 0)(
     const cluster = await KubernetesCluster.start();
     const flags = ['--kubernetes=only', `--kubernetes-config=${cluster.kubeconfig}`];
     const nodes = await NodeProcess.startCluster({
-      ...{ servers: 3, agents: 2, flags: [fewThreads] },
+      servers: 3,
+      agents: 2,
+      flags: [fewThreads],
       ownOptions: (name) => (name.startsWith('a') ? { flags } : {}),
     });
     try {
@@ -68,7 +70,9 @@ it.runIf(faults > 0)(
       for (const name of jobs) await dkron.create({ ...job, name, schedule: '@manually' });
       const all = async () => (await Promise.all(jobs.map((name) => dkron.executions(name)))).flat();
       await waitUntil(async () => !(await all()).some(isRunning), {
-        ...{ what: 'all runs have ended', deadlineMs: 180_000, intervalMs: 500 },
+        what: 'all runs have ended',
+        deadlineMs: 180_000,
+        intervalMs: 500,
         seen: () => nodes.map(({ log: printed }) => printed.slice(-5_000)).join('\n'),
       });
       const executions = await all();
@@ -85,7 +89,9 @@ it.runIf(faults > 0)(
         ...(await cluster.list('/api/v1/pods')),
       ];
       await waitUntil(async () => (await left()).length === 0, {
-        ...{ what: 'nothing is left behind', deadlineMs: 60_000, intervalMs: 500 },
+        what: 'nothing is left behind',
+        deadlineMs: 60_000,
+        intervalMs: 500,
       });
     } catch (error) {
       for (const { name, log } of nodes) console.error(`--- log of node ${name}\n${log.slice(-10_000)}`);

@@ -29,7 +29,10 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
 
   const open = (options: Partial<KubernetesExecutorOptions> = {}): Executor => {
     const executor = createKubernetesExecutor({
-      ...{ kubeconfig: cluster.kubeconfig, namespace: '', stopGraceMs: 2_000, faultMs: 300 },
+      kubeconfig: cluster.kubeconfig,
+      namespace: '',
+      stopGraceMs: 2_000,
+      faultMs: 300,
       ...options,
     });
     opened.push(executor);
@@ -40,7 +43,11 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
   function start(executor: Executor, config: Readonly<Record<string, string>>, more: Partial<ExecutionRequest> = {}) {
     lastStamp += 1n;
     const request: ExecutionRequest = {
-      ...{ executionId: `${lastStamp}-node1`, jobName: 'backup', scheduledAtMs: 0, attempt: 1, config },
+      executionId: `${lastStamp}-node1`,
+      jobName: 'backup',
+      scheduledAtMs: 0,
+      attempt: 1,
+      config,
       outputLimitBytes: 1_000,
       ...more,
     };

@@ -100,7 +100,13 @@ describe('the verdict on start delays under load', () => {
     ['more, neither', { ...beyond, refused: 0, answered: 94 }, /; no verdict: .* and nothing refused$/, null],
   ])('%s', (_, change, verdict, isMet) => {
     const { p99Ms, loadAverage, times, webSockets, started, answered, refused } = {
-      ...{ p99Ms: 20, loadAverage: 0, times: 10, webSockets: 10_000, started: 1, answered: 99, refused: 10 },
+      p99Ms: 20,
+      loadAverage: 0,
+      times: 10,
+      webSockets: 10_000,
+      started: 1,
+      answered: 99,
+      refused: 10,
       ...change,
     };
     const unloaded = { lateness: lateness(10), loadAverage };

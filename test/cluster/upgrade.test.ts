@@ -28,7 +28,10 @@ async function timesOf(node: NodeProcess, job: string): Promise<ReadonlySet<stri
 async function beginBackfill(node: NodeProcess): Promise<void> {
   const hours = Array.from({ length: 500 }, (_, hour) => new Date(Date.UTC(2026, 0, 1, hour)).toISOString());
   await new DkronClient(node).create({
-    ...{ name: 'hourly', schedule: '0 0 * * * *', tags: { region: 'global:1' }, retention: { count: 500 } },
+    name: 'hourly',
+    schedule: '0 0 * * * *',
+    tags: { region: 'global:1' },
+    retention: { count: 500 },
     params: [{ name: 'number' }],
     executor_config: { command: 'echo $PARAM_NUMBER; sleep 2', shell: 'true' },
   });

@@ -217,8 +217,13 @@ describe('a change in progress when the leader dies', () => {
 describe('a job pinned to one agent', () => {
   const pinned = (name: string, node: string, policy: string, fields: object = {}): string =>
     JSON.stringify({
-      ...{ name, schedule: '@every 2s', executor: 'simulated', executor_config: { run_ms: '20' }, tags: { node } },
-      ...{ catchup: { policy, window: '10s', cap: 100 }, ...fields },
+      name,
+      schedule: '@every 2s',
+      executor: 'simulated',
+      executor_config: { run_ms: '20' },
+      tags: { node },
+      catchup: { policy, window: '10s', cap: 100 },
+      ...fields,
     });
 
   it("a run that requires a certain agent waits for the agent's restart, as long as the job's `catchup` allows", () => {

@@ -43,11 +43,25 @@ interface Start {
 function start(id: string, options: Start): SimulatedNode {
   const { host, join = nobody, name = id, tags = {}, isNeeded = true, isServer = true } = options;
   const gossipConfig: GossipConfig = {
-    ...{ bind: { host, port }, isNeeded, profile: 'lan', forgetFailedMs: 3_600_000, join },
+    bind: { host, port },
+    isNeeded,
+    profile: 'lan',
+    forgetFailedMs: 3_600_000,
+    join,
   };
   const config: MembershipConfig = {
-    ...{ nodeName: nodeName(name), address: host, gossipPort: port, rpcAddress: host, rpcPort: 6868 },
-    ...{ datacenter: 'dc1', region: 'global', version: 'test', server: isServer, expect: 1, maxExecutions: 0, tags },
+    nodeName: nodeName(name),
+    address: host,
+    gossipPort: port,
+    rpcAddress: host,
+    rpcPort: 6868,
+    datacenter: 'dc1',
+    region: 'global',
+    version: 'test',
+    server: isServer,
+    expect: 1,
+    maxExecutions: 0,
+    tags,
     commandLevel: isServer ? 6 : 0,
     gossip: gossipConfig,
   };

@@ -9,7 +9,9 @@ describe('the Problems page', needsBrowser, () => {
   const { node, visit, create } = startInterface();
 
   const job = (name: string, command: string, owner = ''): object => ({
-    ...{ name, owner, owner_email: owner === '' ? '' : `${owner.toLowerCase()}@shop.example` },
+    name,
+    owner,
+    owner_email: owner === '' ? '' : `${owner.toLowerCase()}@shop.example`,
     executor_config: { shell: 'true', command },
   });
 
@@ -128,11 +130,17 @@ describe('the Problems page', needsBrowser, () => {
 
   it('lists the jobs that will start even if their failed runs are not stored, as after an import from Dkron', async () => {
     const imported = ['old-a', 'old-b'].map((name) => ({
-      ...{ name, schedule: '@manually', status: 'failed', error_count: 1, last_error: '2026-11-20T10:00:00Z' },
-      ...{ executor: 'shell', executor_config: { command: 'true' } },
+      name,
+      schedule: '@manually',
+      status: 'failed',
+      error_count: 1,
+      last_error: '2026-11-20T10:00:00Z',
+      executor: 'shell',
+      executor_config: { command: 'true' },
     }));
     await node().request({
-      ...{ method: 'POST', path: '/v1/restore' },
+      method: 'POST',
+      path: '/v1/restore',
       headers: { 'content-type': 'multipart/form-data; boundary=b' },
       body: `--b\r\nContent-Disposition: form-data; name="file"; filename="jobs"\r\n\r\n${JSON.stringify(imported)}\r\n--b--\r\n`,
     });
@@ -259,8 +267,12 @@ describe('the Problems page', needsBrowser, () => {
   it('groups thousands of failures, and loads their jobs in parts', async () => {
     const failure = { status: 'failed', error_count: 1, last_error: new Date().toISOString() };
     const jobs = Array.from({ length: 2_500 }, (_, index) => ({
-      ...{ name: `imported-${index}`, schedule: '@manually', owner: 'Import', ...failure },
-      ...{ executor: 'shell', executor_config: { command: 'true' } },
+      name: `imported-${index}`,
+      schedule: '@manually',
+      owner: 'Import',
+      ...failure,
+      executor: 'shell',
+      executor_config: { command: 'true' },
     }));
     const form = new FormData();
     form.append('file', new Blob([JSON.stringify(jobs)]), 'jobs.json');

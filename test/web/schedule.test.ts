@@ -40,7 +40,12 @@ function entryOf(time: string, state: Entry['state'], names: string, reason?: st
   const jobs = names.split(' ').map((job) => {
     const { schedule = '0 0 2 * * *', timezone = '', took, usual = 3 * minute, after } = examples[job] ?? {};
     const timing = {
-      ...{ job, at, schedule, timezone, tags: { role: 'batch' }, parent_job: after?.[0] ?? '' },
+      job,
+      at,
+      schedule,
+      timezone,
+      tags: { role: 'batch' },
+      parent_job: after?.[0] ?? '',
       ...(after === undefined ? {} : { after: { jobs: [...after], when: 'all' as const, on: 'success' as const } }),
     };
     if (state === 'upcoming') return { ...timing, usual_ms: usual };

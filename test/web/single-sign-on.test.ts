@@ -37,11 +37,9 @@ const ask = (request: string, { token = admin, body, headers = {}, from }: Sent 
   const [method = '', target = ''] = request.split(' ');
   return node.request(
     {
-      ...{
-        method,
-        path: target,
-        headers: { ...(token === '' ? {} : { authorization: `Bearer ${token}` }), ...headers },
-      },
+      method,
+      path: target,
+      headers: { ...(token === '' ? {} : { authorization: `Bearer ${token}` }), ...headers },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     },
     from === undefined ? {} : { from },

@@ -27,7 +27,8 @@ describe('tasks of users', needsBrowser, () => {
   };
   const failing = (name: string, more: object = {}): object => ({
     name,
-    ...{ owner: 'Billing', owner_email: 'billing@example.com' },
+    owner: 'Billing',
+    owner_email: 'billing@example.com',
     executor_config: {
       shell: 'true',
       command: 'echo "reading invoices"; echo "ERROR db-4 refused the connection"; exit 1',

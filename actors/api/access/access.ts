@@ -54,8 +54,14 @@ function callerJson({ access, sessions }: Login, caller: Caller | null): ValueOf
   const areNeeded = access.areTokensRequired() !== false;
   const { name = null, role = null, jobs = null, grants, isProxied } = caller ?? {};
   return {
-    ...{ name, role, jobs, tokens_needed: areNeeded, open_to_network: !areNeeded && access.isReachable },
-    ...{ grants, proxied: isProxied, single_sign_on: sessions === null ? undefined : true },
+    name,
+    role,
+    jobs,
+    tokens_needed: areNeeded,
+    open_to_network: !areNeeded && access.isReachable,
+    grants,
+    proxied: isProxied,
+    single_sign_on: sessions === null ? undefined : true,
   };
 }
 

@@ -217,8 +217,12 @@ const beginDeviceLogin = route('POST /v1/login/device', {
       sessions.ask(
         (provider) => provider.beginDeviceLogin(),
         whenDone(({ deviceCode, userCode, url, fullUrl, expiresMs, pollMs }) => ({
-          ...{ device_code: deviceCode, user_code: userCode, url, full_url: fullUrl },
-          ...{ expires_in: expiresMs / 1_000, interval: pollMs / 1_000 },
+          device_code: deviceCode,
+          user_code: userCode,
+          url,
+          full_url: fullUrl,
+          expires_in: expiresMs / 1_000,
+          interval: pollMs / 1_000,
         })),
       );
   },
@@ -315,6 +319,10 @@ const setLoginGroups = route('PUT /v1/login/groups', {
 });
 
 export const loginRoutes = [
-  ...[beginLogin, finishLogin, beginDeviceLogin, finishDeviceLogin],
-  ...[listLoginGroups, setLoginGroups],
+  beginLogin,
+  finishLogin,
+  beginDeviceLogin,
+  finishDeviceLogin,
+  listLoginGroups,
+  setLoginGroups,
 ];

@@ -74,7 +74,9 @@ const backup = route('GET /v1/backup', {
     const createdAtMs = nowMs();
     const agents = cluster.members().filter(({ status, tags }) => status === 'alive' && tags.server !== 'true');
     const source = state.backup({
-      ...{ node, version, createdAtMs },
+      node,
+      version,
+      createdAtMs,
       clusterId: cluster.id(),
       defaultUntagged: cluster.defaultUntagged(),
       agents: agents.map(({ name }) => name),

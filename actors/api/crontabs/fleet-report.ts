@@ -85,8 +85,17 @@ export function combineReports(nodes: readonly ReportedNode[], jobs: CrontabJobs
       const reason = reasonOf(found, job) || line.reason;
       const key = JSON.stringify([found, path, schedule, user, command, reason, hash]);
       const group = groups.get(key) ?? {
-        ...{ state: found, path, line: line.line, schedule, user, command, has_password: line.hasPassword },
-        ...{ reason, hash, jobs: [], hosts: [] },
+        state: found,
+        path,
+        line: line.line,
+        schedule,
+        user,
+        command,
+        has_password: line.hasPassword,
+        reason,
+        hash,
+        jobs: [],
+        hosts: [],
       };
       groups.set(key, group);
       if (group.hosts.at(-1) !== node) group.hosts.push(node);

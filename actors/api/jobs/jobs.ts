@@ -608,7 +608,9 @@ const previewSchedule = route('GET /v1/schedule/preview', {
     const after = query.from ?? instantOfMs(nowMs());
     const stored = name !== '' && mayAccessJob(caller, name) ? state.job(jobName(name)) : undefined;
     const timing: Timing = (schedule === '' ? stored : undefined) ?? {
-      ...{ name, schedule, timezone },
+      name,
+      schedule,
+      timezone,
       startsAt: query.starts_at ?? null,
       clockChange: query.clock_change ?? null,
       calendars: { except: listed(query.except), only: listed(query.only) },
@@ -628,5 +630,10 @@ export const jobRoutes = [
   listJobs,
   route('POST /v1/jobs', { id: 'createOrUpdateJob', ...creating }),
   route('PATCH /v1/jobs', { id: 'createOrUpdateJobPatch', ...creating }),
-  ...[setJob, getJob, deleteJob, toggleJob, listOwners, previewSchedule],
+  setJob,
+  getJob,
+  deleteJob,
+  toggleJob,
+  listOwners,
+  previewSchedule,
 ];

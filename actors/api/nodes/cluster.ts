@@ -628,7 +628,22 @@ const serverJson = (
 });
 
 export const clusterRoutes = [
-  ...[getStatus, getStatusWithSlash, listMembers, listRefusingNodes, removeMember],
-  ...[previewDrain, drainNode, cancelDrain, takeOver, getLeader, getIsLeader, leave, listServers, removeServer],
-  ...[listBusy, getPause, pause, unpause],
+  getStatus,
+  getStatusWithSlash,
+  listMembers,
+  listRefusingNodes,
+  removeMember,
+  previewDrain,
+  drainNode,
+  cancelDrain,
+  takeOver,
+  getLeader,
+  getIsLeader,
+  leave,
+  listServers,
+  removeServer,
+  listBusy,
+  getPause,
+  pause,
+  unpause,
 ];

@@ -601,6 +601,12 @@ const spreadJson = (spread: Spread) => ({
 });
 
 export const overviewRoutes = [
-  ...[listProblems, acknowledge, removeAcknowledgement],
-  ...[getLoad, getForecast, listDueJobs, getStats, listLaunches],
+  listProblems,
+  acknowledge,
+  removeAcknowledgement,
+  getLoad,
+  getForecast,
+  listDueJobs,
+  getStats,
+  listLaunches,
 ];

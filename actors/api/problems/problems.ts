@@ -166,7 +166,12 @@ class ProblemList implements Omit<Problems, 'causes'> {
         ...(noNode === null || isLeaderless
           ? { key: 'not started', title: isLeaderless ? 'No leader' : capital(reason) }
           : causeOfMissingNode(noNode)),
-        ...{ job: name, owner: job.owner, state: 'late', sinceMs, untilMs: null, lateMs },
+        job: name,
+        owner: job.owner,
+        state: 'late',
+        sinceMs,
+        untilMs: null,
+        lateMs,
         json: problemJson(name, 'late', `${members},"error":${jsonString(reason)}`),
       });
     }
@@ -242,8 +247,13 @@ class ProblemList implements Omit<Problems, 'causes'> {
     const since = sinceMs === null ? '' : `,"since":${timeJson(sinceMs)}`;
     this.#add({
       context: [],
-      ...{ key: 'crontab', title: state === 'runs_twice' ? 'Also run by cron' : 'Run by neither cron nor Carillon' },
-      ...{ job: name, owner, state, sinceMs, untilMs: null },
+      key: 'crontab',
+      title: state === 'runs_twice' ? 'Also run by cron' : 'Run by neither cron nor Carillon',
+      job: name,
+      owner,
+      state,
+      sinceMs,
+      untilMs: null,
       json: problemJson(name, state, `${since},"node":${jsonString(node)},"error":${jsonString(error)}`),
     });
   }
@@ -285,7 +295,11 @@ class ProblemList implements Omit<Problems, 'causes'> {
           : kind === 'skipped' && explainSkip(reason).kind !== 'nodes'
             ? { key: reason, title: capital(explainSkip(reason).text) }
             : causeOfMissingNode(why)),
-        ...{ job: name, owner: job.owner, state: 'missed', sinceMs: fromMs, untilMs: toMs },
+        job: name,
+        owner: job.owner,
+        state: 'missed',
+        sinceMs: fromMs,
+        untilMs: toMs,
         json: problemJson(name, 'missed', `${range},"error":${jsonString(describeNoteReason(reason))}`),
       });
     }
@@ -351,7 +365,12 @@ class ProblemList implements Omit<Problems, 'causes'> {
         context: [],
         ...causeOfLateStart(waitedFor, job, node),
         ...(outage === undefined ? {} : { outage: String(outage.endMs) }),
-        ...{ job: name, owner: job.owner, state: 'late', sinceMs: scheduledAtMs, untilMs: startedAtMs, lateMs },
+        job: name,
+        owner: job.owner,
+        state: 'late',
+        sinceMs: scheduledAtMs,
+        untilMs: startedAtMs,
+        lateMs,
         json: problemJson(name, 'late', members),
       });
     }
@@ -374,8 +393,13 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const sinceMs = wallMsOf(startedAtNs);
       this.#add({
         context: [],
-        ...{ key: name, title: `${name} is taking longer than usual` },
-        ...{ job: name, owner: job.owner, state: 'slow', sinceMs, untilMs: null },
+        key: name,
+        title: `${name} is taking longer than usual`,
+        job: name,
+        owner: job.owner,
+        state: 'slow',
+        sinceMs,
+        untilMs: null,
         json: problemJson(name, 'slow', members),
       });
     }
@@ -391,8 +415,13 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const why = `it was disabled because of an internal error: ${job.quarantine}. Enabling it repairs it`;
       this.#add({
         context: [],
-        ...{ key: 'quarantine', title: 'Disabled because of an internal error' },
-        ...{ job: job.name, owner: job.owner, state: 'never_runs', sinceMs: null, untilMs: null },
+        key: 'quarantine',
+        title: 'Disabled because of an internal error',
+        job: job.name,
+        owner: job.owner,
+        state: 'never_runs',
+        sinceMs: null,
+        untilMs: null,
         json: problemJson(job.name, 'never_runs', `,"error":${jsonString(why)}`),
       });
       return this.problems.length < problemListLimits.listedProblemJobs;
@@ -423,7 +452,11 @@ class ProblemList implements Omit<Problems, 'causes'> {
       this.#add({
         context: [],
         ...(reason === null ? { key: name, title: 'No next run' } : causeOfMissingNode(reason)),
-        ...{ job: name, owner: job.owner, state: 'never_runs', sinceMs: null, untilMs: null },
+        job: name,
+        owner: job.owner,
+        state: 'never_runs',
+        sinceMs: null,
+        untilMs: null,
         ...(isDue ? { nextMs: wallMsOfInstant(job.next) } : {}),
         json: problemJson(name, 'never_runs', `${next},"error":${jsonString(why)}`),
       });

@@ -33,7 +33,10 @@ export const recentNotes = (
   prefix = '',
 ): readonly LaunchNote[] =>
   state.recentNotes(kind, {
-    ...{ job: null, prefix, start: 0, end: problemListLimits.groupedLaunches },
+    job: null,
+    prefix,
+    start: 0,
+    end: problemListLimits.groupedLaunches,
     fromMs: wallMs(nowMs - RECENT_MS),
   }).records;
 

@@ -210,8 +210,14 @@ function statesOf(
 
 /** Runs that failed on some of their nodes count as failed, because a backfill repeats them. */
 const backfillStates: Readonly<Record<DueOutcome, State>> = {
-  ...{ succeeded: 'succeeded', failed: 'failed', partially_failed: 'failed', lost: 'lost' },
-  ...{ stopped: 'stopped', replaced: 'stopped', missed: 'missed', skipped: 'skipped' },
+  succeeded: 'succeeded',
+  failed: 'failed',
+  partially_failed: 'failed',
+  lost: 'lost',
+  stopped: 'stopped',
+  replaced: 'stopped',
+  missed: 'missed',
+  skipped: 'skipped',
 };
 
 /** A due time, which can have separate parameters. */

@@ -105,7 +105,9 @@ function chainJson(
   const zone = zoneOfTexts(services.rules, timezone, first && services.state.job(first.job));
   return {
     answer: answerFor(runs, delays.at(-1) ?? null, new LocalTimes(zone, nowMs).at(toMs - (toMs % 60_000))),
-    ...{ from: timeOf(fromMs), to: timeOf(toMs), complete: !isCut },
+    from: timeOf(fromMs),
+    to: timeOf(toMs),
+    complete: !isCut,
     runs: runs.map((run, at) => runJson(services, runs, run, delays[at] ?? null, onPath.has(at))),
   };
 }

@@ -51,7 +51,9 @@ export function failureText(state: Pick<StateReads, 'outputPart'>, execution: Ex
 
 /** Returns this error instead of one from an output. */
 export const errorText = (error: string): FailureText => ({
-  ...{ error, lastLine: '', context: [] },
+  error,
+  lastLine: '',
+  context: [],
   members: member('error', encodeText(error)),
 });
 

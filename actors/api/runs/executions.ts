@@ -721,6 +721,10 @@ export function waitingJson(
 }
 
 export const executionRoutes = [
-  ...[listExecutions, deleteExecutions, getExecution, getOutput, stopExecution],
+  listExecutions,
+  deleteExecutions,
+  getExecution,
+  getOutput,
+  stopExecution,
   listAllExecutions,
 ];

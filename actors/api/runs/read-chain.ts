@@ -217,7 +217,12 @@ function withTimes(
   const starts = executions.map((one) => wallMsOf(startNs(one)));
   const ends = executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
   return {
-    ...{ job, group, executions, repeats, usualMs, reason: '' },
+    job,
+    group,
+    executions,
+    repeats,
+    usualMs,
+    reason: '',
     // A run that repeats another one has the same due time.
     dueMs: repeats === null ? dueMs : wallMsOf(wallNs(group)),
     parents: before.flatMap((parent) => positions.get(parent) ?? []),
@@ -252,8 +257,13 @@ function* addIdleJobs(
       const by = known === undefined ? at : (positions.get(known.by) ?? at);
       const times = { startMs: null, endMs: null, usualMs: null, dueMs: run.dueMs, parents: [by] };
       runs.push({
-        ...{ job: child.name, group: null, executions: [], repeats: null, ...times },
-        ...{ state: idle.state, reason: idle.reason },
+        job: child.name,
+        group: null,
+        executions: [],
+        repeats: null,
+        ...times,
+        state: idle.state,
+        reason: idle.reason,
       });
     }
   }

@@ -94,7 +94,10 @@ function agendaQuery(
     .filter(({ name, tags }) => (key === undefined ? name === node : tagsWithName(name, tags)[key] === value));
   const live = liveTags(members);
   return {
-    ...{ fromMs, toMs, jobsPerEntry, prefix },
+    fromMs,
+    toMs,
+    jobsPerEntry,
+    prefix,
     hasFrequent: frequent,
     owner: owner === '' ? null : owner,
     nodes: node === '' ? null : new Set([node, ...members.map(({ name }) => name)]),

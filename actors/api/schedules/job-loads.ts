@@ -137,7 +137,12 @@ export class JobLoads {
     const isIdle = job.disabled || job.quarantine !== null || isPausedByFailures(job);
     const timing = isIdle || isOver ? '' : timingText(job);
     return {
-      ...{ job: name, owner, schedule, timezone, durationMs: usual, trend: findSlowdown(durations) },
+      job: name,
+      owner,
+      schedule,
+      timezone,
+      durationMs: usual,
+      trend: findSlowdown(durations),
       place: JSON.stringify(parseTags(tags).tags),
       maxNodes: maxNodesOf(tags, untagged),
       pool: pool ?? '',

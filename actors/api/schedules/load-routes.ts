@@ -87,7 +87,9 @@ const getLoad = route('GET /v1/forecast/load', {
     ({ answer }) =>
       forecastLoad(services, readFrom(query.from, services), (forecast) =>
         answer({
-          ...{ from: timeOf(forecast.fromMs), step_seconds: STEP_MINUTES * 60, nodes: forecast.nodes },
+          from: timeOf(forecast.fromMs),
+          step_seconds: STEP_MINUTES * 60,
+          nodes: forecast.nodes,
           ...loadJson(services, forecast, forecast.load),
           slower: slowerJobs(forecast, caller),
         }),
@@ -176,7 +178,11 @@ function loadedJobJson(
 ): ValueOf<typeof loadedJob> {
   const { owner = '', schedule = '', pool = '' } = loads.get(name) ?? {};
   return {
-    ...{ job: name, owner, schedule, pool, followers: jobs.length - 1 },
+    job: name,
+    owner,
+    schedule,
+    pool,
+    followers: jobs.length - 1,
     at: timeOf(wallMs(fromMs + start * MINUTE_MS)),
     duration_ms: jobs.reduce((end, { afterMs, durationMs }) => Math.max(end, afterMs + durationMs), 0),
     nodes: jobs.find(({ job }) => job === name)?.nodes ?? 1,
@@ -244,10 +250,13 @@ const planLoad = route('POST /v1/forecast/plan', {
           // Without a move, the new text can still differ, such as `0 0 0 * * *` for `@daily`.
           const changed = moved.filter(({ minutes, before: old, after }) => minutes !== 0 && old !== after);
           answer({
-            ...{ from: timeOf(fromMs), step_seconds: STEP_MINUTES * 60 },
-            ...{ before, after: loadJson(services, forecast, forecast.load) },
+            from: timeOf(fromMs),
+            step_seconds: STEP_MINUTES * 60,
+            before,
+            after: loadJson(services, forecast, forecast.load),
             each: Object.fromEntries(changed.map(({ job, after: schedule }) => [job, { schedule }])),
-            ...{ moves: changed, problems },
+            moves: changed,
+            problems,
           });
         };
         if (window === undefined) finish(movable.map(() => byMinutes ?? 0));

@@ -260,7 +260,14 @@ export function route<
     });
   };
   return {
-    ...{ method, pattern, access, operation, serve, target, answers, handle },
+    method,
+    pattern,
+    access,
+    operation,
+    serve,
+    target,
+    answers,
+    handle,
     bodyBytes: content === undefined ? 0 : requestLimits.requestBodyBytes,
     hasNodeHeader: true,
     isVital: false,

@@ -113,8 +113,12 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   const { from, to, state, skipRecovered, run, atOnce, json, wait } = options;
   const about = 'the rerun';
   const wish = {
-    ...{ from, to, states: state.split(','), selector: selectorOf(options) },
-    ...{ skip_recovered: skipRecovered === true, at_once: Number(atOnce) },
+    from,
+    to,
+    states: state.split(','),
+    selector: selectorOf(options),
+    skip_recovered: skipRecovered === true,
+    at_once: Number(atOnce),
   };
   const answer = await client.ask({ method: 'POST', path: 'v1/reruns/plan', about, body: JSON.stringify(wish) });
   const plan = objectIn(answer);

@@ -65,7 +65,9 @@ async function ownCluster(options: AccessOptions, cluster: string): Promise<Clus
   return {
     server: new URL(`https://${host.includes(':') ? `[${host}]` : host}:${port}`),
     authority: await read('ca.crt'),
-    ...{ skipsVerification: false, serverName: null, certificate: null },
+    skipsVerification: false,
+    serverName: null,
+    certificate: null,
     namespace: (await read('namespace').catch(() => 'default')).trim(),
     token: tokenFile(path.join(serviceAccount, 'token')),
   };

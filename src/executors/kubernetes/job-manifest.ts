@@ -96,9 +96,13 @@ export function createManifests(config: KubernetesConfig, request: ExecutionRequ
     restartPolicy: 'Never',
   };
   const job = {
-    ...{ apiVersion: 'batch/v1', kind: 'Job', metadata },
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    metadata,
     spec: {
-      ...{ parallelism: 1, completions: 1, backoffLimit: 0 },
+      parallelism: 1,
+      completions: 1,
+      backoffLimit: 0,
       // Only matters if no agent is left that could delete the Job.
       ttlSecondsAfterFinished: limits.kubernetesJobTtlSeconds,
       // The pod must not start before its Secret exists.
@@ -116,7 +120,10 @@ export function createManifests(config: KubernetesConfig, request: ExecutionRequ
   if (!hasSecrets) return { job, secret: null };
   const data = Object.entries(variables).map(([key, value]) => [key, Buffer.from(value).toString('base64')]);
   const secret = (jobUid: string) => ({
-    ...{ apiVersion: 'v1', kind: 'Secret', immutable: true, data: Object.fromEntries(data) },
+    apiVersion: 'v1',
+    kind: 'Secret',
+    immutable: true,
+    data: Object.fromEntries(data),
     // Kubernetes deletes the Secret together with the Job.
     metadata: { ...metadata, ownerReferences: [{ apiVersion: 'batch/v1', kind: 'Job', name, uid: jobUid }] },
   });

@@ -91,7 +91,9 @@ export async function followLog(
     const isLast = over.aborted;
     const { since } = position;
     const query = {
-      ...{ container, timestamps: 'true', follow: String(!isLast) },
+      container,
+      timestamps: 'true',
+      follow: String(!isLast),
       ...(since === null ? {} : { sinceTime: since }),
     };
     try {

@@ -56,8 +56,14 @@ export type PodState =
 
 /** These reasons don't disappear by themselves. The pod would wait forever. */
 const faults: ReadonlySet<string> = new Set([
-  ...['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull', 'ImageInspectError'],
-  ...['CreateContainerConfigError', 'CreateContainerError', 'RunContainerError'],
+  'ErrImagePull',
+  'ImagePullBackOff',
+  'InvalidImageName',
+  'ErrImageNeverPull',
+  'ImageInspectError',
+  'CreateContainerConfigError',
+  'CreateContainerError',
+  'RunContainerError',
 ]);
 
 /** The name of the container whose log is the output of the run: the first one. */

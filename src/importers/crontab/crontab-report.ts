@@ -94,8 +94,15 @@ function describeLine(
   const command = maskPasswords(entry.command.trimEnd());
   const why = ignored.find((one) => one.path === source.of.path && (one.user === null || one.user === user));
   const line = {
-    ...{ path: source.of.path, line: entry.line, source: source.origin.source, id, hash: lineHash(entry) },
-    ...{ schedule: entry.schedule.join(' '), user, command, hasPassword: command !== entry.command.trimEnd() },
+    path: source.of.path,
+    line: entry.line,
+    source: source.origin.source,
+    id,
+    hash: lineHash(entry),
+    schedule: entry.schedule.join(' '),
+    user,
+    command,
+    hasPassword: command !== entry.command.trimEnd(),
   };
   if (entry.isSwitched) return { ...line, state: 'switched', reason: '' };
   if (!source.origin.homes.has(user)) return { ...line, state: 'dead', reason: `the user ${user} doesn't exist` };
@@ -128,8 +135,17 @@ const unreadLines = ({ of, crontab, origin }: MachineSource): readonly ReportedL
   crontab.unread.map(({ line, text, reason }) => {
     const command = maskPasswords(text);
     return {
-      ...{ path: of.path, line, source: origin.source, id: '', hash: '', schedule: '', user: of.user ?? '', command },
-      ...{ hasPassword: command !== text, state: of.path === anacrontab ? 'invalid' : 'ignored', reason },
+      path: of.path,
+      line,
+      source: origin.source,
+      id: '',
+      hash: '',
+      schedule: '',
+      user: of.user ?? '',
+      command,
+      hasPassword: command !== text,
+      state: of.path === anacrontab ? 'invalid' : 'ignored',
+      reason,
     };
   });
 

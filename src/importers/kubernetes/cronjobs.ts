@@ -242,8 +242,14 @@ export function withoutDefaults(template: JsonObject): JsonObject {
 /** Keys of CronJobs and Jobs that are converted, or that only repeat the default. */
 const convertedKeys = {
   spec: [
-    ...['schedule', 'timeZone', 'concurrencyPolicy', 'startingDeadlineSeconds', 'suspend', 'jobTemplate'],
-    ...['successfulJobsHistoryLimit', 'failedJobsHistoryLimit'],
+    'schedule',
+    'timeZone',
+    'concurrencyPolicy',
+    'startingDeadlineSeconds',
+    'suspend',
+    'jobTemplate',
+    'successfulJobsHistoryLimit',
+    'failedJobsHistoryLimit',
   ],
   job: ['template', 'backoffLimit', 'activeDeadlineSeconds', 'parallelism', 'completions', 'completionMode'],
 } as const;

@@ -204,8 +204,14 @@ export class RunningNode {
     const { descriptor: logDescriptor, format: logFormat } = this.#sink;
     const { threadMain = new URL('./thread-main.js', import.meta.url) } = options;
     const workerOptions = {
-      ...{ node, placement, metrics: shared, threadMain },
-      ...{ logLevel: log.level, logDescriptor, logFormat, checkAlways },
+      node,
+      placement,
+      metrics: shared,
+      threadMain,
+      logLevel: log.level,
+      logDescriptor,
+      logFormat,
+      checkAlways,
     };
     this.#local = new LocalLauncher(node, this.#host, this.metrics, this.#listener());
     const onThreads = new WorkerLauncher(workerOptions, this.#listener());

@@ -60,7 +60,10 @@ export function readTimingText(text: string): ReadTiming {
   const [clockChange, calendars] = days === '' ? [null, null] : JSON.parse(days);
   const msOf = (second: string): number | null => (second === '' ? null : Number(second) * 1_000);
   return {
-    ...{ timezone, schedule, clockChange, calendars },
+    timezone,
+    schedule,
+    clockChange,
+    calendars,
     anchorMs: wallMs(Number(anchorMinute) * 60_000),
     startsAtMs: msOf(startsAt),
     expiresAtMs: msOf(expiresAt),

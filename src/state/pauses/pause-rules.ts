@@ -56,7 +56,12 @@ function recordPaused(
   const { fromMs, toMs, count } = due;
   const startedBy = follows && startedByParents(follows);
   const added: LaunchNote = {
-    ...{ job: job.name, kind: 'skipped', fromMs, toMs, count, reason: pausedReason(pause) },
+    job: job.name,
+    kind: 'skipped',
+    fromMs,
+    toMs,
+    count,
+    reason: pausedReason(pause),
     ...ledger.startedBy(startedBy, release06Level),
   };
   // A run that was already waiting when the pause began may be recorded after later due times.

@@ -118,8 +118,12 @@ export const isOfEarlierBackfill = (ledger: Ledger, { job, group }: LaunchRef): 
 
 /** Returns a planned run that is due, as `startRequestedRun` needs it. */
 export const requestOfEarlierPlan = ({ atMs, id, by, job, input }: PlannedRun) => ({
-  ...{ job, scheduledAtMs: atMs, input: input ?? undefined, plan: { atMs, id, by } },
-  ...{ startedBy: { how: 'plan', who: by } as const, waitsForOthers: false },
+  job,
+  scheduledAtMs: atMs,
+  input: input ?? undefined,
+  plan: { atMs, id, by },
+  startedBy: { how: 'plan', who: by } as const,
+  waitsForOthers: false,
 });
 
 /** Called when a planned run can't start. */
@@ -204,7 +208,10 @@ function convertBackfill(ledger: Ledger, { job, total, left, open, input, ownPar
   const waiting = left.map((atMs, at) => ({ atMs, own: ownParams[at] }));
   const steps = [...launches.map(({ scheduledAtMs: atMs }) => ({ atMs, own: undefined })), ...waiting].map(
     ({ atMs, own }): PlannedStep => ({
-      ...{ job, scheduledAtMs: atMs, cause: null, after: [] },
+      job,
+      scheduledAtMs: atMs,
+      cause: null,
+      after: [],
       ...(own === undefined ? {} : { input: { params: own } }),
     }),
   );

@@ -129,9 +129,15 @@ export class RerunLedger {
     const total = given.total ?? steps.length;
     const first = total - steps.length;
     const rerun: Rerun = {
-      ...{ id: ([...this.#known.keys()].at(-1) ?? 0) + 1, plan: '', request: requestFor(steps) },
-      ...{ ...notStarted, startedAtMs: wallMsOf(nowNs), total },
-      ...{ next: first + begun.length, running: begun.length, ...given },
+      id: ([...this.#known.keys()].at(-1) ?? 0) + 1,
+      plan: '',
+      request: requestFor(steps),
+      ...notStarted,
+      startedAtMs: wallMsOf(nowNs),
+      total,
+      next: first + begun.length,
+      running: begun.length,
+      ...given,
       jobsPrefix: commonPrefix(steps.map(({ job }) => job)),
     };
     const most = rerun.kind === 'plan' ? rerunLimits.finishedPlannedRuns : limits.finishedReruns;

@@ -503,7 +503,12 @@ function leaveOutNodes(
   if (job !== undefined && remaining.length > 0) {
     const reason = reasonOf(remaining.length);
     const note: LaunchNote = {
-      ...{ job: name, kind: 'skipped', fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1, reason },
+      job: name,
+      kind: 'skipped',
+      fromMs: scheduledAtMs,
+      toMs: scheduledAtMs,
+      count: 1,
+      reason,
       ...(ledger.hasRules(release06Level) ? { group } : {}),
     };
     ledger.putJob(addLaunchNote(ledger, job, note, out));

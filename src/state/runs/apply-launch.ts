@@ -165,7 +165,13 @@ function openLaunch(
   if (job === undefined) return group;
   const pending = targets.length + absent.length;
   const launch: OpenLaunch = {
-    ...{ job: name, group, scheduledAtMs, cause, pending, succeeded: 0, failed: 0 },
+    job: name,
+    group,
+    scheduledAtMs,
+    cause,
+    pending,
+    succeeded: 0,
+    failed: 0,
     ...(input === undefined ? {} : { input }),
     ...ledger.startedBy(planned.startedBy),
   };

@@ -21,7 +21,10 @@ export const plannedRunKey = ({ atMs, job, id }: PlannedRunRef, prefix = planned
 /** Returns the rerun that starts when a planned run is due, and its only step. */
 export const rerunOfPlan = ({ atMs, job, id, by, input }: PlannedRun) => {
   const step: PlannedStep = {
-    ...{ job, scheduledAtMs: atMs, cause: null, after: [] },
+    job,
+    scheduledAtMs: atMs,
+    cause: null,
+    after: [],
     ...(input === null ? {} : { input }),
   };
   return [{ kind: 'plan', plan: id, who: by, atOnce: 1 }, [step]] as const;
@@ -52,7 +55,12 @@ export const readPlannedRuns = (state: Pick<StateReads, 'list' | 'get'>): readon
     .filter(({ kind, cancelled }) => kind === 'plan' && cancelled > 0)
     .flatMap((rerun) =>
       state.list('rerunSteps', stepsPrefix(rerun)).map(({ planned: { job, scheduledAtMs: atMs, input }, reason }) => ({
-        ...{ atMs, job, id: rerun.plan, input: input ?? null, by: rerun.who, failure: reason },
+        atMs,
+        job,
+        id: rerun.plan,
+        input: input ?? null,
+        by: rerun.who,
+        failure: reason,
       })),
     ),
   ...state

@@ -21,8 +21,13 @@ const settled = <Value>(give: () => Value): Promise<Value> =>
 /** A simulated OpenID provider, whose responses are defined by the test. */
 export class FakeLoginProvider implements LoginProvider {
   login: ProviderLogin = {
-    ...{ subject: '1', name: 'ann@example.com', groups: ['staff'], hasTooManyGroups: false },
-    ...{ validMs: null, refreshToken: 'r', idToken: 'i' },
+    subject: '1',
+    name: 'ann@example.com',
+    groups: ['staff'],
+    hasTooManyGroups: false,
+    validMs: null,
+    refreshToken: 'r',
+    idToken: 'i',
   };
   /** Thrown by every request, if set. */
   error: Error | null = null;

@@ -38,8 +38,15 @@ const crontabLine = { source: '/etc/crontab', id: '1a2b3c4d', hash: '5e6f7a8b' }
 const offer = { clusterId: 'c1', founder: 'store-a', voters: ['store-a', 'store-b'] };
 
 const handedRun = {
-  ...{ id: '5-b', job: 'backup', node: 'b', group: 5n, attempt: 1, outcome: 'failed', output: 'exit status 1\n' },
-  ...{ startedAtNs: 5n, finishedAtNs: 6n },
+  id: '5-b',
+  job: 'backup',
+  node: 'b',
+  group: 5n,
+  attempt: 1,
+  outcome: 'failed',
+  output: 'exit status 1\n',
+  startedAtNs: 5n,
+  finishedAtNs: 6n,
   launch: [{ node: 'b', startedAtNs: 5n, finishedAtNs: 6n, outcome: 'failed' }],
 };
 
@@ -186,8 +193,15 @@ const bodies: Readonly<Record<string, readonly [to: string, body: object]>> = {
   'workerReport with what the node has seen': [
     'dispatcher',
     {
-      ...{ type: 'workerReport', node: 'b', epoch: 3, sameBoot: true, journalSince: 1 },
-      ...{ running: [], finished: [], interrupted: [], seen: { lastStamp: 9n, lastEnded: '5-b' } },
+      type: 'workerReport',
+      node: 'b',
+      epoch: 3,
+      sameBoot: true,
+      journalSince: 1,
+      running: [],
+      finished: [],
+      interrupted: [],
+      seen: { lastStamp: 9n, lastEnded: '5-b' },
     },
   ],
   leaseRenewal: ['dispatcher', { type: 'leaseRenewal', node: 'b', epoch: 3, sentAtMs: 1_234.567, isStopping: false }],
@@ -204,7 +218,11 @@ const bodies: Readonly<Record<string, readonly [to: string, body: object]>> = {
   'attachRefused with what the node has seen': [
     'dispatcher',
     {
-      ...{ type: 'attachRefused', node: 'b', reason: 'old_term', term: 7, clusterId: 'c1' },
+      type: 'attachRefused',
+      node: 'b',
+      reason: 'old_term',
+      term: 7,
+      clusterId: 'c1',
       seen: { lastStamp: 9n, lastEnded: null },
     },
   ],
@@ -390,11 +408,22 @@ const answers: Readonly<Record<string, readonly [from: string, question: string,
     {
       lines: [
         {
-          ...{ path: '/etc/crontab', line: 3, ...crontabLine, schedule: '0 3 * * *', user: 'root' },
-          ...{ command: 'backup --password=***', hasPassword: true, state: 'dead', reason: 'no such program' },
+          path: '/etc/crontab',
+          line: 3,
+          ...crontabLine,
+          schedule: '0 3 * * *',
+          user: 'root',
+          command: 'backup --password=***',
+          hasPassword: true,
+          state: 'dead',
+          reason: 'no such program',
         },
       ],
-      ...{ notes: ['a note'], jobs: '[]', timers: ['logrotate'], cronJobs: ['shop/report'], problem: '' },
+      notes: ['a note'],
+      jobs: '[]',
+      timers: ['logrotate'],
+      cronJobs: ['shop/report'],
+      problem: '',
     },
   ],
   'listLines answered': ['crontabs', 'listLines', { version: '1a2b', lines: [{ ...crontabLine, isSwitched: true }] }],

@@ -46,7 +46,10 @@ const idleExecutor = (name: string): ActorDefinition<ExecutorCommand, null, null
         const nothing = { running: [], finished: [], interrupted: [] };
         context.send(message.dispatcher, { type: 'leaseRenewal', ...self, sentAtMs: monoMs(1), isStopping: false });
         context.send(message.dispatcher, {
-          ...{ type: 'workerReport', ...self, sameBoot: true, journalSince: epoch(1) },
+          type: 'workerReport',
+          ...self,
+          sameBoot: true,
+          journalSince: epoch(1),
           ...nothing,
         });
       },
@@ -76,18 +79,37 @@ function startHost({ name, root, gossipPort, rpcPort }: SimulatedHost, server: n
   ): void => host.start({ id, incarnation: 1, definition: hosted(definition), config, ports });
   const own = { nodeName: nodeName(name), dataDirectory: root };
   const transportConfig = {
-    ...{ ...own, address: { host: loopback, port: rpcPort }, isNeeded: true },
-    ...{ backlogBytes: limits.linkBacklogBytes, keys: [], join: null },
+    ...own,
+    address: { host: loopback, port: rpcPort },
+    isNeeded: true,
+    backlogBytes: limits.linkBacklogBytes,
+    keys: [],
+    join: null,
   };
   start('transport', transport, transportConfig, openTransport(transportConfig));
   const join = { targets: [{ host: loopback, port: server }], retry: { everyMs: 1_000, most: 0 } };
   const membershipConfig: MembershipPortsConfig = {
     ...own,
-    ...{ address: loopback, gossipPort, rpcAddress: loopback, rpcPort, datacenter: 'dc1', region: 'global', version },
-    ...{ server: false, commandLevel: 0, expect: 0, maxExecutions: 100, kubernetes: 'off', managesCrontabs: true },
-    ...{ tags: { role: Number(name.replace(/\D/g, '')) % 3 === 0 ? 'db' : 'web' }, keys: [] },
+    address: loopback,
+    gossipPort,
+    rpcAddress: loopback,
+    rpcPort,
+    datacenter: 'dc1',
+    region: 'global',
+    version,
+    server: false,
+    commandLevel: 0,
+    expect: 0,
+    maxExecutions: 100,
+    kubernetes: 'off',
+    managesCrontabs: true,
+    tags: { role: Number(name.replace(/\D/g, '')) % 3 === 0 ? 'db' : 'web' },
+    keys: [],
     gossip: {
-      ...{ bind: { host: loopback, port: gossipPort }, isNeeded: true, profile: 'lan', forgetFailedMs: 86_400_000 },
+      bind: { host: loopback, port: gossipPort },
+      isNeeded: true,
+      profile: 'lan',
+      forgetFailedMs: 86_400_000,
       join,
     },
   };
@@ -98,8 +120,11 @@ function startHost({ name, root, gossipPort, rpcPort }: SimulatedHost, server: n
     crontabsActor,
     { nodeName: name },
     {
-      ...{ files: new MachineFiles(root), config: systemConfigHost(), runAs: async () => '' },
-      ...{ listTimers: async () => ['logrotate'], listCronJobs: async () => [] },
+      files: new MachineFiles(root),
+      config: systemConfigHost(),
+      runAs: async () => '',
+      listTimers: async () => ['logrotate'],
+      listCronJobs: async () => [],
     },
   );
 }

@@ -50,19 +50,25 @@ export class SwimCluster {
     const address = `10.${this.nodes.length >> 8}.${this.nodes.length & 255}.1`;
     const details = { tags: {}, epoch: epoch(1), storeId: null, clusterId: null, commandLevel: 1 };
     const self: Announcement = {
-      ...{ name: nodeName(name), generation: this.nodes.length + 1, incarnation: 1 },
-      ...{ address, port: 8946, stage: 'alive', details },
+      name: nodeName(name),
+      generation: this.nodes.length + 1,
+      incarnation: 1,
+      address,
+      port: 8946,
+      stage: 'alive',
+      details,
       ...fields,
     };
     const core = new SwimCore(
       {
-        ...{
-          self,
-          profile: this.#profile,
-          chance: this.random.fork(`${name} ${self.generation}`),
-          sizeOf: this.#sizeOf,
-        },
-        ...{ updateBytes: 500, datagramBytes: 1_148, forgetFailedMs: 3_600_000, forgetLeftMs: 3_600_000 },
+        self,
+        profile: this.#profile,
+        chance: this.random.fork(`${name} ${self.generation}`),
+        sizeOf: this.#sizeOf,
+        updateBytes: 500,
+        datagramBytes: 1_148,
+        forgetFailedMs: 3_600_000,
+        forgetLeftMs: 3_600_000,
       },
       this.now,
     );

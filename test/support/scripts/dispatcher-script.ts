@@ -342,7 +342,10 @@ export class DispatcherScript implements NodeSurroundings {
     const { scheduleRevision, tags, placement, priority, awaitsAbsentNodes } = jobSchedule(job);
     const scheduledAtMs = this.#dispatcher.context.wallNow();
     return {
-      ...{ name, scheduleRevision, scheduledAtMs, tags },
+      name,
+      scheduleRevision,
+      scheduledAtMs,
+      tags,
       next: nextInstant(compiled(job.schedule), scheduledAtMs, scheduledAtMs),
       ...(placement === undefined ? {} : { placement }),
       ...(priority === undefined ? {} : { priority }),

@@ -44,7 +44,11 @@ export class ScriptedNode {
   readonly #surroundings: NodeSurroundings;
   #worker: Worker | null = null;
   #journal: Omit<JournalContents, 'entries'> = {
-    ...{ epoch: epoch(0), bootId: '', since: epoch(0), term: term(0), clusterId: null },
+    epoch: epoch(0),
+    bootId: '',
+    since: epoch(0),
+    term: term(0),
+    clusterId: null,
   };
   readonly #entries = new Map<ExecutionId, JournalEntry>();
   #boots = 1;
@@ -86,9 +90,16 @@ export class ScriptedNode {
     this.#hasStopped = false;
     this.#worker = new Worker(
       {
-        ...{ node: nodeName(this.name), epoch: own, sameBoot: isSameBoot, journalSince: since },
-        ...{ executors: new Set(['shell', 'kubernetes']), processExecutors: new Set() },
-        ...{ outsideExecutors: new Set(['kubernetes']), outputLimitBytes: 1_000, stopGraceMs: 1_000, drainMs: HOUR_MS },
+        node: nodeName(this.name),
+        epoch: own,
+        sameBoot: isSameBoot,
+        journalSince: since,
+        executors: new Set(['shell', 'kubernetes']),
+        processExecutors: new Set(),
+        outsideExecutors: new Set(['kubernetes']),
+        outputLimitBytes: 1_000,
+        stopGraceMs: 1_000,
+        drainMs: HOUR_MS,
         maxExecutions: Number(this.tags.max_executions ?? 0),
       },
       before,

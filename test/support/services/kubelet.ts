@@ -148,7 +148,12 @@ export class Kubelet {
   ): AsyncGenerator<{ readonly type: string; readonly object: KubernetesObject }> {
     const { apiPort, authority, token } = this.#options;
     const request = https.get({
-      ...{ host: '127.0.0.1', port: apiPort, path: target, ca: authority, agent: false, signal: stopped },
+      host: '127.0.0.1',
+      port: apiPort,
+      path: target,
+      ca: authority,
+      agent: false,
+      signal: stopped,
       headers: { authorization: `Bearer ${token}`, accept: 'application/json' },
     });
     const [response] = await once(request, 'response');
@@ -207,7 +212,12 @@ export class Kubelet {
     for (const one of spec.containers) {
       const state = { waiting: { reason: 'ContainerCreating' } };
       pod.containers.set(one.name, {
-        ...{ spec: one, log: new ContainerLog(), process: null, startedAt: '', state, restarts: 0 },
+        spec: one,
+        log: new ContainerLog(),
+        process: null,
+        startedAt: '',
+        state,
+        restarts: 0,
       });
     }
     await this.#report(pod);
@@ -312,8 +322,13 @@ export class Kubelet {
       { type: 'PodScheduled', status: 'True' },
     ];
     const containerStatuses = all.map(({ spec, state, restarts }) => ({
-      ...{ name: spec.name, image: spec.image, imageID: '', restartCount: restarts },
-      ...{ state, ready: 'running' in state, started: 'running' in state },
+      name: spec.name,
+      image: spec.image,
+      imageID: '',
+      restartCount: restarts,
+      state,
+      ready: 'running' in state,
+      started: 'running' in state,
     }));
     const status = { phase, conditions, containerStatuses, startTime: metadata.creationTimestamp, ...pod.verdict };
     // The status of a pod must not get lost while the API server is restarting.
@@ -365,7 +380,12 @@ export class Kubelet {
     await this.#request('POST', `/api/v1/namespaces/${namespace}/events`, {
       metadata: { generateName: `${name}.`, namespace },
       involvedObject: { apiVersion: 'v1', kind: 'Pod', namespace, name, uid },
-      ...{ type, reason, message, count: 1, firstTimestamp: now(), lastTimestamp: now() },
+      type,
+      reason,
+      message,
+      count: 1,
+      firstTimestamp: now(),
+      lastTimestamp: now(),
       source: { component: 'kubelet', host: 'node1' },
     }).catch(() => undefined);
   }

@@ -49,7 +49,9 @@ const fact = (kind: FactKind, text: string, atMs: number | null, details: FactDe
   kind,
   text,
   atMs: atMs === null ? null : wallMs(atMs),
-  ...{ run: null, outcome: null, definition: null },
+  run: null,
+  outcome: null,
+  definition: null,
   ...details,
 });
 

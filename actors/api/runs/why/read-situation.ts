@@ -151,7 +151,9 @@ export class JobTimes {
     const isOver = atMs < this.#nowMs;
     const period = {
       sinceMs: Math.max(createdMs, ...runs.filter((runMs) => runMs <= atMs)) + 1,
-      ...{ nowMs: atMs, times: new LocalTimes(this.zone, atMs), isOver },
+      nowMs: atMs,
+      times: new LocalTimes(this.zone, atMs),
+      isOver,
     };
     const reads = {
       executions: (name: JobName) => state.executions(name),
@@ -224,7 +226,9 @@ export class JobTimes {
     const situation = this.at(dueMs);
     return {
       ...situation,
-      ...{ runs: executions, waiting, leftOutNodes: this.#leftOutNodesOf(group, dueMs) },
+      runs: executions,
+      waiting,
+      leftOutNodes: this.#leftOutNodesOf(group, dueMs),
       // The stored outcome may be that of another run for the same due time.
       outcome: null,
       // Only scheduled runs have a record of what they waited for.

@@ -104,12 +104,17 @@ function EditSummary({ summary, renew, onClose }: EditProps) {
         { name: 'at', label: 'Sent at', value: at, hint: 'Every day at this time' },
         { ...optional, name: 'since', label: 'Runs since', value: since, hint: 'Leave empty for the last 24 hours' },
         {
-          ...{ ...optional, name: 'timezone', label: 'Time zone', value: timezone },
+          ...optional,
+          name: 'timezone',
+          label: 'Time zone',
+          value: timezone,
           hint: 'Such as Europe/Berlin. Leave empty for the default time zone',
         },
         { ...optional, name: 'owner', label: 'Jobs of', value: owner, hint: 'An owner. Leave empty for all jobs' },
         {
-          ...{ name: 'to', label: 'To', value: to.join(', ') },
+          name: 'to',
+          label: 'To',
+          value: to.join(', '),
           hint: 'Email addresses, or chats such as webhook:NAME and slack:URL',
         },
       ]}

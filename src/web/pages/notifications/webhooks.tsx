@@ -212,7 +212,10 @@ function EditWebhook({ webhook, renew, onClose }: FormProps & { readonly webhook
           hint: 'A template. Leave empty to send the default JSON',
         },
         {
-          ...{ name: 'accepted', label: 'Response contains', value: accepted, isOptional: true },
+          name: 'accepted',
+          label: 'Response contains',
+          value: accepted,
+          isOptional: true,
           hint: 'Only for services that report errors with status 200',
         },
       ]}

@@ -59,7 +59,10 @@ export function loadOf(day: Stats, week: Stats | undefined, forecast: Forecast, 
   const past = steps.filter((step) => step.ended !== null);
   const usual = past.flatMap((step) => (step.usual === null ? [] : [step.usual]));
   return {
-    ...{ fromMs, nowMs, toMs, steps },
+    fromMs,
+    nowMs,
+    toMs,
+    steps,
     average: mean(past.map((step) => step.ended ?? 0)),
     usualAverage: usual.length < past.length / 2 ? null : mean(usual),
   };

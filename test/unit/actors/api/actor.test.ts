@@ -1067,7 +1067,11 @@ describe('the output of an execution in the API', () => {
     expect(wishesOf()).toEqual([['n0', 'followOutput']]);
     const follow = (leader: string | null, inTerm: number): void =>
       api.actor.deliver({
-        ...{ type: 'leadership', term: term(inTerm), isLeader: false, barrier: logIndex(0), readableFrom: null },
+        type: 'leadership',
+        term: term(inTerm),
+        isLeader: false,
+        barrier: logIndex(0),
+        readableFrom: null,
         leader: leader === null ? null : nodeName(leader),
       });
     follow(null, 2);

@@ -31,8 +31,13 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
   let out: Effect[];
 
   const reportOf = (node: typeof own) => ({
-    ...{ node, epoch: epoch(1), sameBoot: true, journalSince: epoch(1) },
-    ...{ running: [], finished: [], interrupted: [] },
+    node,
+    epoch: epoch(1),
+    sameBoot: true,
+    journalSince: epoch(1),
+    running: [],
+    finished: [],
+    interrupted: [],
   });
   const refuse = (atMs: number, reason: AttachRefusal, node = agent, clusterId = 'own'): void =>
     core.attachRefused(at(atMs), { node, reason, term: term(7), clusterId }, clusterId === 'own', out);

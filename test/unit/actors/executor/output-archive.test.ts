@@ -66,7 +66,10 @@ afterEach(async () => {
 const open = (accounts: Record<string, S3Account> = { main: account }): OutputArchive =>
   new OutputArchive(
     {
-      ...{ folder: join(folder.path, 'uploads'), accounts, send: sendToS3, nowMs: () => Date.now() },
+      folder: join(folder.path, 'uploads'),
+      accounts,
+      send: sendToS3,
+      nowMs: () => Date.now(),
       timers: {
         after(delayMs, fire) {
           pauses.push(delayMs);

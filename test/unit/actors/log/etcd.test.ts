@@ -28,11 +28,21 @@ import { MemoryStores } from '../../../support/fakes/memory-store.ts';
 
 const clusterId = 'c0ffee';
 const start: Head = {
-  ...{ index: logIndex(0), term: term(1), bytes: 0, revision: 1 },
-  ...{ hash: firstHash(clusterId), timeMs: 0, clusterId },
+  index: logIndex(0),
+  term: term(1),
+  bytes: 0,
+  revision: 1,
+  hash: firstHash(clusterId),
+  timeMs: 0,
+  clusterId,
 };
 const leader: LeaderRecord = {
-  ...{ id: voterId('a'), name: 'a', term: term(1), barrier: logIndex(1), lease: '1', createRevision: 1 },
+  id: voterId('a'),
+  name: 'a',
+  term: term(1),
+  barrier: logIndex(1),
+  lease: '1',
+  createRevision: 1,
 };
 const done = (succeeded: boolean, revision: number) => ({ type: 'done', reply: { succeeded, revision } }) as const;
 const unknown: EtcdOutcome<never> = { type: 'unknown', message: 'no answer' };
@@ -67,7 +77,8 @@ const streamFrom = (after: Head): EntryStream => {
 describe('log entries in etcd', () => {
   it('log entries of any size are read from etcd unchanged, even by a reader that starts in the middle of the log', () => {
     const sizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 99 }), fc.integer({ min: 1, max: 2 << 20 })), {
-      ...{ minLength: 1, maxLength: 5 },
+      minLength: 1,
+      maxLength: 5,
     });
     fc.assert(
       fc.property(sizes, fc.nat(4), (lengths, from) => {

@@ -13,8 +13,15 @@ const end: Command = {
   nowNs: wallNs(3n),
   items: [
     {
-      ...{ job: jobName('loud'), stamp: stamp(1n), node, startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n) },
-      ...{ outcome: 'success', output: new Uint8Array(256_000), droppedBytes: 0, retryAtMs: wallMs(0) },
+      job: jobName('loud'),
+      stamp: stamp(1n),
+      node,
+      startedAtNs: wallNs(1n),
+      finishedAtNs: wallNs(2n),
+      outcome: 'success',
+      output: new Uint8Array(256_000),
+      droppedBytes: 0,
+      retryAtMs: wallMs(0),
     },
   ],
 };

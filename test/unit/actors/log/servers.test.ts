@@ -15,7 +15,9 @@ const announced = (name: string, level = commandLevel, fields: Partial<Member> =
 /** A node that has just started. Its log has not announced its ID and command level yet. */
 const starting = (name: string): Member => memberOf(name, { tags });
 const listed = (id: string, level?: number): Server => ({
-  ...{ id: voterId(id), name: id, votes: true },
+  id: voterId(id),
+  name: id,
+  votes: true,
   ...(level === undefined ? {} : { level }),
 });
 

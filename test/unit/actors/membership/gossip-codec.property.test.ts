@@ -30,10 +30,17 @@ const endpoint = { address: fc.constantFrom('10.0.0.1', 'fd00::1'), port: fc.int
 const tags = fc.dictionary(fc.string(), fc.string(), { maxKeys: 5 }).map((map) => ({ ...map }));
 const id = fc.option(fc.string());
 const announcement: fc.Arbitrary<Announcement> = fc.record({
-  ...{ name, generation: count, incarnation: count, ...endpoint, stage: fc.constantFrom(...stages) },
+  name,
+  generation: count,
+  incarnation: count,
+  ...endpoint,
+  stage: fc.constantFrom(...stages),
   details: fc.record({
-    ...{ tags, epoch: count.map(epoch), storeId: id.map((text) => (text === null ? null : voterId(text))) },
-    ...{ clusterId: id, commandLevel: fc.nat(100) },
+    tags,
+    epoch: count.map(epoch),
+    storeId: id.map((text) => (text === null ? null : voterId(text))),
+    clusterId: id,
+    commandLevel: fc.nat(100),
   }),
 });
 const version = { name, generation: count, incarnation: count };

@@ -48,7 +48,9 @@ async function openEnd(keys: readonly Uint8Array[], port?: number): Promise<End>
   });
   open.push(network);
   return {
-    ...{ at, network, dropped },
+    at,
+    network,
+    dropped,
     heard: () =>
       new Promise((resolve) => {
         hear = resolve;

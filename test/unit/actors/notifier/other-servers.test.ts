@@ -57,7 +57,9 @@ function serverOf(name: string, settings: Settings): ActorHarness<NotifierComman
 
 const memberOf = (name: string, settings: string) => ({
   ...({ name: nodeName(name), address: '10.0.0.1', port: 1, status: 'alive', epoch: epoch(1) } as const),
-  ...{ storeId: null, clusterId: null, commandLevel: 1 },
+  storeId: null,
+  clusterId: null,
+  commandLevel: 1,
   tags: { server: 'true', region: 'global', carillon_settings: settings },
 });
 

@@ -67,8 +67,14 @@ const step: fc.Arbitrary<Command | FinishAll> = fc.oneof(
   fc.tuple(pauseId, ms).map(([id, fromMs]) => ({
     type: 'pauseSchedules' as const,
     pause: {
-      ...{ id, selector: everyJob, reason: '', onResume: 'run-once' as const, by: '', isEnded: false },
-      ...{ fromMs, untilMs: wallMs(fromMs + 30_000) },
+      id,
+      selector: everyJob,
+      reason: '',
+      onResume: 'run-once' as const,
+      by: '',
+      isEnded: false,
+      fromMs,
+      untilMs: wallMs(fromMs + 30_000),
     },
   })),
   fc.record({
@@ -153,8 +159,14 @@ describe('the state hash', () => {
     const nowNs = wallNsOf(wallMs(T0 + 1_000));
     const due = { scheduledAtMs: wallMs(T0 + 1_000), targets: [], next: null };
     const pause = {
-      ...{ id: 'p1', selector: everyJob, reason: '', onResume: 'run-once' as const, by: '', isEnded: false },
-      ...{ fromMs: T0, untilMs: wallMs(T0 + 2_000) },
+      id: 'p1',
+      selector: everyJob,
+      reason: '',
+      onResume: 'run-once' as const,
+      by: '',
+      isEnded: false,
+      fromMs: T0,
+      untilMs: wallMs(T0 + 2_000),
     };
     const commands: readonly Command[] = [
       ...['a', 'b'].map((job): Command => ({ type: 'setJob', nowMs: T0, job: submitted(job), next: null })),

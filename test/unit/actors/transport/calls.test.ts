@@ -25,7 +25,11 @@ class Caller {
   readonly calls: { readonly port: number; readonly listener: SocketListener }[] = [];
   readonly failures: string[] = [];
   readonly socket: Socket = {
-    ...{ remote: '', unsentBytes: 0, write: ignore, end: ignore, destroy: ignore },
+    remote: '',
+    unsentBytes: 0,
+    write: ignore,
+    end: ignore,
+    destroy: ignore,
     cork: (act) => act(),
   };
   readonly links = new Links({
@@ -49,7 +53,11 @@ class Caller {
     isForAgents: () => true,
     failed: (node, _lane, why) => this.failures.push(`${node}: ${why}`),
     objectionTo: () => null,
-    ...{ up: ignore, lost: ignore, refused: ignore, received: ignore, undeliverable: ignore },
+    up: ignore,
+    lost: ignore,
+    refused: ignore,
+    received: ignore,
+    undeliverable: ignore,
   });
 
   send(port: number): void {

@@ -24,9 +24,16 @@ const times = new LocalTimes(zone, at('08:00:00'), 'minute');
 const label = { title: 'backup', times };
 const job = jobName('backup');
 const run: Run = {
-  ...{ id: '1-db1', job, node: nodeName('db1'), group: stamp(1n), attempt: 3, launch: [] },
-  ...{ startedAtNs: wallNsOf(at('01:13:05')), finishedAtNs: wallNsOf(at('01:14:07')) },
-  ...{ outcome: 'failed', output: 'exit status 3\ncopying\ndisk full\n' },
+  id: '1-db1',
+  job,
+  node: nodeName('db1'),
+  group: stamp(1n),
+  attempt: 3,
+  launch: [],
+  startedAtNs: wallNsOf(at('01:13:05')),
+  finishedAtNs: wallNsOf(at('01:14:07')),
+  outcome: 'failed',
+  output: 'exit status 3\ncopying\ndisk full\n',
 };
 const success: Run = { ...run, attempt: 1, outcome: 'success', output: '12 files\n' };
 const lost: Run = { ...run, outcome: 'lost', output: 'execution lost: its node stopped responding' };

@@ -11,7 +11,9 @@ it('the title of a summary for a named webhook says what happened, and there is 
   const message = { title: 'Carillon:', headline: '1 job failed', hasProblems: true, lines: [], page: 'ui/runs' };
   const settings = { mail: null, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
   const [created] = createMessages({ type: 'namedWebhook', name: 'ntfy' }, summaryNotification(message), settings, {
-    ...{ nodeName: nodeName('n0'), senders, labelOf: () => ({ title: '', times: null }) },
+    nodeName: nodeName('n0'),
+    senders,
+    labelOf: () => ({ title: '', times: null }),
     webhooks: { find: () => webhook, secretOf: () => '', publicUrl: 'https://jobs/' },
   });
   await created?.send();

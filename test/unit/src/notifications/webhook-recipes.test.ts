@@ -118,8 +118,16 @@ const services: Readonly<Record<string, (request: Received) => Response>> = {
 
 const output = `exit status 3\n${'"quoted" ``` <b>*bold*</b> @everyone \u001b[31mü😀\u0007\n'.repeat(2_000)}`;
 const run: Run = {
-  ...{ id: '1-n0', job: jobName(`backup-${'x'.repeat(505)}`), group: stamp(1n), node: nodeName('n0'), attempt: 1 },
-  ...{ startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n), outcome: 'failed', output, launch: [] },
+  id: '1-n0',
+  job: jobName(`backup-${'x'.repeat(505)}`),
+  group: stamp(1n),
+  node: nodeName('n0'),
+  attempt: 1,
+  startedAtNs: wallNs(1n),
+  finishedAtNs: wallNs(2n),
+  outcome: 'failed',
+  output,
+  launch: [],
 };
 const notifications: readonly Notification[] = [
   failureNotification(run),

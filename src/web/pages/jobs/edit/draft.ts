@@ -69,8 +69,14 @@ export function withValue(draft: Draft, path: string, value: unknown, keepsEmpty
 
 /** Metadata that identifies the crontab line, or the job of another scheduler, from which a job was imported. */
 const importKeys = [
-  ...['crontab', 'crontab_line', 'crontab_hash', 'crontab_disabled'],
-  ...['imported_from', 'imported_id', 'imported_hash', 'imported_disabled'],
+  'crontab',
+  'crontab_line',
+  'crontab_hash',
+  'crontab_disabled',
+  'imported_from',
+  'imported_id',
+  'imported_hash',
+  'imported_disabled',
 ];
 
 /**

@@ -39,8 +39,14 @@ describe('a login at an OpenID provider', () => {
   const client = (config: Partial<OidcConfig> = {}): OidcProvider =>
     new OidcProvider(
       {
-        ...{ issuer: provider.issuer, clientId: provider.clientId, clientSecret: provider.clientSecret },
-        ...{ clientSecretFile: '', scopes: '', groupsClaim: 'groups', requiredClaims: new Map(), ...config },
+        issuer: provider.issuer,
+        clientId: provider.clientId,
+        clientSecret: provider.clientSecret,
+        clientSecretFile: '',
+        scopes: '',
+        groupsClaim: 'groups',
+        requiredClaims: new Map(),
+        ...config,
       },
       (message) => warnings.push(message),
     );

@@ -120,8 +120,14 @@ it('the page to open after a login is always a page of the web UI', () => {
 
 it('a login removes sessions that were not used for 30 days, and the oldest ones if there are too many', () => {
   const session = (at: number): LoginSession => ({
-    ...{ hash: String(at), name: '', groups: [], sealed: new Uint8Array(), refresh: '' },
-    ...{ confirmedAtMs: wallMs(at), refreshAtMs: wallMs(0), refreshEndsMs: wallMs(0) },
+    hash: String(at),
+    name: '',
+    groups: [],
+    sealed: new Uint8Array(),
+    refresh: '',
+    confirmedAtMs: wallMs(at),
+    refreshAtMs: wallMs(0),
+    refreshEndsMs: wallMs(0),
   });
   expect(expiredSessions([2, 1, 0].map(session), wallMs(loginLimits.sessionMs + 2))).toEqual(['0', '1']);
   const many = Array.from({ length: limits.sessions }, (_, at) => session(at));

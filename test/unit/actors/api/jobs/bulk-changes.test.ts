@@ -144,7 +144,8 @@ describe('a bulk change of settings', () => {
     const { json } = post(api, '/preview', { names: ['a', 'b'], settings });
     expect(json.changes).toEqual([
       {
-        ...{ jobs: 2, names: ['a', 'b'] },
+        jobs: 2,
+        names: ['a', 'b'],
         settings: [
           { key: 'tags.zone', before: null, after: 'eu' },
           { key: 'executor_config.timeout', before: null, after: '5m' },

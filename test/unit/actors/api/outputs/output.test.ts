@@ -144,7 +144,11 @@ describe('the lines of an output', () => {
     finish(Buffer.from('exit status 1\none\nerror: two\nthree\n'), 'failed');
     const at = expect.any(String);
     expect(get(`${path}?from=1&limit=2`).body).toEqual({
-      ...{ first_line: 1, last_line: 3, dropped_lines: 0, written_bytes: 21, stored_bytes: 21 },
+      first_line: 1,
+      last_line: 3,
+      dropped_lines: 0,
+      written_bytes: 21,
+      stored_bytes: 21,
       lines: [
         { line: 1, text: 'one', at },
         { line: 2, text: 'error: two', at, is_error: true },
@@ -173,7 +177,8 @@ describe('the lines of an output', () => {
     api.writtenSoFar = { offset: 1_000, chunk: Buffer.from('rest\nDeadlock\n'), linesBefore: 137 };
     expect(get(`${path}lines`).body).toMatchObject({ first_line: 138, last_line: 139, dropped_lines: 137 });
     expect(get(`${path}matches?text=deadlock&after=1`).body).toEqual({
-      ...{ total: 1, marks: [50] },
+      total: 1,
+      marks: [50],
       match: { line: 139, place: 0, index: 1 },
     });
     // The node isn't asked for a new output each time.

@@ -91,8 +91,13 @@ describe('GET /v1/runs/:run', () => {
     world.finish('report', { outcome: 'failed', retryAt: '2027-03-22T02:15:00+01:00' });
     const { run } = latest();
     expect(get(`/v1/runs/${run}`)).toMatchObject({
-      ...{ run, job: 'report', scheduled_at: '2027-03-22T01:00:00Z', trigger: '', trial: false },
-      ...{ state: 'waiting', answer: 'Failed, attempt 2 of 3 at 02:15' },
+      run,
+      job: 'report',
+      scheduled_at: '2027-03-22T01:00:00Z',
+      trigger: '',
+      trial: false,
+      state: 'waiting',
+      answer: 'Failed, attempt 2 of 3 at 02:15',
       attempts: [
         { attempt: 1, state: 'failed', run },
         { attempt: 2, state: 'waiting', due_at: '2027-03-22T01:15:00Z', run },

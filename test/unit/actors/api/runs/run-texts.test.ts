@@ -58,7 +58,9 @@ describe('a run that was repeated', () => {
     expect(runs()).toMatchObject([{ scheduled_at: '2027-03-26T02:00:00Z', repeated_by: running }]);
     world.finish('backup', { tookMs: 12 * 60_000 });
     const ended = {
-      ...{ trigger: 'backfill of 02:00 by ben', state: 'succeeded', at: '2027-03-26T07:12:00Z' },
+      trigger: 'backfill of 02:00 by ben',
+      state: 'succeeded',
+      at: '2027-03-26T07:12:00Z',
       text: 'backfill of 02:00 by ben succeeded at 07:12',
     };
     expect(runs()).toMatchObject([{ result: 'failed', repeated_by: ended }]);

@@ -161,7 +161,10 @@ describe('secrets', () => {
     set(VALUE);
     const parts: SnapshotPart[] = [];
     const context = {
-      ...{ arm: () => undefined, disarm: () => undefined, count: () => undefined, monoNow: () => 0 },
+      arm: () => undefined,
+      disarm: () => undefined,
+      count: () => undefined,
+      monoNow: () => 0,
       random: { below: () => 1 },
       ask: (_to: unknown, _question: unknown, _ms: number, done: (outcome: object) => void) =>
         done({ ok: true, reply: { index: 1, term: 1, servers: [] } }),

@@ -4,7 +4,10 @@ import { settingsDifferences } from '../../../../../actors/api/settings/settings
 import { nodeName } from '../../../../../src/common/units.ts';
 
 const member = (name: string, tags: Record<string, string>, status: ClusterMember['status'] = 'alive') => ({
-  ...{ name: nodeName(name), address: '10.0.0.1', port: 8946, status },
+  name: nodeName(name),
+  address: '10.0.0.1',
+  port: 8946,
+  status,
   tags: { server: 'true', ...tags },
 });
 const server = (name: string, settings: string, status: ClusterMember['status'] = 'alive') =>

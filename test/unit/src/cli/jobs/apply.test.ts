@@ -218,7 +218,10 @@ describe('carillon jobs apply', () => {
 
   it('warns about jobs that run on all nodes, and about email without a mail server', async () => {
     api.harness.members = ['n1', 'n2'].map((name) => ({
-      ...{ name: nodeName(name), address: '10.0.0.1', port: 8946, status: 'alive' as const },
+      name: nodeName(name),
+      address: '10.0.0.1',
+      port: 8946,
+      status: 'alive' as const,
       tags: { region: 'global' },
     }));
     api.harness.hasMailServer = false;

@@ -63,9 +63,13 @@ describe('settingsIn', () => {
       'tags.kubernetes.io/zone=eu=1',
     ];
     expect(settingsIn([...set, 'tags.disk=ssd', 'processors.log.forward=true'], ['pool', 'tags.old'])).toEqual({
-      ...{ retries: 3, owner: '7', disabled: true, notify: { on: ['failure', 'recovery'] } },
+      retries: 3,
+      owner: '7',
+      disabled: true,
+      notify: { on: ['failure', 'recovery'] },
       tags: { 'kubernetes.io/zone': 'eu=1', disk: 'ssd', old: null },
-      ...{ processors: { log: { forward: 'true' } }, pool: null },
+      processors: { log: { forward: 'true' } },
+      pool: null,
     });
   });
 });

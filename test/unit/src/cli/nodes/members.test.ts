@@ -10,7 +10,10 @@ beforeEach(async () => {
 afterEach(() => api.close());
 
 const memberOf = (name: string, address: string, status: ClusterMember['status'], tags: object): ClusterMember => ({
-  ...{ name: nodeName(name), address, port: 8946, status },
+  name: nodeName(name),
+  address,
+  port: 8946,
+  status,
   tags: { role: 'dkron', version: '1', dc: 'dc1', region: 'global', port: '6868', ...tags },
 });
 

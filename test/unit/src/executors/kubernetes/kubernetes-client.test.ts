@@ -25,7 +25,11 @@ async function serve(...responses: readonly ((response: ServerResponse, request:
   const tokens: boolean[] = [];
   const client = new KubernetesClient({
     server: new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`),
-    ...{ authority: null, skipsVerification: false, serverName: null, certificate: null, namespace: 'default' },
+    authority: null,
+    skipsVerification: false,
+    serverName: null,
+    certificate: null,
+    namespace: 'default',
     token: (isExpired) => {
       tokens.push(isExpired);
       return Promise.resolve(isExpired ? 'new' : 'old');

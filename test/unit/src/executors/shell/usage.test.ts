@@ -38,8 +38,13 @@ it('the processor time of a short job includes only its own processes', async ()
 
 describe('the measurement of running jobs', () => {
   const row = (pid: number, parentPid: number, groupId: number, residentBytes: number): ProcessRow => ({
-    ...{ pid, parentPid, groupId, sessionId: 1, startTicks: 1 },
-    ...{ residentBytes, cpuMs: 1_000 },
+    pid,
+    parentPid,
+    groupId,
+    sessionId: 1,
+    startTicks: 1,
+    residentBytes,
+    cpuMs: 1_000,
   });
   const rows = [row(10, 1, 10, 1), row(11, 10, 11, 2), row(12, 1, 10, 4), row(20, 1, 20, 8), row(30, 1, 30, 16)];
 

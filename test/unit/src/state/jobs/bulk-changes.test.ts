@@ -96,7 +96,11 @@ describe('a bulk change', () => {
     change(state, { id: 'c2', action: 'restore', undoes: 'c1' });
     expect(state.reader.get('bulkChanges', 'c2')).toMatchObject({ changed: count - 1, refused: 0 });
     const definitionOf = ({ owner, parentJob, successCount, retries, dependentJobs }: JobRecord) => ({
-      ...{ owner, parentJob, successCount, retries, dependentJobs },
+      owner,
+      parentJob,
+      successCount,
+      retries,
+      dependentJobs,
     });
     expect(names.slice(1).map((name) => definitionOf(state.job(name)))).toEqual(before.slice(1).map(definitionOf));
     expect(state.job('job0').owner).toBe('somebody else');
@@ -141,7 +145,10 @@ describe('a bulk change', () => {
     expect(['a', 'b'].map((name) => settingsOf(state.job(name)))).toEqual([changed, changed]);
     expect(state.job('c').owner).toBe('web');
     change(state, {
-      ...{ id: 'c2', action: 'revert', undoes: 'c1', edit: editOf() },
+      id: 'c2',
+      action: 'revert',
+      undoes: 'c1',
+      edit: editOf(),
       selector: { ...everyJob, owner: 'billing' },
     });
     expect(['a', 'b', 'c'].map((name) => settingsOf(state.job(name)))).toEqual(before.map(settingsOf));

@@ -110,7 +110,8 @@ it('output times are stored after the fields that release 0.2 reads', () => {
   const finish = (more: Partial<FinishItem>): Command => {
     const end = { job, stamp, node, startedAtNs, finishedAtNs: startedAtNs, output: Buffer.from('a'), droppedBytes: 0 };
     return {
-      ...{ type: 'finish', nowNs: startedAtNs },
+      type: 'finish',
+      nowNs: startedAtNs,
       items: [{ ...end, outcome: 'success', retryAtMs: T0, ...more }],
     };
   };

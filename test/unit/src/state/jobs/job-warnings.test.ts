@@ -284,7 +284,10 @@ describe('POST /v1/jobs', () => {
     const api = new ApiHarness();
     const inRegion = (region: string, count: number): readonly ClusterMember[] =>
       Array.from({ length: count }, (_, at) => ({
-        ...{ name: nodeName(`${region}${at}`), address: '10.0.0.1', port: 8946, status: 'alive' },
+        name: nodeName(`${region}${at}`),
+        address: '10.0.0.1',
+        port: 8946,
+        status: 'alive',
         tags: { region, dc: 'dc1' },
       }));
     api.members = [...inRegion('global', 7), ...inRegion('other', 2)];

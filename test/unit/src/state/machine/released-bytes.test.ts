@@ -25,38 +25,47 @@ const secret = { name: 'db', sealed: Uint8Array.of(1, 2, 3), changedAtMs: T0 };
 const input = { params: { day: 'monday' }, command: 'false', env: 'A=b', node: NODE };
 const target = { node: NODE, epoch: epoch(1) };
 const finished = {
-  ...{
-    job: a,
-    stamp: at,
-    node: NODE,
-    startedAtNs: nowNs,
-    finishedAtNs: wallNs(nowNs + 5n),
-    outcome: 'failed' as const,
-  },
-  ...{ output: Uint8Array.of(111, 117, 116), droppedBytes: 3, retryAtMs: T0 },
+  job: a,
+  stamp: at,
+  node: NODE,
+  startedAtNs: nowNs,
+  finishedAtNs: wallNs(nowNs + 5n),
+  outcome: 'failed' as const,
+  output: Uint8Array.of(111, 117, 116),
+  droppedBytes: 3,
+  retryAtMs: T0,
 };
 
 type ImportType = ImportItem['type'];
 const importItems: { readonly [Type in ImportType]: Extract<ImportItem, { type: Type }> } = {
   job: {
-    ...{ type: 'job', job: submitted('b', { pool: 'disks' }), effectiveFromMs: T0, anchorMs: T0, highWaterMs: T0 },
+    type: 'job',
+    job: submitted('b', { pool: 'disks' }),
+    effectiveFromMs: T0,
+    anchorMs: T0,
+    highWaterMs: T0,
     quarantine: null,
   },
   execution: {
     type: 'execution',
     record: {
-      ...{
-        job: a,
-        stamp: at,
-        node: NODE,
-        epoch: epoch(1),
-        group: at,
-        attempt: 1,
-        scheduledAtMs: T0,
-        cause: 'schedule',
-      },
-      ...{ startedAtNs: nowNs, finishedAtNs: nowNs, outcome: 'success', outputBytes: 3, droppedBytes: 0, late: null },
-      ...{ stop: null, wiped: false, values: { rows: '7' } },
+      job: a,
+      stamp: at,
+      node: NODE,
+      epoch: epoch(1),
+      group: at,
+      attempt: 1,
+      scheduledAtMs: T0,
+      cause: 'schedule',
+      startedAtNs: nowNs,
+      finishedAtNs: nowNs,
+      outcome: 'success',
+      outputBytes: 3,
+      droppedBytes: 0,
+      late: null,
+      stop: null,
+      wiped: false,
+      values: { rows: '7' },
     },
     output: Uint8Array.of(111, 117, 116),
   },
@@ -87,7 +96,8 @@ const commands: { readonly [Type in Command['type']]?: readonly Extract<Command,
   deleteExecutions: [{ type: 'deleteExecutions', name: a }],
   launch: [
     {
-      ...{ type: 'launch', nowNs },
+      type: 'launch',
+      nowNs,
       items: [
         { name: a, scheduleRevision: 1, scheduledAtMs: T0, targets: [target, { ...target, waits: true }], next: null },
         { name: a, scheduleRevision: 1, scheduledAtMs: T0, targets: [], next: null, awaitsNode: true },
@@ -114,7 +124,8 @@ const commands: { readonly [Type in Command['type']]?: readonly Extract<Command,
   reassign: [{ type: 'reassign', nowNs, items: [{ job: a, stamp: at, node: NODE, epoch: epoch(2) }] }],
   finish: [
     {
-      ...{ type: 'finish', nowNs },
+      type: 'finish',
+      nowNs,
       items: [
         finished,
         { ...finished, values: { rows: '7' } },
@@ -153,7 +164,8 @@ const commands: { readonly [Type in Command['type']]?: readonly Extract<Command,
   acknowledge: [
     { type: 'acknowledge', cause: 'c1', value: null },
     {
-      ...{ type: 'acknowledge', cause: 'c1' },
+      type: 'acknowledge',
+      cause: 'c1',
       value: { cause: 'c1', who: 'ann', note: 'mine', atMs: T0, untilMs: wallMs(T0 + 1), jobs: 1, prefix: '' },
     },
   ],
@@ -198,11 +210,16 @@ function scenario(): StateHarness {
   for (const record of harness.running('a')) harness.finish(record, 'lost');
   harness.assignAll();
   apply({
-    ...{ type: 'missed' },
+    type: 'missed',
     items: [
       {
-        ...{ name: a, scheduleRevision: harness.job('a').scheduleRevision, fromMs: wallMs(T0 + 60_000) },
-        ...{ toMs: wallMs(T0 + 90_000), count: 4, reason: 'no leader', next: null },
+        name: a,
+        scheduleRevision: harness.job('a').scheduleRevision,
+        fromMs: wallMs(T0 + 60_000),
+        toMs: wallMs(T0 + 90_000),
+        count: 4,
+        reason: 'no leader',
+        next: null,
       },
     ],
   });

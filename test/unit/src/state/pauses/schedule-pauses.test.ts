@@ -70,7 +70,9 @@ it('a pause is followed by a rerun that shows the progress, and can be stopped b
   expect(progress()).toMatchObject({ succeeded: 1, failed: 1, running: 1, cancelled: 2, endedAtMs: null });
   for (const record of state.running('open')) state.finish(record, 'success');
   expect(progress()).toMatchObject({
-    ...{ succeeded: 2, running: 0, endedAtMs: state.nowMs },
+    succeeded: 2,
+    running: 0,
+    endedAtMs: state.nowMs,
     steps: [
       'bad failed ',
       'expired cancelled job is expired',

@@ -53,7 +53,8 @@ function play(state: StateHarness, one: Step): void {
   else if (one.type === 'launch') {
     const waits = one.isFull ? ({ waits: true } as const) : {};
     const targets = Array.from({ length: one.nodes }, (_, at) => ({
-      ...{ node: nodeName(`n${at}`), epoch: epoch(1) },
+      node: nodeName(`n${at}`),
+      epoch: epoch(1),
       ...waits,
     }));
     state.apply({ type: 'run', nowNs, name: state.job(one.job).name, targets });
