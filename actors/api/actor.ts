@@ -19,7 +19,7 @@ import type { SecretKeys } from '../../src/security/secret-keys.ts';
 import { CertificateWatch, type KeyPairPaths, type LoadedKeyPair } from '../../src/security/tls-files.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../src/state/machine/reads.ts';
-import { launchKey } from '../../src/state/runs/records.ts';
+import { keyOfRun } from '../../src/state/runs/records.ts';
 import { StoredCalendars, StoredDefaultZone } from '../../src/state/schedules/schedule-sources.ts';
 import type { JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import { Proposer } from '../log/client.ts';
@@ -44,7 +44,7 @@ import { StallWatch } from './problems/stall-watch.ts';
 import type { ApiCommand } from './protocol.ts';
 import { RunReports } from './runs/report/reports.ts';
 import { ActiveWork } from './runs/running.ts';
-import { ExecutionWaiters, LaunchWaiters } from './runs/waiting-requests.ts';
+import { ExecutionWaiters, RunWaiters } from './runs/waiting-requests.ts';
 import { DueForecast } from './schedules/due-forecast.ts';
 import { JobLoads } from './schedules/job-loads.ts';
 import { SecretKeySharing } from './secrets/secret-key-sharing.ts';
@@ -270,7 +270,9 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #listing: JobListing;
   readonly #jobLoads: JobLoads;
   readonly #jobTexts = new JobJsonCache();
-  readonly #waits = new LaunchWaiters((job, group) => this.#state.get('launches', launchKey(job, group)) !== undefined);
+  readonly #waits = new RunWaiters(
+    (job, runStamp) => this.#state.get('launches', keyOfRun(job, runStamp)) !== undefined,
+  );
   readonly #timers: Timers;
   readonly #consistency: Consistency;
   readonly #writes: ActorWrites<ApiCommand>;

@@ -30,7 +30,7 @@ import { neededTags } from '../../src/state/nodes/targets.ts';
 import { deletedJob, executionStart } from '../../src/state/runs/apply-launch.ts';
 import { fillRunDates } from '../../src/state/runs/fill-run-dates.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from '../../src/state/runs/launch-rules.ts';
-import { launchKey } from '../../src/state/runs/records.ts';
+import { keyOfRun } from '../../src/state/runs/records.ts';
 import { lateLaunches } from '../../src/state/schedules/catchup.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import { type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
@@ -58,7 +58,7 @@ const busyOf = (running: Iterable<Readonly<OpenExecution>>): readonly BusyExecut
     id: start.id,
     job: start.job,
     node: start.node,
-    group: start.group,
+    runStamp: start.runStamp,
     attempt: start.attempt,
     startedAtNs,
     latestOutput,
@@ -74,7 +74,7 @@ export const createProcessCommand = (
   job: start.job,
   node: start.node,
   success: finished.success,
-  group: start.group,
+  runStamp: start.runStamp,
   attempt: start.attempt,
   scheduledAtMs: start.scheduledAtMs,
   startedAtNs: finished.startedAtNs,
@@ -94,7 +94,7 @@ export function toProposalEnd(outcome: ProposalOutcome): ProposalEnd {
   if (outcome.type === 'refused') return { type: 'refused', reason: outcome.reason };
   const { result } = outcome;
   if (result.type === 'refused') return { type: 'refused', reason: result.code };
-  return result.type === 'launched' ? { type: 'launched', group: result.group } : { type: 'done' };
+  return result.type === 'launched' ? { type: 'launched', runStamp: result.runStamp } : { type: 'done' };
 }
 
 /**
@@ -441,7 +441,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     let damaged: JobName | null = null;
     this.#reader.eachOpenExecution((record) => {
       // This leader may send the start message of an open execution again. So the stored job is checked for damage, as
-      // before each launch.
+      // before each run.
       if (!this.#reader.isJobIntact(record.job)) damaged = record.job;
       else {
         const job = this.#reader.job(record.job);
@@ -460,7 +460,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       const job = this.#reader.job(item.job);
       const late = lateLaunches(job?.catchup ?? null);
       const wishes = { tags: job === undefined ? null : neededTags(job), retry: retryPauses(job?.retry ?? null) };
-      const bound = boundToNode(job, item, this.#reader.get('launches', launchKey(item.job, item.group)));
+      const bound = boundToNode(job, item, this.#reader.get('launches', keyOfRun(item.job, item.runStamp)));
       work.push({ work: item, ...wishes, ...placementOf(job), ...poolOf(job), ...bound, late });
     });
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));
@@ -583,7 +583,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   }
 
   #withParents(start: ExecutionStart): ExecutionStart {
-    const parents = start.cause === 'parent' ? this.#reader.parentRuns(start.job, start.group) : [];
+    const parents = start.cause === 'parent' ? this.#reader.parentRuns(start.job, start.runStamp) : [];
     return parents.length === 0 ? start : { ...start, parents };
   }
 

@@ -72,7 +72,7 @@ export interface BusyExecution {
   readonly id: ExecutionId;
   readonly job: JobName;
   readonly node: NodeName;
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   readonly attempt: number;
   readonly startedAtNs: WallNs;
   readonly latestOutput: Uint8Array;

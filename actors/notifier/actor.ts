@@ -3,7 +3,7 @@ import { type JobName, monoMs, type NodeName, type WallMs, wallMs, wallMsOf } fr
 import { failureReasonOf } from '../../src/notifications/failure-reason.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import { type JobLabel, titleOf } from '../../src/notifications/message-texts.ts';
-import type { Run } from '../../src/notifications/notification.ts';
+import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import { type WebhookSource, wasStopped } from '../../src/notifications/notifications.ts';
 import { Outbox, SendRefused } from '../../src/notifications/outbox.ts';
 import type { Senders } from '../../src/notifications/senders.ts';
@@ -22,7 +22,7 @@ import { matchesTags, neededTags, parseTags, tagsWithName } from '../../src/stat
 import { StoredOutcomes } from '../../src/state/runs/history/outcomes.ts';
 import { runLimits } from '../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, LaunchNote } from '../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
 import { hasSucceeded, resultOfNote } from '../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
@@ -80,7 +80,7 @@ class FailureLog {
   }
 
   /** `readRun` is only called if a line is logged, because reading the run takes time. */
-  ended(change: EndedAttempt, readRun: () => Pick<Run, 'output' | 'droppedBytes' | 'stop'> | null): void {
+  ended(change: EndedAttempt, readRun: () => Pick<NotifiedExecution, 'output' | 'droppedBytes' | 'stop'> | null): void {
     const { job, id, node, attempt, outcome, isRetried } = change;
     if (outcome === 'success') return;
     this.#context.count(`executions_failed_total{outcome="${outcome}"}`);
@@ -93,7 +93,7 @@ class FailureLog {
     else this.#context.log.error('a run failed', fields);
   }
 
-  noted({ job, kind, count, reason, fromMs, toMs }: LaunchNote): void {
+  noted({ job, kind, count, reason, fromMs, toMs }: RunNote): void {
     const result = resultOfNote({ kind, reason });
     this.#context.count(`launches_not_run_total{kind="${result}"}`, count);
     if (!this.#mayLog()) return;
@@ -169,7 +169,7 @@ class NotifierActor implements Actor<NotifierCommand> {
   readonly #proposer: Proposer;
   readonly #handover: Handover;
   /** Missed runs that are only reported if they are still in the past when the clock can be trusted. */
-  readonly #unconfirmed: LaunchNote[] = [];
+  readonly #unconfirmed: RunNote[] = [];
   #settings: NotificationSettings;
   #isLeader = false;
   #offline: readonly Member[] = [];
@@ -201,7 +201,8 @@ class NotifierActor implements Actor<NotifierCommand> {
       job: (name: Parameters<StateReader['job']>[0]) => this.#reader.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
       latestExecutions: (name: JobName) => this.#reader.latestExecutions(name, runLimits.executionsPerJob),
-      launch: (job: ExecutionRecord['job'], group: ExecutionRecord['group']) => this.#launch(job, group),
+      executions: (job: ExecutionRecord['job'], runStamp: ExecutionRecord['runStamp']) =>
+        this.#executions(job, runStamp),
       output: (record: ExecutionRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
       waitOf: (name: JobName, dueMs: WallMs) => new StoredOutcomes(this.#reader, name, rules).waitOf(dueMs),
@@ -251,7 +252,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       executions: (name) => this.#reader.executions(name),
       openExecutions: (name) => this.#reader.openExecutions(name),
       latestExecutions: (name) => this.#reader.latestExecutions(name, runLimits.executionsPerJob),
-      run: (record) => ({ ...record, id: `${record.stamp}-${record.node}`, output: '', launch: [record] }),
+      run: (record) => ({ ...record, id: `${record.stamp}-${record.node}`, output: '', executions: [record] }),
     });
     this.#eachSecond();
     context.ready();
@@ -443,8 +444,8 @@ class NotifierActor implements Actor<NotifierCommand> {
   #changed(change: Change): void {
     this.#handover.changed(change);
     if (change.type === 'executionEnded') {
-      const { job, group, id } = change;
-      this.#failureLog.ended(change, () => this.#notifier.run(job, group, id));
+      const { job, runStamp, id } = change;
+      this.#failureLog.ended(change, () => this.#notifier.run(job, runStamp, id));
     } else if (change.type === 'executionDropped' && change.end !== undefined) {
       const { execution, output } = change.end;
       const run = { ...execution, output: Buffer.from(output).toString() };
@@ -456,19 +457,19 @@ class NotifierActor implements Actor<NotifierCommand> {
     else this.#notifier.changed(change);
   }
 
-  #isUncertain({ kind }: LaunchNote): boolean {
+  #isUncertain({ kind }: RunNote): boolean {
     return kind === 'missed' && !this.#clock.isSettled() && this.#unconfirmed.length < MAX_UNCONFIRMED;
   }
 
-  #launch(job: ExecutionRecord['job'], group: ExecutionRecord['group']): readonly ExecutionRecord[] {
+  #executions(job: ExecutionRecord['job'], runStamp: ExecutionRecord['runStamp']): readonly ExecutionRecord[] {
     const records: ExecutionRecord[] = [];
-    // Executions are sorted by their stamp, a number that increases with each launch. No execution of a launch has a
-    // lower stamp than the launch itself, so the scan can begin there.
+    // Executions are sorted by their stamp, a number that increases with each run. No execution of a run has a
+    // lower stamp than the run itself, so the scan can begin there.
     const visit = (_: string, record: ExecutionRecord): boolean => {
-      if (record.group === group) records.push(record);
+      if (record.runStamp === runStamp) records.push(record);
       return true;
     };
-    this.#reader.scan('executions', `${job}\0`, visit, `${job}\0${group}`);
+    this.#reader.scan('executions', `${job}\0`, visit, `${job}\0${runStamp}`);
     return records;
   }
 }

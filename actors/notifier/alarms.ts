@@ -7,7 +7,7 @@ import {
   wallMsOf,
   wallMsOfInstant,
 } from '../../src/common/units.ts';
-import type { Notification, Run } from '../../src/notifications/notification.ts';
+import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
 import { deadlineNotification, overdueNotification, slowNotification } from '../../src/notifications/notifications.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { selectsJob } from '../../src/state/jobs/job-selector.ts';
@@ -17,7 +17,7 @@ import type { SchedulePause } from '../../src/state/pauses/records.ts';
 import { awaitsAll, parentsOf } from '../../src/state/runs/chains/after.ts';
 import { type DelayReads, findDelayReason } from '../../src/state/runs/explanations/delay-reason.ts';
 import { isPausedReason } from '../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, LaunchNote } from '../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../src/state/schedules/local-time.ts';
 import { millisecondsOf, repeatMsOf } from './notifier.ts';
 
@@ -39,7 +39,7 @@ interface AlarmReads extends DelayReads {
   openExecutions(name: JobName): readonly ExecutionRecord[];
   /** Returns the latest executions of a job, newest first. */
   latestExecutions(name: JobName): readonly ExecutionRecord[];
-  run(execution: ExecutionRecord): Run;
+  run(execution: ExecutionRecord): NotifiedExecution;
   pauses(): readonly SchedulePause[];
   readonly rules: Pick<JobRules, 'next' | 'defaultTimezone' | 'offsetSeconds'>;
 }
@@ -153,7 +153,7 @@ export class Alarms {
       for (const execution of this.#reads.openExecutions(name)) {
         const slowFromMs = wallMsOf(execution.startedAtNs) + alarms.slowMs;
         if (nowMs <= slowFromMs) continue;
-        const run = (): Run => this.#reads.run(execution);
+        const run = (): NotifiedExecution => this.#reads.run(execution);
         const notification = (): Notification => slowNotification(run(), job.notify?.slowAfter ?? '');
         report(`${execution.stamp}-${execution.node}`, slowFromMs, notification);
       }
@@ -251,7 +251,7 @@ export class Alarms {
   }
 
   /** Returns the runs of these jobs that were skipped because of pauses, oldest first. */
-  #skippedRuns(jobs: readonly JobRecord[]): readonly LaunchNote[] {
+  #skippedRuns(jobs: readonly JobRecord[]): readonly RunNote[] {
     return jobs
       .flatMap(({ name, notesKept }) => (notesKept === 0 ? [] : this.#reads.notes(name)))
       .filter(({ reason }) => isPausedReason(reason))
@@ -261,7 +261,7 @@ export class Alarms {
   /**
    * Whether the job runs once after the pause, in place of these skipped runs, and should finish before the deadline.
    */
-  #runsOnceAfter({ job: name, toMs }: LaunchNote, deadlineMs: WallMs): boolean {
+  #runsOnceAfter({ job: name, toMs }: RunNote, deadlineMs: WallMs): boolean {
     const job = this.#reads.job(name);
     if (job === undefined) return false;
     const later = [...this.#pauses.values()].filter(

@@ -1,5 +1,5 @@
 import type { StringMap } from '../../src/common/string-map.ts';
-import type { Run } from '../../src/notifications/notification.ts';
+import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 
 /** The notifications about all jobs, by the setting that enables them. */
 export const generalChannels = {
@@ -22,4 +22,9 @@ export type HandedMessage =
       readonly accepted: string;
     }
   /** The notification of one general channel about a run. Its content depends on the settings of the receiver. */
-  | { readonly type: 'run'; readonly channel: GeneralChannel; readonly ownerEmail: string; readonly run: Run };
+  | {
+      readonly type: 'run';
+      readonly channel: GeneralChannel;
+      readonly ownerEmail: string;
+      readonly run: NotifiedExecution;
+    };

@@ -3,7 +3,7 @@ import type { JobRecord } from '../../src/state/jobs/records.ts';
 import { type Change, isFailedStatus } from '../../src/state/machine/changes.ts';
 import { isLateExecution } from '../../src/state/machine/reads.ts';
 import type { NotifiedMark } from '../../src/state/notifications/records.ts';
-import type { ExecutionRecord, LaunchNote } from '../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
 import { isFailedResult, isStoppedResult, type RunResult } from '../../src/state/runs/run-results.ts';
 import { groupRuns, isTrialRun, type StoredRun } from '../../src/state/runs/runs.ts';
 
@@ -12,7 +12,7 @@ export interface UnreportedNews {
   readonly run: { readonly executions: readonly ExecutionRecord[]; readonly result: RunResult } | null;
   /** The status of the job before this run. */
   readonly before: 'failed' | 'success';
-  readonly notes: readonly LaunchNote[];
+  readonly notes: readonly RunNote[];
   /** An execution that started late. */
   readonly late: ExecutionRecord | null;
 }
@@ -20,7 +20,7 @@ export interface UnreportedNews {
 interface Reads {
   jobsAfter(name: string, limit: number): readonly JobRecord[];
   latestExecutions(name: JobName): readonly ExecutionRecord[];
-  notes(name: JobName): readonly LaunchNote[];
+  notes(name: JobName): readonly RunNote[];
   mark(): NotifiedMark | undefined;
 }
 

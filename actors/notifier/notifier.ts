@@ -16,7 +16,7 @@ import { ownOutputOf } from '../../src/notifications/failure-reason.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
 import { isForPeople } from '../../src/notifications/named-webhooks.ts';
-import type { Notification, Run } from '../../src/notifications/notification.ts';
+import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
 import {
   createMails,
   createMessages,
@@ -56,7 +56,7 @@ import { isMailbox, type Recipient, readAddresses, readRecipient } from '../../s
 import type { NotifiedMark } from '../../src/state/notifications/records.ts';
 import type { LateStartCause } from '../../src/state/runs/history/outcome-ranges.ts';
 import { isPausedReason, isRunStoppedReason } from '../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, LaunchNote } from '../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
 import {
   hasSucceeded,
   isFailedResult,
@@ -87,7 +87,7 @@ interface DeliveryContext {
 /** Notifications about all jobs, as in Dkron. They are sent when an execution starts, and after its last attempt. */
 const dkronDeliveries = {
   begun(
-    run: Run,
+    run: NotifiedExecution,
     { cronitorEndpoint, preWebhook }: NotificationSettings,
     context: DeliveryContext,
   ): readonly Delivery[] {
@@ -95,7 +95,12 @@ const dkronDeliveries = {
     return [...toCronitor, ...webhookDelivery(run, preWebhook, context)];
   },
 
-  ended(run: Run, ownerEmail: string, settings: NotificationSettings, context: DeliveryContext): readonly Delivery[] {
+  ended(
+    run: NotifiedExecution,
+    ownerEmail: string,
+    settings: NotificationSettings,
+    context: DeliveryContext,
+  ): readonly Delivery[] {
     const state = run.outcome === 'success' ? 'complete' : 'fail';
     const isNews = concernsJob(run);
     return [
@@ -110,10 +115,10 @@ const dkronDeliveries = {
  * Whether the end of an execution shows if the job works. Otherwise, it was stopped or replaced, or it had a different
  * command. Only `webhook-endpoint` is then notified, because its receiver may need the end of each execution.
  */
-const concernsJob = (run: Run): boolean => !wasStopped(run) && run.isTrial !== true;
+const concernsJob = (run: NotifiedExecution): boolean => !wasStopped(run) && run.isTrial !== true;
 
 /** Fills in a template. If the template has an error, returns an error message as the text, like Dkron. */
-function fill(template: string, run: Run, nodeName: NodeName): string {
+function fill(template: string, run: NotifiedExecution, nodeName: NodeName): string {
   try {
     return compileTemplate(template)(templateData(run, nodeName));
   } catch (error) {
@@ -132,20 +137,24 @@ const sizeOf = (text: string): number => 1_000 + text.length;
  * would wait for each other. The same applies to ephemeral jobs, because their tags are no longer stored when their
  * success is reported.
  */
-function sequenceOf(to: string, { job: name, node }: Run, { reads }: DeliveryContext): string {
+function sequenceOf(to: string, { job: name, node }: NotifiedExecution, { reads }: DeliveryContext): string {
   const job = reads.job(name);
   const hasOneNode = job?.ephemeral === false && maxNodesOf(neededTags(job), reads.untagged()) === 1;
   return JSON.stringify(hasOneNode ? [to, name] : [to, name, node]);
 }
 
 /** Returns the subject that Dkron uses. People who have configured a template may have filters for it. */
-const dkronTexts = (run: Run, prefix: string, text: string): { readonly subject: string; readonly text: string } => ({
+const dkronTexts = (
+  run: NotifiedExecution,
+  prefix: string,
+  text: string,
+): { readonly subject: string; readonly text: string } => ({
   subject: `${prefix}${run.outcome === 'success' ? 'Success' : 'Failed'} ${run.job} execution report`,
   text,
 });
 
 function mailDeliveries(
-  run: Run,
+  run: NotifiedExecution,
   ownerEmail: string,
   mail: NotificationSettings['mail'],
   context: DeliveryContext,
@@ -166,13 +175,17 @@ function mailDeliveries(
   }));
 }
 
-function notificationOf(run: Run): Notification {
+function notificationOf(run: NotifiedExecution): Notification {
   if (run.outcome === 'running') return runNotification('start', run);
   if (wasStopped(run)) return stoppedNotification(run);
   return run.outcome === 'success' ? runNotification('success', run) : failureNotification(run);
 }
 
-function webhookDelivery(run: Run, webhook: Webhook | null, context: DeliveryContext): readonly Delivery[] {
+function webhookDelivery(
+  run: NotifiedExecution,
+  webhook: Webhook | null,
+  context: DeliveryContext,
+): readonly Delivery[] {
   if (webhook === null) return [];
   const { nodeName, senders } = context;
   const { endpoint: url, payload, headers: given } = webhook;
@@ -185,7 +198,7 @@ function webhookDelivery(run: Run, webhook: Webhook | null, context: DeliveryCon
 }
 
 function cronitorDelivery(
-  run: Run,
+  run: NotifiedExecution,
   endpoint: string,
   state: 'run' | 'complete' | 'fail',
   context: DeliveryContext,
@@ -209,8 +222,8 @@ interface NotifierReads {
   deletedJob(name: JobName): Addressee | undefined;
   /** The latest executions of a job. */
   latestExecutions(name: JobName): readonly ExecutionRecord[];
-  /** All stored executions of a launch. */
-  launch(job: JobName, group: Stamp): readonly ExecutionRecord[];
+  /** All stored executions of a run. */
+  executions(job: JobName, runStamp: Stamp): readonly ExecutionRecord[];
   output(execution: ExecutionRecord): Uint8Array;
   /** Returns the rule that determines on which nodes jobs without tags run. */
   untagged(): UntaggedRule;
@@ -250,7 +263,7 @@ const MAX_WAITING = 2_000;
 
 type Ended = Extract<Change, { type: 'executionEnded' }>;
 type Opened = Extract<Change, { type: 'executionOpened' }>;
-type LaunchEnded = Extract<Change, { type: 'launchEnded' }>;
+type RunEnded = Extract<Change, { type: 'launchEnded' }>;
 
 /**
  * Turns changes of the state into messages. There are messages about all jobs, as in Dkron, and those that a job
@@ -259,10 +272,10 @@ type LaunchEnded = Extract<Change, { type: 'launchEnded' }>;
 export class Notifier {
   readonly #options: NotifierOptions;
   /**
-   * The latest events that were reported, each with its launch. So each event is reported only once per launch, even if
+   * The latest events that were reported, each with its run. So each event is reported only once per run, even if
    * the job runs on many nodes.
    */
-  readonly #reportedLaunches = new Set<string>();
+  readonly #reportedRuns = new Set<string>();
   /** The latest attempts that failed or were lost, and whether each was going to be retried. */
   readonly #failedAttempts = new Map<string, boolean>();
   /** For each job that keeps failing, the time at which its failure was last reported. */
@@ -276,7 +289,7 @@ export class Notifier {
    * The last finished execution that is no longer stored, because its job was deleted. Its run is reported immediately
    * afterwards.
    */
-  #gone: Run | null = null;
+  #gone: NotifiedExecution | null = null;
   /** The latest ephemeral jobs. They are deleted after a success, and their definitions are not stored. */
   readonly #ephemeral = new Map<JobName, Addressee>();
   readonly #combined: CombinedMessages;
@@ -363,7 +376,7 @@ export class Notifier {
         this.#ended(change);
         return;
       case 'launchEnded':
-        this.#launchEnded(change);
+        this.#runEnded(change);
         return;
       case 'executionDropped':
         if (change.end !== undefined) this.#endedAfterDeletion(change.end);
@@ -401,15 +414,15 @@ export class Notifier {
   }
 
   /** Reads an execution with its output. Returns null if it is no longer stored. */
-  run(job: JobName, group: Stamp, id: string): Run | null {
-    const launch = this.#options.reads.launch(job, group);
-    const record = launch.find((each) => idOf(each) === id);
-    return record === undefined ? null : this.#runOf(record, launch);
+  run(job: JobName, runStamp: Stamp, id: string): NotifiedExecution | null {
+    const executions = this.#options.reads.executions(job, runStamp);
+    const record = executions.find((each) => idOf(each) === id);
+    return record === undefined ? null : this.#runOf(record, executions);
   }
 
-  #runOf(record: ExecutionRecord, launch: readonly ExecutionRecord[]): Run {
+  #runOf(record: ExecutionRecord, executions: readonly ExecutionRecord[]): NotifiedExecution {
     const output = Buffer.from(this.#options.reads.output(record)).toString();
-    return { ...record, id: idOf(record), launch, output, isTrial: isTrialRun(record) };
+    return { ...record, id: idOf(record), executions, output, isTrial: isTrialRun(record) };
   }
 
   /** Sends a notification to the recipients that the job's `notify` selects for this event. */
@@ -435,10 +448,18 @@ export class Notifier {
     const nowNs = wallNs(BigInt(this.#options.nowMs()) * 1_000_000n);
     const node = this.#options.nodeName;
     const ended = { startedAtNs: nowNs, finishedAtNs: nowNs, outcome: 'success', node } as const;
-    const [job, group] = [jobName('test'), stamp(nowNs)];
+    const [job, runStamp] = [jobName('test'), stamp(nowNs)];
     const summary = 'is a test of notifications. No action is required';
     const output = `This ${summary}\n`;
-    const run: Run = { ...ended, id: `${nowNs}-${node}`, job, group, attempt: 1, output, launch: [ended] };
+    const run: NotifiedExecution = {
+      ...ended,
+      id: `${nowNs}-${node}`,
+      job,
+      runStamp,
+      attempt: 1,
+      output,
+      executions: [ended],
+    };
     const { webhook, preWebhook, cronitorEndpoint } = this.#settings;
     const read = readRecipient(to);
     const messages: readonly Message[] =
@@ -473,8 +494,8 @@ export class Notifier {
   }
 
   #opened(change: Opened): void {
-    const { job, id, group, node, scheduledAtMs, assignedAtNs, attempt } = change.start;
-    const [stored] = change.start.cause === 'manual' ? this.#options.reads.launch(job, group) : [];
+    const { job, id, runStamp, node, scheduledAtMs, assignedAtNs, attempt } = change.start;
+    const [stored] = change.start.cause === 'manual' ? this.#options.reads.executions(job, runStamp) : [];
     if (change.isMoved !== true) {
       const startedAtNs = startNs({ startedAtNs: assignedAtNs, scheduledAtMs, outcome: 'running' });
       const begun = { startedAtNs, finishedAtNs: wallNs(0n), outcome: 'running', node } as const;
@@ -482,13 +503,22 @@ export class Notifier {
       const isTrial = stored !== undefined && isTrialRun(stored);
       const startedBy = stored?.startedBy;
       const start = { cause, scheduledAtMs, isTrial, ...(startedBy === undefined ? {} : { startedBy }) };
-      const run: Run = { id, job, group, attempt, output: '', ...start, ...begun, launch: [begun] };
+      const run: NotifiedExecution = {
+        id,
+        job,
+        runStamp,
+        attempt,
+        output: '',
+        ...start,
+        ...begun,
+        executions: [begun],
+      };
       if (!this.#isRepeating) this.#postAll(dkronDeliveries.begun(run, this.#settings, this.#options));
       this.#handOver(run, '', isTrial ? ['pre-webhook-endpoint'] : ['pre-webhook-endpoint', 'cronitor-endpoint']);
-      const isReported = change.isReported === true && attempt === 1 && this.#isFirst('start', group);
+      const isReported = change.isReported === true && attempt === 1 && this.#isFirst('start', runStamp);
       if (isReported && !isTrial) this.notify(runNotification('start', run));
     }
-    if (isLateStart(change) && this.#isFirstStart(change) && this.#isFirst('late', group))
+    if (isLateStart(change) && this.#isFirstStart(change) && this.#isFirst('late', runStamp))
       this.#reportLate({ job, node, dueAtMs: scheduledAtMs, startedAtMs: wallMsOf(assignedAtNs) });
   }
 
@@ -501,7 +531,7 @@ export class Notifier {
 
   /** Whether the job has not started on another node before. During a rollout, the other nodes always start later. */
   #isFirstStart({ start }: Opened): boolean {
-    const [first = start] = this.#options.reads.launch(start.job, start.group);
+    const [first = start] = this.#options.reads.executions(start.job, start.runStamp);
     return first.stamp === start.stamp;
   }
 
@@ -514,7 +544,7 @@ export class Notifier {
       this.#ephemeral.set(change.job, change.ephemeral);
       forgetOldest(this.#ephemeral);
     }
-    const stored = this.run(change.job, change.group, change.id);
+    const stored = this.run(change.job, change.runStamp, change.id);
     const run = stored ?? goneRun(change);
     if (stored === null) this.#gone = run;
     this.#checkUsage(run);
@@ -522,21 +552,21 @@ export class Notifier {
   }
 
   #endedAfterDeletion({ execution, output, result }: DroppedEnd): void {
-    const run: Run = {
+    const run: NotifiedExecution = {
       ...execution,
       id: idOf(execution),
-      launch: [execution],
+      executions: [execution],
       output: Buffer.from(output).toString(),
       isTrial: isTrialRun(execution),
     };
-    if (run.outcome !== 'success' || this.#gone?.group !== run.group) this.#gone = run;
+    if (run.outcome !== 'success' || this.#gone?.runStamp !== run.runStamp) this.#gone = run;
     this.#checkUsage(run);
     this.#reportEnd(run);
     if (result !== null) this.#reportResult(isFailedResult(result) ? this.#gone : run, result);
   }
 
   /** Reports the result of a last attempt. */
-  #reportEnd(run: Run): void {
+  #reportEnd(run: NotifiedExecution): void {
     const job = this.#job(run.job);
     const notify = job?.notify ?? null;
     const ownerEmail = notify === null ? (job?.ownerEmail ?? '') : '';
@@ -566,7 +596,7 @@ export class Notifier {
   }
 
   /** Lets other servers send notifications about all jobs if only they have the settings for them. */
-  #handOver(run: Run, ownerEmail: string, channels: readonly GeneralChannel[]): void {
+  #handOver(run: NotifiedExecution, ownerEmail: string, channels: readonly GeneralChannel[]): void {
     const { others } = this.#options;
     for (const channel of channels) {
       if (this.#isRepeating || others === undefined || hasChannel(this.#settings, channel) || !others.has(channel))
@@ -660,7 +690,7 @@ export class Notifier {
    * Reports if the execution has used more memory or processor time than the job allows, or has succeeded unusually
    * early.
    */
-  #checkUsage(run: Run): void {
+  #checkUsage(run: NotifiedExecution): void {
     if (run.isTrial === true) return;
     const { memoryOver = null, cpuOver = null, fasterThan = null } = this.#job(run.job)?.notify ?? noPolicy;
     const tookMs = Number((run.finishedAtNs - run.startedAtNs) / 1_000_000n);
@@ -679,16 +709,16 @@ export class Notifier {
     }
   }
 
-  #launchEnded({ job: name, group, status, before, result, ...change }: LaunchEnded): void {
+  #runEnded({ job: name, runStamp, status, before, result, ...change }: RunEnded): void {
     const isCorrection = change.isCorrection === true;
     if (result === null || (isCorrection && result !== 'succeeded')) return;
-    const launch = change.dropped === undefined ? this.#options.reads.launch(name, group) : [change.dropped];
-    if (isFailedStatus(status)) this.#reportDroppedRetries(name, launch);
+    const executions = change.dropped === undefined ? this.#options.reads.executions(name, runStamp) : [change.dropped];
+    if (isFailedStatus(status)) this.#reportDroppedRetries(name, executions);
     // A correction is about the execution whose success was reported late, even if others have succeeded before.
-    const corrected = isCorrection ? launch.findLast(({ late }) => late === 'success') : undefined;
-    const record = corrected ?? decisiveExecution(launch, result);
-    const stored = record === undefined ? this.#gone : this.#runOf(record, launch);
-    if (stored === null || stored.group !== group) return;
+    const corrected = isCorrection ? executions.findLast(({ late }) => late === 'success') : undefined;
+    const record = corrected ?? decisiveExecution(executions, result);
+    const stored = record === undefined ? this.#gone : this.#runOf(record, executions);
+    if (stored === null || stored.runStamp !== runStamp) return;
     const run = result === 'succeeded' && stored.outcome === 'lost' ? correctedRun(stored) : stored;
     if (isCorrection) this.#reportEnd(run);
     this.#reportResult(run, result, { before, isCorrection });
@@ -698,14 +728,14 @@ export class Notifier {
    * Notifies the recipients in the job's `notify` of the end of a run. `run`: the execution that determined the result.
    * `before`: the status of the job before this run.
    */
-  #reportResult(run: Run, result: RunResult, { before = '', isCorrection = false } = {}): void {
+  #reportResult(run: NotifiedExecution, result: RunResult, { before = '', isCorrection = false } = {}): void {
     if (run.isTrial === true) return;
     if (isStoppedResult(result)) this.notify(stoppedNotification(run));
     else if (isFailedResult(result)) this.#reportFailure(run, isFailedStatus(before));
     else {
       this.#reportedFailures.delete(run.job);
       const isWorthTelling =
-        this.#job(run.job)?.notify?.afterFailures == null || this.#failuresBefore(run.job, run.group).isReported;
+        this.#job(run.job)?.notify?.afterFailures == null || this.#failuresBefore(run.job, run.runStamp).isReported;
       if (isFailedStatus(before) && isWorthTelling && (isCorrection || this.#followsFailure(run)))
         this.notify(runNotification('recovery', run));
       this.notify(runNotification('success', run));
@@ -716,10 +746,10 @@ export class Notifier {
    * Whether `notify.after_failures` allows messages about the latest failure before the run with this stamp, and how many
    * runs have failed in a row. Runs that were stopped or replaced don't count.
    */
-  #failuresBefore(job: JobName, group: Stamp): { readonly isReported: boolean; readonly isFirst: boolean } {
+  #failuresBefore(job: JobName, runStamp: Stamp): { readonly isReported: boolean; readonly isFirst: boolean } {
     const least = this.#job(job)?.notify?.afterFailures ?? 1;
     const results = groupRuns(this.#options.reads.latestExecutions(job))
-      .filter((run) => run.group < group && !isStoppedResult(run.result) && !run.executions.some(isTrialRun))
+      .filter((run) => run.runStamp < runStamp && !isStoppedResult(run.result) && !run.executions.some(isTrialRun))
       .map(({ result }) => result);
     const count = results.length - 1 - results.findLastIndex((result) => !isFailedResult(result));
     return { isReported: count >= least, isFirst: count === least };
@@ -729,8 +759,8 @@ export class Notifier {
    * Whether the previous run of the job has failed. The job's status doesn't show this, because it is also `failed` after
    * a run was stopped or replaced.
    */
-  #followsFailure({ job, group }: Run): boolean {
-    const earlier = groupRuns(this.#options.reads.latestExecutions(job)).filter((run) => run.group < group);
+  #followsFailure({ job, runStamp }: NotifiedExecution): boolean {
+    const earlier = groupRuns(this.#options.reads.latestExecutions(job)).filter((run) => run.runStamp < runStamp);
     const last = earlier.findLast(
       ({ result, executions }) => result !== null && !isStoppedResult(result) && !executions.some(isTrialRun),
     );
@@ -739,20 +769,21 @@ export class Notifier {
   }
 
   /**
-   * Reports the failed attempts of a launch that were going to be retried, but whose retries were dropped: their node is
-   * gone, or the next launch has replaced them. The other failures were reported when they happened.
+   * Reports the failed attempts of a run that were going to be retried, but whose retries were dropped: their node is
+   * gone, or the next run has replaced them. The other failures were reported when they happened.
    */
-  #reportDroppedRetries(name: JobName, launch: readonly ExecutionRecord[]): void {
+  #reportDroppedRetries(name: JobName, executions: readonly ExecutionRecord[]): void {
     const job = this.#options.reads.job(name);
     // If the attempt ended while another server was the leader, the job's settings show whether a retry was planned.
     const wasRetried = (record: ExecutionRecord): boolean =>
       this.#failedAttempts.get(idOf(record)) ?? (job !== undefined && allowsRetry(job, record));
-    const retried = launch.filter((record) => record.attempt > 1 || wasRetried(record));
-    for (const record of lastAttempts(retried)) if (wasRetried(record)) this.#reportEnd(this.#runOf(record, launch));
+    const retried = executions.filter((record) => record.attempt > 1 || wasRetried(record));
+    for (const record of lastAttempts(retried))
+      if (wasRetried(record)) this.#reportEnd(this.#runOf(record, executions));
   }
 
   /** Reports a failed run, unless the job keeps failing and its `notify.repeat` limits the number of reports. */
-  #reportFailure(run: Run, wasBroken: boolean): void {
+  #reportFailure(run: NotifiedExecution, wasBroken: boolean): void {
     const job = this.#options.reads.job(run.job);
     if (job !== undefined && isPausedByFailures(job) && job.failuresInRow === job.pauseAfterFailures) {
       this.#reportedFailures.set(run.job, this.#options.nowMs());
@@ -760,7 +791,7 @@ export class Notifier {
       return;
     }
     const { repeat = null, afterFailures = null } = this.#job(run.job)?.notify ?? noPolicy;
-    const row = afterFailures === null ? null : this.#failuresBefore(run.job, stamp(run.group + 1n));
+    const row = afterFailures === null ? null : this.#failuresBefore(run.job, stamp(run.runStamp + 1n));
     if (row?.isReported === false) return;
     if ((repeat ?? 'each') !== 'each') {
       const nowMs = this.#options.nowMs();
@@ -773,7 +804,7 @@ export class Notifier {
   }
 
   /** Without a `notify` setting, the owner is notified about missed runs, but not about skipped ones. */
-  #noted(note: LaunchNote): void {
+  #noted(note: RunNote): void {
     const { reads } = this.#options;
     const job = reads.job(note.job);
     if (job === undefined || isPausedReason(note.reason)) return;
@@ -798,7 +829,7 @@ export class Notifier {
   }
 
   /** Sends a message about a run to a recipient that is not in the job's `notify` setting. */
-  reportRun(recipient: Recipient, run: Run): void {
+  reportRun(recipient: Recipient, run: NotifiedExecution): void {
     this.#postTo(recipient, notificationOf(run), false);
   }
 
@@ -807,12 +838,12 @@ export class Notifier {
     return reads.job(name) ?? this.#ephemeral.get(name) ?? reads.deletedJob(name);
   }
 
-  #isFirst(event: NotifiedEvent, group: Stamp): boolean {
-    const key = eventKey(event, group);
+  #isFirst(event: NotifiedEvent, runStamp: Stamp): boolean {
+    const key = eventKey(event, runStamp);
     // Removes the key and adds it again, so that it is the last one to be forgotten.
-    const isFirst = !this.#reportedLaunches.delete(key);
-    this.#reportedLaunches.add(key);
-    forgetOldest(this.#reportedLaunches);
+    const isFirst = !this.#reportedRuns.delete(key);
+    this.#reportedRuns.add(key);
+    forgetOldest(this.#reportedRuns);
     return isFirst;
   }
 
@@ -896,20 +927,26 @@ function forgetOldest(recent: Set<string> | Map<string, unknown>): void {
 }
 
 /** Returns the execution that explains the result of a run. Undefined if it is no longer stored. */
-function decisiveExecution(launch: readonly ExecutionRecord[], result: RunResult): ExecutionRecord | undefined {
-  if (isStoppedResult(result)) return launch.findLast(wasStopped);
-  if (isFailedResult(result)) return lastAttempts(launch).find((record) => !hasSucceeded(record)) ?? launch.at(-1);
-  return launch.findLast(({ outcome }) => outcome === 'success') ?? launch.findLast(hasSucceeded);
+function decisiveExecution(executions: readonly ExecutionRecord[], result: RunResult): ExecutionRecord | undefined {
+  if (isStoppedResult(result)) return executions.findLast(wasStopped);
+  if (isFailedResult(result))
+    return lastAttempts(executions).find((record) => !hasSucceeded(record)) ?? executions.at(-1);
+  return executions.findLast(({ outcome }) => outcome === 'success') ?? executions.findLast(hasSucceeded);
 }
 
 /** Returns a run that succeeded after it was recorded as lost. Its stored output only says that it was lost. */
-const correctedRun = (run: Run): Run => ({ ...run, outcome: 'success', isCorrected: true, output: '' });
+const correctedRun = (run: NotifiedExecution): NotifiedExecution => ({
+  ...run,
+  outcome: 'success',
+  isCorrected: true,
+  output: '',
+});
 
 /** Whether the attempt was unsuccessful, and the job's settings allow another one. */
 const allowsRetry = ({ retries, onLost }: JobRecord, { outcome, attempt }: ExecutionRecord): boolean =>
   outcome === 'lost' ? onLost === 'rerun' : outcome === 'failed' && attempt <= retries;
 
-const eventKey = (event: NotifiedEvent, group: Stamp): string => `${event} ${group}`;
+const eventKey = (event: NotifiedEvent, runStamp: Stamp): string => `${event} ${runStamp}`;
 
 /**
  * Returns when a run of the job last ended, or 0 if none has. The job's record contains this even if the notifier didn't
@@ -929,12 +966,12 @@ const isAlarm = (event: ReportedEvent): event is Exclude<ReportedEvent, Notified
  * Returns an execution that is no longer stored, because its job was deleted. For ephemeral jobs, the change contains its
  * output.
  */
-function goneRun(change: Ended): Run {
+function goneRun(change: Ended): NotifiedExecution {
   const { output, measured } = change.ephemeral ?? {};
   return {
     ...change,
     output: output === undefined ? '' : Buffer.from(output).toString(),
-    launch: [change],
+    executions: [change],
     ...(measured === undefined ? {} : { measured }),
   };
 }

@@ -1,4 +1,4 @@
-import type { Run } from '../../src/notifications/notification.ts';
+import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import type { Replies } from '../../src/runtime/types.ts';
@@ -20,7 +20,7 @@ export type NotifierCommand =
   /** Sends a test message. `to` is a recipient as in `notify.to`, or the name of a channel. */
   | ({ readonly type: 'sendTest'; readonly to: string } & Replies<TestReport>)
   /** Sends a message about a run to people who aren't in the job's `notify` setting. */
-  | { readonly type: 'reportRun'; readonly recipient: Recipient; readonly run: Run }
+  | { readonly type: 'reportRun'; readonly recipient: Recipient; readonly run: NotifiedExecution }
   /**
    * Sends a summary of runs to its recipients. `sent`: what is recorded when all of them have received it, or can't be
    * reached. Null if a user has requested the message. There is then only one attempt, whose result is the reply.

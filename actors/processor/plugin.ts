@@ -34,12 +34,12 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
     done: (output: Uint8Array) => void,
   ): Promise<void> => {
     runner ??= load(settings);
-    const { executionId, jobName, nodeName, group, attempt, scheduledAtMs, success, output } = execution;
+    const { executionId, jobName, nodeName, runStamp, attempt, scheduledAtMs, success, output } = execution;
     const { reporting_node, ...own } = config;
     const message = {
       job: jobName,
       execution: executionId,
-      group: String(group),
+      group: String(runStamp),
       node: nodeName,
       reporting_node,
       attempt,

@@ -9,7 +9,7 @@ export type ProcessorCommand = {
   readonly job: JobName;
   readonly node: NodeName;
   readonly success: boolean;
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   readonly attempt: number;
   readonly scheduledAtMs: WallMs;
   readonly startedAtNs: WallNs;

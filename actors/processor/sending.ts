@@ -3,7 +3,7 @@ import { parseGoBool } from '../../src/encoding/go-text.ts';
 import type { FluentServer } from '../../src/notifications/fluent.ts';
 import { formatGoTime, GoTime } from '../../src/notifications/go-time.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
-import type { Notification, Run } from '../../src/notifications/notification.ts';
+import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
 import {
   createMails,
   failureNotification,
@@ -41,7 +41,7 @@ export interface SendingOptions {
 }
 
 /** Sends a message about a run to a chat. The notifier combines it with other messages about the same problem. */
-export type NotifyChat = (chat: Recipient & { readonly type: 'slackTeam' }, run: Run) => void;
+export type NotifyChat = (chat: Recipient & { readonly type: 'slackTeam' }, run: NotifiedExecution) => void;
 
 /** The messages that a processor will send, or the reason why it can't send any. */
 type SendPlan =
@@ -117,17 +117,17 @@ export const textOf = (output: Uint8Array): string => Buffer.from(output).toStri
 export const isWanted = ({ success }: ProcessedExecution, config: Config): boolean =>
   !success || isTrue(config.onSuccess);
 
-export const runOf = (execution: ProcessedExecution): Run => ({
+export const runOf = (execution: ProcessedExecution): NotifiedExecution => ({
   id: execution.executionId,
   job: jobName(execution.jobName),
   node: nodeName(execution.nodeName),
-  group: stamp(execution.group),
+  runStamp: stamp(execution.runStamp),
   attempt: execution.attempt,
   startedAtNs: wallNs(execution.startedAtNs),
   finishedAtNs: wallNs(execution.finishedAtNs),
   outcome: execution.success ? 'success' : 'failed',
   output: textOf(execution.output),
-  launch: [],
+  executions: [],
 });
 
 const notificationOf = (execution: ProcessedExecution): Notification =>

@@ -11,7 +11,7 @@ export interface ProcessedExecution {
   readonly droppedBytes?: number;
   readonly nodeName: string;
   /** Identifies the launch. All its executions have the same value. */
-  readonly group: bigint;
+  readonly runStamp: bigint;
   readonly attempt: number;
   readonly scheduledAtMs: number;
   readonly startedAtNs: bigint;

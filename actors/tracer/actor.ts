@@ -191,9 +191,9 @@ function spanOfExecution(
   ended: Extract<Change, { type: 'executionEnded' }>,
   due: Pick<ExecutionStart, 'scheduledAtMs' | 'cause'> | undefined,
 ): Span {
-  const { id, job, group, node, attempt, outcome, startedAtNs, finishedAtNs } = ended;
+  const { id, job, runStamp, node, attempt, outcome, startedAtNs, finishedAtNs } = ended;
   return {
-    traceId: traceIdOf(job, group),
+    traceId: traceIdOf(job, runStamp),
     id: spanIdOf(id),
     parentId: '',
     name: 'job',
@@ -203,7 +203,7 @@ function spanOfExecution(
       // Dkron's spans also have the attribute `job_name`.
       job_name: job,
       execution: id,
-      launch: String(group),
+      launch: String(runStamp),
       node,
       attempt: String(attempt),
       outcome,
@@ -213,8 +213,8 @@ function spanOfExecution(
   };
 }
 
-const spanOfProcessor = ({ execution, processor, job, group, ...run }: ProcessorRun): Span => ({
-  traceId: traceIdOf(job, group),
+const spanOfProcessor = ({ execution, processor, job, runStamp, ...run }: ProcessorRun): Span => ({
+  traceId: traceIdOf(job, runStamp),
   id: spanIdOf(execution, processor),
   parentId: spanIdOf(execution),
   name: `processor ${processor}`,

@@ -195,5 +195,5 @@ const hashOf = (text: string, bytes: number): string =>
     .slice(0, 2 * bytes);
 
 /** IDs are hashes of names, so that they stay the same when another server becomes the leader. */
-export const traceIdOf = (job: string, group: bigint): string => hashOf(`launch\0${job}\0${group}`, 16);
+export const traceIdOf = (job: string, runStamp: bigint): string => hashOf(`launch\0${job}\0${runStamp}`, 16);
 export const spanIdOf = (...names: readonly string[]): string => hashOf(`span\0${names.join('\0')}`, 8);

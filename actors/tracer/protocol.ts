@@ -8,7 +8,7 @@ export interface ProcessorRun {
   readonly processor: string;
   readonly execution: string;
   readonly job: JobName;
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   readonly startedAtNs: WallNs;
   readonly finishedAtNs: WallNs;
   /** The error message. Null if the processor succeeded. */

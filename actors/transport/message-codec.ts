@@ -220,7 +220,7 @@ const startFields = struct<Omit<ExecutionStart, 'startedAs'>>({
   stamp: long(),
   node: text(),
   epoch: count(),
-  group: long(),
+  runStamp: long(),
   attempt: count(),
   scheduledAtMs: amount(),
   cause: oneOf('schedule', 'manual', 'parent'),

@@ -27,7 +27,7 @@ import {
   requestedJobs,
   schedulers,
 } from '../../src/importers/crontab/reported-lines.ts';
-import type { Run } from '../../src/notifications/notification.ts';
+import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import { seriesSoFar } from '../../src/state/reruns/records.ts';
@@ -94,7 +94,7 @@ const busyExecution = struct<BusyExecution>({
   id: text(),
   job: text(),
   node: text(),
-  group: long(),
+  runStamp: long(),
   attempt: count(),
   startedAtNs: long(),
   latestOutput: bytes,
@@ -181,16 +181,16 @@ const handedMessage = variants<HandedMessage>({
     struct({
       channel: oneOf('mail-host', 'webhook-endpoint', 'pre-webhook-endpoint', 'cronitor-endpoint'),
       ownerEmail: text(),
-      run: struct<Run>({
+      run: struct<NotifiedExecution>({
         ...runState,
         id: text(),
         job: text(),
-        group: long(),
+        runStamp: long(),
         attempt: count(),
         output: text(),
         droppedBytes: optional(count()),
         measured: optional(measurements),
-        launch: listOf(struct(runState)),
+        executions: listOf(struct(runState)),
         stop: later(nullable(stopReason)),
         cause: later(oneOf(...causes)),
         startedBy: later(startedBy),
@@ -397,7 +397,7 @@ export const messageRows: readonly MessageRow[] = [
     output: bytes,
     processors: mapOf(stringMap),
     answerTo: ref(),
-    group: long(),
+    runStamp: long(),
     attempt: count(),
     scheduledAtMs: count(),
     startedAtNs: long(),

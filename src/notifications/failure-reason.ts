@@ -1,5 +1,5 @@
 import { findFailureLine } from '../state/problems/failure-line.ts';
-import type { Outcome } from '../state/runs/records.ts';
+import type { ExecutionState } from '../state/runs/records.ts';
 
 /** Maximum number of characters of the error, and of the output line, in a notification. */
 const SHOWN_CHARACTERS = 300;
@@ -40,7 +40,7 @@ export function failureReasonOf({ output, droppedBytes = 0 }: StoredOutput): Fai
 const cut = (line: string): string => (line.length > SHOWN_CHARACTERS ? `${line.slice(0, SHOWN_CHARACTERS)}…` : line);
 
 /** Returns the output of the job itself, without the first line, which contains the error if the run has failed. */
-export function ownOutputOf(run: StoredOutput & { readonly outcome: Outcome }): string {
+export function ownOutputOf(run: StoredOutput & { readonly outcome: ExecutionState }): string {
   const { output, outcome } = run;
   const errorEnd = output.indexOf('\n');
   const error = errorEnd < 0 ? output : output.slice(0, errorEnd);

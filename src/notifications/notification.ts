@@ -5,11 +5,11 @@ import type { LocalTimes } from '../state/schedules/local-time.ts';
 import type { CauseIdentity } from './problem-causes.ts';
 
 /** An execution with its output. */
-export interface Run
+export interface NotifiedExecution
   extends Pick<ExecutionRecord, 'job' | 'node' | 'attempt' | 'startedAtNs' | 'finishedAtNs' | 'outcome' | 'measured'>,
     Partial<Pick<ExecutionRecord, 'stop' | 'stoppedBy' | 'cause' | 'startedBy' | 'scheduledAtMs'>> {
   readonly id: string;
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   readonly output: string;
   /** Number of bytes that were dropped from the beginning of the output, because it was too long. Defaults to 0. */
   readonly droppedBytes?: number;
@@ -18,7 +18,7 @@ export interface Run
   /** Whether the execution was recorded as lost before its node reported that it has succeeded. */
   readonly isCorrected?: boolean;
   /** All stored executions of the same run, including this one. */
-  readonly launch: readonly Pick<ExecutionRecord, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
+  readonly executions: readonly Pick<ExecutionRecord, 'node' | 'startedAtNs' | 'finishedAtNs' | 'outcome'>[];
 }
 
 type TellTime = (phrase: (times: LocalTimes) => string) => string;
@@ -39,7 +39,7 @@ export interface Notification {
   /** The output of the job. */
   readonly output: string;
   /** The execution that the event is about, or null if there is none. */
-  readonly run: Run | null;
+  readonly run: NotifiedExecution | null;
   /** Messages to people about the same cause are combined. Absent if the event itself is the cause. */
   readonly cause?: CauseIdentity;
   /** Messages to a recipient with the same value are delivered in order. Defaults to `job`. */

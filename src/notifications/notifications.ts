@@ -6,7 +6,7 @@ import { isMailbox, type Recipient, readAddresses } from '../state/notifications
 import type { NamedWebhook } from '../state/notifications/records.ts';
 import { explainSkip } from '../state/runs/explanations/skip-reasons.ts';
 import { describeNoteReason } from '../state/runs/note-reasons.ts';
-import type { LaunchNote } from '../state/runs/records.ts';
+import type { RunNote } from '../state/runs/records.ts';
 import { resultOfNote } from '../state/runs/run-results.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
@@ -27,7 +27,7 @@ import {
   shownOutput,
 } from './message-texts.ts';
 import { fillWebhook, messageText, outputEnd } from './named-webhooks.ts';
-import type { Notification, Run } from './notification.ts';
+import type { Notification, NotifiedExecution } from './notification.ts';
 import { type Message, refuse, SendRefused } from './outbox.ts';
 import { type CauseIdentity, causeOfFailure, causeOfMissedRun } from './problem-causes.ts';
 import { originOf, type Senders } from './senders.ts';
@@ -40,17 +40,17 @@ const timeOf = (ns: bigint): GoTime => new GoTime(ns === 0n ? -62_135_596_800_00
 /**
  * Returns the variables for notification templates, such as `.Report` and `.JobName`. They are formatted like in Dkron.
  */
-export function templateData(run: Run, reportingNode: NodeName): TemplateData {
+export function templateData(run: NotifiedExecution, reportingNode: NodeName): TemplateData {
   const [startTime, finishedAt] = [timeOf(run.startedAtNs), timeOf(run.finishedAtNs)];
   const success = run.outcome === 'success';
-  const members = run.launch.map(
+  const members = run.executions.map(
     (each) =>
       `\t[Node]: ${each.node} [Start]: ${timeOf(each.startedAtNs)} [End]: ${timeOf(each.finishedAtNs)} ` +
       `[Success]: ${each.outcome === 'success'}\n`,
   );
   const report =
     `Executed: ${run.job}\nReporting node: ${reportingNode}\nStart time: ${startTime}\nEnd time: ${finishedAt}\n` +
-    `Success: ${success}\nNode: ${run.node}\nOutput: ${run.output}\nExecution group: ${run.group}\n${members.join('')}`;
+    `Success: ${success}\nNode: ${run.node}\nOutput: ${run.output}\nExecution group: ${run.runStamp}\n${members.join('')}`;
   return {
     Report: report,
     JobName: run.job,
@@ -66,7 +66,7 @@ export function templateData(run: Run, reportingNode: NodeName): TemplateData {
 const withReason = (what: string, reason: string): string => (reason === '' ? what : `${what}: ${reason}`);
 
 /** Says what started a run, such as `(by ann) `. Empty if it was the schedule. */
-function triggerOf({ cause, startedBy, scheduledAtMs }: Run, times: LocalTimes): string {
+function triggerOf({ cause, startedBy, scheduledAtMs }: NotifiedExecution, times: LocalTimes): string {
   if (cause === undefined || scheduledAtMs === undefined) return '';
   const trigger = describeTrigger({ cause, startedBy, dueMs: scheduledAtMs }, (atMs) => times.at(atMs));
   return trigger === '' ? '' : `(${trigger}) `;
@@ -74,14 +74,14 @@ function triggerOf({ cause, startedBy, scheduledAtMs }: Run, times: LocalTimes):
 
 /** Says what started a run, and when it ended or, if it hasn't ended, when it started. */
 const atTimeOf =
-  (run: Run) =>
+  (run: NotifiedExecution) =>
   (times: LocalTimes): string => {
     const { startedAtNs, finishedAtNs } = run;
     const atMs = Number((finishedAtNs === 0n ? startedAtNs : finishedAtNs) / 1_000_000n);
     return `${triggerOf(run, times)}at ${times.at(atMs)}`;
   };
 
-export function failureNotification(run: Run): Notification {
+export function failureNotification(run: NotifiedExecution): Notification {
   // If the run has only failed because it didn't start on all nodes, it has no failed execution.
   const isIncomplete = run.outcome === 'success';
   const { error, lastLine } = isIncomplete ? { error: '', lastLine: '' } : failureReasonOf(run);
@@ -115,7 +115,7 @@ export function withPause(notification: Notification, failures: number): Notific
 }
 
 /** Reports a run that a user has stopped, or that a newer run has replaced. */
-export function stoppedNotification(run: Run): Notification {
+export function stoppedNotification(run: NotifiedExecution): Notification {
   const what = `was stopped${run.stoppedBy === undefined ? '' : ` by ${run.stoppedBy}`} on ${run.node}`;
   const reason = run.stop === 'replaced' ? 'a newer run has replaced it' : '';
   return {
@@ -129,7 +129,7 @@ export function stoppedNotification(run: Run): Notification {
 }
 
 /** Whether a user has stopped the execution, or a newer run has replaced it. It then neither succeeded nor failed. */
-export const wasStopped = ({ stop = null }: Pick<Run, 'stop'>): boolean => stop !== null;
+export const wasStopped = ({ stop = null }: Pick<NotifiedExecution, 'stop'>): boolean => stop !== null;
 
 const summaries = {
   start: 'started',
@@ -138,7 +138,7 @@ const summaries = {
   output: 'wrote output',
 } as const;
 
-export function runNotification(event: keyof typeof summaries, run: Run): Notification {
+export function runNotification(event: keyof typeof summaries, run: NotifiedExecution): Notification {
   const { job, node, output, outcome } = run;
   if (run.isCorrected === true) {
     const summary = `was reported as lost, but has succeeded on ${node}`;
@@ -162,7 +162,7 @@ export function runNotification(event: keyof typeof summaries, run: Run): Notifi
 /** A notification that contains no output. */
 const notice = (
   event: ReportedEvent,
-  about: Run | JobName,
+  about: NotifiedExecution | JobName,
   summary: string,
   headline: Notification['headline'] = () => summary,
 ): Notification => {
@@ -172,24 +172,28 @@ const notice = (
 
 /** Returns a headline such as `has not succeeded since 02:00, for 26h`. Without the time, there is no comma. */
 const sinceHeadline =
-  (what: string, sinceMs: number, duration: string, run: Run | null = null): Notification['headline'] =>
+  (what: string, sinceMs: number, duration: string, run: NotifiedExecution | null = null): Notification['headline'] =>
   (tell) => {
     const since = tell((times) => `${run === null ? '' : triggerOf(run, times)}since ${times.at(sinceMs)}`);
     return `${what}${since}${since === '' ? '' : ','} ${duration}`;
   };
 
-export function slowNotification(run: Run, after: string): Notification {
+export function slowNotification(run: NotifiedExecution, after: string): Notification {
   const [what, duration] = [`has been running on ${run.node}`, `for more than ${after}`];
   const startMs = Number(run.startedAtNs / 1_000_000n);
   return notice('slow', run, `${what} ${duration}`, sinceHeadline(what, startMs, duration, run));
 }
 
 /** Reports a run that has used more than `limit`. `used` describes the amount, such as `2,480 MB of memory`. */
-export const usageNotification = (event: 'memory' | 'cpu', run: Run, used: string, limit: string): Notification =>
-  notice(event, run, `used ${used} on ${run.node}, more than ${limit}`);
+export const usageNotification = (
+  event: 'memory' | 'cpu',
+  run: NotifiedExecution,
+  used: string,
+  limit: string,
+): Notification => notice(event, run, `used ${used} on ${run.node}, more than ${limit}`);
 
 /** Reports a successful run that took less time than `least`. */
-export const fastNotification = (run: Run, took: string, least: string): Notification =>
+export const fastNotification = (run: NotifiedExecution, took: string, least: string): Notification =>
   notice('fast', run, `succeeded on ${run.node} after only ${took}, less than ${least}`);
 
 /** `reason` says why the job has not succeeded. Empty if that isn't known. */
@@ -202,7 +206,7 @@ export const deadlineNotification = (job: JobName, doneBy: string, reason: strin
   notice('deadline', job, withReason(`was not done by ${doneBy}`, reason));
 
 export function missedNotification(
-  { job, kind, count, reason, fromMs, toMs }: LaunchNote,
+  { job, kind, count, reason, fromMs, toMs }: RunNote,
   cause: CauseIdentity = causeOfMissedRun(reason),
 ): Notification {
   const isOne = count === 1;
@@ -257,7 +261,7 @@ export function notificationJson(
       ? {}
       : {
           execution: run.id,
-          group: String(run.group),
+          group: String(run.runStamp),
           node: run.node,
           attempt: run.attempt,
           success: run.outcome === 'success',
@@ -349,16 +353,16 @@ function createWebhookRequest(
 /** Fills in the templates for a sample failure and a sample recovery. Returns an error message if that fails. */
 export function findWebhookProblem(webhook: Omit<NamedWebhook, 'name'>, nodeName: NodeName): string | null {
   const times = { startedAtNs: wallNs(0n), finishedAtNs: wallNs(0n) };
-  const run: Run = {
+  const run: NotifiedExecution = {
     id: '1-n',
     job: jobName('a'),
-    group: stamp(1n),
+    runStamp: stamp(1n),
     node: nodeName,
     attempt: 1,
     output: '"',
     ...times,
     outcome: 'success',
-    launch: [],
+    executions: [],
   };
   // A webhook's URL may consist only of a secret, so the sample value for secrets must be a valid URL.
   const secretOf = (): string => 'https://example.com/';

@@ -77,7 +77,7 @@ const start = (number: number, life: Epoch): ExecutorCommand => ({
     stamp: stamp(1_700_000_000_000_000_000n + BigInt(number)),
     node,
     epoch: life,
-    group: stamp(1n),
+    runStamp: stamp(1n),
     attempt: 1,
     scheduledAtMs: wallMs(0),
     cause: 'manual',

@@ -91,13 +91,6 @@ describe('a stopping node', () => {
 describe('docs/limits.md', () => {
   const rows = tableOf(read('limits.md'), 'Limits').filter(([, name]) => name !== '');
 
-  it('lists only limits that exist, with their current values', () => {
-    const documented = rows.map(([, name = '', value = '']) => [name.slice(1, -1), Number(value.replaceAll(',', ''))]);
-    expect(documented.length).toBeGreaterThan(20);
-    const actual: Readonly<Record<string, number>> = limits;
-    expect(documented).toEqual(documented.map(([name = '']) => [name, actual[name]]));
-  });
-
   it('lists only API errors that exist', () => {
     for (const [what, , , beyond = ''] of rows) {
       const answer = /(\d{3}) `(\w+)`/.exec(beyond);

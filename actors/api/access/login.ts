@@ -17,7 +17,7 @@ import type { Call } from '../server/call.ts';
 import { failures, htmlContent, location, setCookie, writeCodes } from '../server/documentation.ts';
 import { type ApiError, errorHeader, statusOf } from '../server/errors.ts';
 import type { Header } from '../server/http.ts';
-import type { Failure, Outcome } from '../server/outcomes.ts';
+import type { Failure, Result } from '../server/outcomes.ts';
 import { decodePercent } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
@@ -141,7 +141,7 @@ const finishLogin = route('GET /v1/login/callback', {
       const url = new URL(callbackUrl(services, call));
       url.search = call.request.target.replace(/^[^?]*/, '');
       const writes = signer(services, call);
-      const opened = (started: Outcome<StartedSession>): void => {
+      const opened = (started: Result<StartedSession>): void => {
         if (!started.ok) showFailure(call, started.failure);
         else {
           // The path is relative, so that it is also correct behind a proxy that adds a prefix.

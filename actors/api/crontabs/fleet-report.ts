@@ -41,7 +41,7 @@ const lineGroup = objectOf({
   hosts: { ...listOf(text), description: 'The hosts whose crontabs contain this line.' },
 });
 
-const noteGroup = objectOf({ text, hosts: listOf(text) });
+const noteStamp = objectOf({ text, hosts: listOf(text) });
 
 export const fleetReportSchema = objectOf({
   hosts: listOf(hostReport),
@@ -49,10 +49,10 @@ export const fleetReportSchema = objectOf({
     ...listOf(lineGroup),
     description: 'The lines of all hosts. The same line on several hosts is listed once.',
   },
-  notes: { ...listOf(noteGroup), description: 'What jobs will do differently from cron.' },
-  timers: { ...listOf(noteGroup), description: 'Active timers of systemd, which Carillon does not replace.' },
+  notes: { ...listOf(noteStamp), description: 'What jobs will do differently from cron.' },
+  timers: { ...listOf(noteStamp), description: 'Active timers of systemd, which Carillon does not replace.' },
   cron_jobs: {
-    ...listOf(noteGroup),
+    ...listOf(noteStamp),
     description: 'CronJobs of the Kubernetes clusters in which the nodes run jobs, as `NAMESPACE/NAME`.',
   },
 });

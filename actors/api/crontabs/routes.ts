@@ -11,7 +11,7 @@ import { local } from '../server/authentication.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
-import type { Outcome } from '../server/outcomes.ts';
+import type { Result } from '../server/outcomes.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
@@ -191,7 +191,7 @@ function readReports(
   const readNext = (): void => {
     const node = queue.shift();
     if (node === undefined) return;
-    crontabs.report(node, 'none', (outcome: Outcome<CrontabsReply>) => {
+    crontabs.report(node, 'none', (outcome: Result<CrontabsReply>) => {
       const problem = outcome.ok ? outcome.value.problem : outcome.failure.message;
       if (!outcome.ok || problem !== '') reports.set(node, { node, report: null, state: 'failed', problem });
       else

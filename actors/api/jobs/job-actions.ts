@@ -72,7 +72,7 @@ const results: Readonly<Record<RunResult, string>> = {
 /** The runs that users have started, and those that they have stopped. */
 function runActions({ state }: Reads, { name }: JobRecord, times: LocalTimes): readonly Action[] {
   return groupRuns(state.latestExecutions(name, limits.listedJobActions)).flatMap((run) => {
-    const { executions, group, startedBy, result } = run;
+    const { executions, runStamp, startedBy, result } = run;
     const kind = kindOf(run, times);
     const [first] = executions;
     const actions: Action[] = [];
@@ -82,7 +82,7 @@ function runActions({ state }: Reads, { name }: JobRecord, times: LocalTimes): r
       const other = isTrialRun(first) ? ' with a different command or environment' : '';
       const what = `${kind}${other}, ${result === null ? 'running' : results[result]}`;
       actions.push({
-        atMs: wallMsOf(wallNs(group)),
+        atMs: wallMsOf(wallNs(runStamp)),
         by: nameOf(startedBy?.who ?? ''),
         type: 'run',
         text: what,

@@ -41,7 +41,7 @@ import { codeOf, headerText } from '../server/errors.ts';
 import type { Header, HttpRequest } from '../server/http.ts';
 import { requestLimits } from '../server/limits.ts';
 import { answerList } from '../server/long-answers.ts';
-import { type Done, type Failure, type Outcome, retryWhileChanged } from '../server/outcomes.ts';
+import { type Done, type Failure, type Result, retryWhileChanged } from '../server/outcomes.ts';
 import { order, page, parseLenientInteger, type Query } from '../server/query.ts';
 import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
@@ -420,10 +420,7 @@ interface WholeJob {
 }
 
 /** If the client sent a job with hidden secrets, replaces the placeholders with the secrets of the stored job. */
-function withStoredSecrets(
-  { secrets, state }: Pick<Services, 'secrets' | 'state'>,
-  draft: JobDraft,
-): Outcome<WholeJob> {
+function withStoredSecrets({ secrets, state }: Pick<Services, 'secrets' | 'state'>, draft: JobDraft): Result<WholeJob> {
   if (secrets.keep(draft, undefined).ok) return { ok: true, value: { job: submittedJob(draft) } };
   const stored = state.job(jobName(draft.name));
   const kept = secrets.keep(draft, stored);
@@ -440,7 +437,7 @@ export function writeDraft(
   services: Pick<Services, 'nowMs' | 'rules' | 'secrets' | 'state' | 'writes'>,
   draft: JobDraft,
   done: Done<null>,
-  prepared?: Outcome<WholeJob>,
+  prepared?: Result<WholeJob>,
 ): void {
   let firstJob = prepared;
   retryWhileChanged<null>((attempted) => {

@@ -15,7 +15,7 @@ import type {
   StayReply,
 } from '../../membership/protocol.ts';
 import type { NotificationChannel, NotifierCommand, TestReport } from '../../notifier/protocol.ts';
-import { type Done, failure, type Outcome } from '../server/outcomes.ts';
+import { type Done, failure, type Result } from '../server/outcomes.ts';
 import { toApiErrorCode } from '../server/writes.ts';
 import type { ClusterMember, KnownCluster, LeaderClient, LeaderOutcome } from './cluster-view.ts';
 
@@ -214,7 +214,7 @@ export class ActorRequests<Message> implements ClusterRequests {
   }
 }
 
-function answerOf<Reply>(outcome: LeaderOutcome<Reply>): Outcome<Reply> {
+function answerOf<Reply>(outcome: LeaderOutcome<Reply>): Result<Reply> {
   if (outcome.ok) return { ok: true, value: outcome.reply };
   if (outcome.reason === 'no_leader') return failure('no_leader');
   return failure(outcome.reason === 'rejected' ? 'overloaded' : 'outcome_unknown');

@@ -6,7 +6,7 @@ import type { Period } from '../runs/report/due-times.ts';
 import type { GroupedJob, JobGroup } from '../runs/report/groups.ts';
 import type { StepTotals } from '../runs/report/report.ts';
 import type { GroupedReport } from '../runs/report/reports.ts';
-import type { HeldLaunch } from '../runs/running.ts';
+import type { HeldRun } from '../runs/running.ts';
 
 export interface SummaryFacts extends Period {
   readonly owner: string;
@@ -14,7 +14,7 @@ export interface SummaryFacts extends Period {
   /** The runs that are running now, longest first. */
   readonly running: readonly ExecutionRecord[];
   /** The runs that are due but have not started. */
-  readonly held: readonly HeldLaunch[];
+  readonly held: readonly HeldRun[];
   readonly nowMs: WallMs;
   readonly times: LocalTimes;
 }

@@ -75,13 +75,13 @@ interface Part {
 /** Yields the executions in parts. Before the first part, it yields null to end a slice. */
 function* partsOf(state: StateReads, { since, before, jobs }: OutputQuery): Generator<Part | null, void> {
   if (jobs !== null && jobs.length <= FEW_JOBS) {
-    const executions: Pick<ExecutionRecord, 'job' | 'group' | 'stamp' | 'node'>[] = [];
+    const executions: Pick<ExecutionRecord, 'job' | 'runStamp' | 'stamp' | 'node'>[] = [];
     for (const name of jobs) {
-      for (const { job, group, stamp, node } of state.latestExecutions(name, jobLimits.maxRetentionCount))
-        if (group >= since && group < before) executions.push({ job, group, stamp, node });
+      for (const { job, runStamp, stamp, node } of state.latestExecutions(name, jobLimits.maxRetentionCount))
+        if (runStamp >= since && runStamp < before) executions.push({ job, runStamp, stamp, node });
       yield null;
     }
-    executions.sort((a, b) => (a.group > b.group ? -1 : Number(a.group < b.group)));
+    executions.sort((a, b) => (a.runStamp > b.runStamp ? -1 : Number(a.runStamp < b.runStamp)));
     yield { keys: executions.map(({ job, stamp, node }) => executionKey(job, stamp, node)), end: null };
     return;
   }
@@ -111,9 +111,9 @@ export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSlice
       if (execution === undefined) continue;
       if (isCancelled()) return { found, searched, reached };
       // The search can only be continued after the last execution of a launch.
-      if (execution.group !== reached && reached !== null && (found.length >= most || isOver()))
+      if (execution.runStamp !== reached && reached !== null && (found.length >= most || isOver()))
         return { found, searched, reached };
-      reached = execution.group;
+      reached = execution.runStamp;
       executions += 1;
       if (executions >= EXECUTIONS_PER_SLICE || bytes >= BYTES_PER_SLICE) {
         yield;

@@ -165,7 +165,7 @@ export class FailureReader {
     // If a rerun on the failed nodes fails everywhere, the job has still succeeded on the other nodes before. So it
     // counts as partially failed.
     const series = state.get('runSeries', name);
-    const hasSucceededBefore = series?.latest === last.group && series.succeeded.length > 0;
+    const hasSucceededBefore = series?.latest === last.runStamp && series.succeeded.length > 0;
     const result = run?.result === 'lost' || run?.result === 'partially_failed' ? run.result : 'failed';
     const kind = hasSucceededBefore ? 'partially_failed' : result;
     const at = counted.findIndex((one) => one.result === 'succeeded');

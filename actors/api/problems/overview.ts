@@ -36,7 +36,7 @@ import {
 import type { MinuteStats, Spread } from '../../../src/state/runs/history/stats-records.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, LaunchNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { endStates, hasSucceeded, resultOfNote } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
@@ -44,7 +44,7 @@ import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { readActivity } from '../runs/activity.ts';
 import { findEndedLast } from '../runs/ended-last.ts';
 import { runListLimits } from '../runs/limits.ts';
-import { awaitedNodeReason, awaitsNode, type HeldLaunch, type Running } from '../runs/running.ts';
+import { awaitedNodeReason, awaitsNode, type HeldRun, type Running } from '../runs/running.ts';
 import { timeJson } from '../server/answers.ts';
 import { isListed, local, visibleJobs } from '../server/authentication.ts';
 import type { Call } from '../server/call.ts';
@@ -418,7 +418,7 @@ function listNotStarted(
     );
     const notes = [...(missed?.records ?? []), ...(skipped?.records ?? [])];
     const rows = [
-      ...held.map((launch) => ({ atMs: launch.dueAtMs, text: heldJson(launch) })),
+      ...held.map((run) => ({ atMs: run.dueAtMs, text: heldJson(run) })),
       ...notes.map((note) => ({ atMs: note.toMs, text: noteJson(note) })),
     ].sort((a, b) => b.atMs - a.atMs);
     const total = held.length + (missed?.total ?? 0) + (skipped?.total ?? 0);
@@ -451,31 +451,31 @@ export function waitReasonOf(work: UnplacedWork, nowMs: WallMs): string {
   return awaitsNode(work, nowMs) ? awaitedNodeReason : unplacedReasons[reason];
 }
 
-/** A waiting launch, or one of its executions. */
+/** A waiting run, or one of its executions. */
 function queuedJson(work: UnplacedWork, nowMs: WallMs): string {
   const { job, scheduledAtMs, dueAtMs, node, attempt, waits } = work;
   const where = node === null ? '' : `,"node":${jsonString(node)}`;
   const why = `,"since":${timeJson(waits?.sinceMs ?? dueAtMs)},"reason":${jsonString(waitReasonOf(work, nowMs))}`;
-  return `{"job":${jsonString(job)},"state":"queued","scheduled_at":${timeJson(scheduledAtMs)},"attempt":${attempt},"run":"${runId(work.group)}"${where}${why}}`;
+  return `{"job":${jsonString(job)},"state":"queued","scheduled_at":${timeJson(scheduledAtMs)},"attempt":${attempt},"run":"${runId(work.runStamp)}"${where}${why}}`;
 }
 
-const heldJson = ({ job, dueAtMs, reason }: HeldLaunch): string =>
+const heldJson = ({ job, dueAtMs, reason }: HeldRun): string =>
   `{"job":${jsonString(job)},"state":"held","scheduled_at":${timeJson(dueAtMs)},"reason":${jsonString(reason)}}`;
 
-const noteJson = (note: LaunchNote): string => `{"job":${jsonString(note.job)}${noteMembers(note)}}`;
+const noteJson = (note: RunNote): string => `{"job":${jsonString(note.job)}${noteMembers(note)}}`;
 
 /** Due times at which a job did not run, as JSON members with a comma in front of each. */
-export const noteMembers = ({ kind, fromMs, toMs, count, reason }: LaunchNote): string =>
+export const noteMembers = ({ kind, fromMs, toMs, count, reason }: RunNote): string =>
   `,"state":"${resultOfNote({ kind, reason })}","from":${timeJson(fromMs)},"to":${timeJson(toMs)}` +
   `,"count":${count},"reason":${jsonString(describeNoteReason(reason))}`;
 
-const lossJson = ({ job, stamp, group, node, scheduledAtMs }: ExecutionRecord): string =>
-  `{"job":${jsonString(job)},"state":"lost","execution":${jsonString(executionId(stamp, node))},"run":"${runId(group)}"` +
+const lossJson = ({ job, stamp, runStamp, node, scheduledAtMs }: ExecutionRecord): string =>
+  `{"job":${jsonString(job)},"state":"lost","execution":${jsonString(executionId(stamp, node))},"run":"${runId(runStamp)}"` +
   `,"scheduled_at":${timeJson(scheduledAtMs)}}`;
 
 const lateJson = (record: ExecutionRecord): string =>
   `{"job":${jsonString(record.job)},"state":"late","execution":${jsonString(executionId(record.stamp, record.node))}` +
-  `,"run":"${runId(record.group)}","scheduled_at":${timeJson(record.scheduledAtMs)},"started_at":"${formatInstant(instantOfNs(record.startedAtNs))}"` +
+  `,"run":"${runId(record.runStamp)}","scheduled_at":${timeJson(record.scheduledAtMs)},"started_at":"${formatInstant(instantOfNs(record.startedAtNs))}"` +
   `,"late_ms":${latenessNs(record) / 1_000_000n}}`;
 
 const NS_PER_MINUTE = 60_000_000_000n;

@@ -22,7 +22,7 @@ import { describeReason, explainSkip } from '../../../src/state/runs/explanation
 import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
 import { describeNoteReason, isCordonedReason } from '../../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, LaunchNote } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
@@ -30,7 +30,7 @@ import type { JobListing } from '../jobs/job-index/listing.ts';
 import { jobListLimits } from '../jobs/limits.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
-import { type ActiveWork, type HeldLaunch, hasNode, type LiveTags, liveTags, noNodeReason } from '../runs/running.ts';
+import { type ActiveWork, type HeldRun, hasNode, type LiveTags, liveTags, noNodeReason } from '../runs/running.ts';
 import { timeJson } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';
 import type { ProblemState } from '../server/query.ts';
@@ -150,7 +150,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
    * Adds jobs that are due but haven't started. Must be called first: if such a job has also failed before, an
    * acknowledgement of the failure must not hide that it no longer starts.
    */
-  *addUnstarted(launches: readonly HeldLaunch[]): TimeSliced<void> {
+  *addUnstarted(launches: readonly HeldRun[]): TimeSliced<void> {
     const { state, cluster, nowMs } = this.#services;
     for (const [index, { job: name, dueAtMs, reason }] of launches.entries()) {
       if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
@@ -352,9 +352,9 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const executions = state.latestExecutions(name, jobListLimits.runsPerListedJob);
       const latest = executions.find(({ cause }) => cause === 'schedule');
       const job = state.job(name);
-      if (latest?.group !== record.group || job?.disabled !== false) continue;
+      if (latest?.runStamp !== record.runStamp || job?.disabled !== false) continue;
       // In a rollout, the job starts on one node after the other.
-      if (executions.some((one) => one.group === record.group && !isLateExecution(one))) continue;
+      if (executions.some((one) => one.runStamp === record.runStamp && !isLateExecution(one))) continue;
       const [startedAtMs, lateMs] = [wallMsOf(startedAtNs), Number(latenessNs(record) / 1_000_000n)];
       const members =
         `,"at":${timeJson(startedAtMs)},"since":${timeJson(scheduledAtMs)},"late_ms":${lateMs}` +
@@ -470,7 +470,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
   }
 }
 
-interface MissedRuns extends Pick<LaunchNote, 'job' | 'kind' | 'reason'> {
+interface MissedRuns extends Pick<RunNote, 'job' | 'kind' | 'reason'> {
   readonly fromMs: WallMs;
   readonly toMs: WallMs;
   readonly count: number;

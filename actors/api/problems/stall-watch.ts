@@ -2,7 +2,7 @@ import { type MonoMs, monoMs } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
 import type { Context } from '../../../src/runtime/types.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
-import type { ActiveWork, HeldLaunch } from '../runs/running.ts';
+import type { ActiveWork, HeldRun } from '../runs/running.ts';
 
 /**
  * Time for which the leader may leave a due job waiting. It is longer than an election, restarts of its actors, and the
@@ -29,7 +29,7 @@ interface Sources {
 export class StallWatch {
   readonly #sources: Sources;
   /** The launch that has been waiting for the longest time, and since when this is the case. */
-  #oldest: { readonly launch: HeldLaunch; readonly sinceMs: MonoMs } | null = null;
+  #oldest: { readonly run: HeldRun; readonly sinceMs: MonoMs } | null = null;
   #isStalled = false;
 
   constructor(sources: Sources) {
@@ -40,22 +40,22 @@ export class StallWatch {
   /** Must be called every second. */
   look(): void {
     const { cluster, activeWork } = this.#sources;
-    if (cluster.isLeader()) activeWork.held(null, ([launch]) => this.#compare(launch));
+    if (cluster.isLeader()) activeWork.held(null, ([run]) => this.#compare(run));
     else this.#compare(undefined);
   }
 
-  #compare(launch: HeldLaunch | undefined): void {
+  #compare(run: HeldRun | undefined): void {
     const { context, metrics } = this.#sources;
     const nowMs = context.monoNow();
     const before = this.#oldest;
-    if (launch === undefined || metrics.readGauges().get(OVERLOADED) === 1) this.#oldest = null;
-    else if (before?.launch.job !== launch.job || before.launch.dueAtMs !== launch.dueAtMs)
-      this.#oldest = { launch, sinceMs: nowMs };
+    if (run === undefined || metrics.readGauges().get(OVERLOADED) === 1) this.#oldest = null;
+    else if (before?.run.job !== run.job || before.run.dueAtMs !== run.dueAtMs)
+      this.#oldest = { run, sinceMs: nowMs };
     const isStalled = this.#oldest !== null && nowMs >= monoMs(this.#oldest.sinceMs + STALL_MS);
     if (isStalled === this.#isStalled) return;
     this.#set(isStalled);
     if (isStalled)
-      context.log.error('THIS SERVER IS THE LEADER, BUT DOES NOT START JOBS THAT ARE DUE', { job: launch?.job ?? '' });
+      context.log.error('THIS SERVER IS THE LEADER, BUT DOES NOT START JOBS THAT ARE DUE', { job: run?.job ?? '' });
     else context.log.info('due jobs start again');
   }
 

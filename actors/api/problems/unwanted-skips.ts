@@ -1,7 +1,7 @@
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { overlapReason } from '../../../src/state/runs/launch-rules.ts';
-import type { LaunchNote } from '../../../src/state/runs/records.ts';
+import type { RunNote } from '../../../src/state/runs/records.ts';
 import { problemListLimits } from './limits.ts';
 
 /** How long missed, skipped and late runs are listed as problems. */
@@ -14,7 +14,7 @@ const EXAMINED_RUNS = 20;
 type Reads = Pick<StateReads, 'recentNotes' | 'latestExecutions' | 'notes' | 'job'>;
 
 /** Returns the latest runs of jobs that an earlier run prevents from starting. */
-export function findBlockedRuns(state: Reads, nowMs: WallMs, prefix = ''): readonly LaunchNote[] {
+export function findBlockedRuns(state: Reads, nowMs: WallMs, prefix = ''): readonly RunNote[] {
   const blocked = new Map<JobName, boolean>();
   const isBlocked = (job: JobName): boolean => {
     const known = blocked.get(job) ?? isBlockedByRun(state, job);
@@ -28,10 +28,10 @@ export function findBlockedRuns(state: Reads, nowMs: WallMs, prefix = ''): reado
 /** Returns the latest missed or skipped runs of the last day. `prefix`: only of jobs whose names begin with this text. */
 export const recentNotes = (
   state: Pick<StateReads, 'recentNotes'>,
-  kind: LaunchNote['kind'],
+  kind: RunNote['kind'],
   nowMs: WallMs,
   prefix = '',
-): readonly LaunchNote[] =>
+): readonly RunNote[] =>
   state.recentNotes(kind, {
     job: null,
     prefix,

@@ -192,7 +192,7 @@ function findWrongTime(services: Reads, job: JobRecord, times: readonly WallMs[]
  */
 function statesOf(
   { state, rules }: Reads,
-  { name, openLaunches }: JobRecord,
+  { name, openRuns }: JobRecord,
   dueTimes: readonly ZonedInstant[],
 ): ReadonlyMap<number, State> {
   const states = new Map<number, State>();
@@ -203,7 +203,7 @@ function statesOf(
     const result = outcomes.isRepeated(at) ? 'succeeded' : outcomes.of(at)?.kind;
     if (result !== undefined) states.set(at, backfillStates[result]);
   }
-  const open = openLaunches === 0 ? [] : state.list('launches', `${name}\0`);
+  const open = openRuns === 0 ? [] : state.list('launches', `${name}\0`);
   for (const { scheduledAtMs } of open) states.set(scheduledAtMs, 'running');
   return states;
 }

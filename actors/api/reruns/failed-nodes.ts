@@ -20,7 +20,7 @@ import type { ManualRunRequest } from '../server/writes.ts';
 interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> {
   readonly nodes: readonly NodeName[];
   /** The latest run. */
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   /** Whether the job runs on several nodes. */
   readonly hasSeveral: boolean;
 }
@@ -32,11 +32,11 @@ interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> {
 export function failedNodesOf(
   services: Pick<Services, 'cluster' | 'state'>,
   name: JobName,
-  group: Stamp,
+  runStamp: Stamp,
 ): readonly NodeName[] {
   const job = services.state.job(name);
   const found = job === undefined ? '' : findFailedNodes(services, job);
-  return typeof found !== 'string' && found.group === group && found.hasSeveral ? found.nodes : [];
+  return typeof found !== 'string' && found.runStamp === runStamp && found.hasSeveral ? found.nodes : [];
 }
 
 /**
@@ -55,10 +55,10 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   if (latest === undefined) return 'has no stored runs, except on selected nodes';
 
   const stored = state.get('runSeries', job.name);
-  const known = stored?.latest === latest.group ? stored : { first: latest.group, succeeded: [] };
+  const known = stored?.latest === latest.runStamp ? stored : { first: latest.runStamp, succeeded: [] };
   const { first } = known;
-  const ofSeries = executions.filter(({ group }) => group >= first);
-  const isWaiting = state.waitingWork(job.name).some(({ group }) => group >= first);
+  const ofSeries = executions.filter(({ runStamp }) => runStamp >= first);
+  const isWaiting = state.waitingWork(job.name).some(({ runStamp }) => runStamp >= first);
   if (isWaiting || ofSeries.some(({ outcome }) => outcome === 'running')) return 'is still running';
 
   const ran = nodesOf(ofSeries.filter((one) => !isTest(one)));
@@ -80,10 +80,10 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const hasRollout = job.rollout !== null || wasStopped;
   const nodes = nodesToRepeat(services, { most, hasRollout, ran, matching, succeeded });
   if (nodes.length === 0) return 'has succeeded on all nodes';
-  const { input, group } = latest;
+  const { input, runStamp } = latest;
   const hasSeveral = most !== 1 && new Set([...ran, ...succeeded, ...matching]).size > 1;
   const series = { first, succeeded: [...succeeded] };
-  return { nodes, series, group, hasSeveral, ...(input === undefined ? {} : { input }) };
+  return { nodes, series, runStamp, hasSeveral, ...(input === undefined ? {} : { input }) };
 }
 
 const workOf = ({ input }: ExecutionRecord): string =>

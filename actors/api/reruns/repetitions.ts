@@ -9,10 +9,10 @@ import { type TriggerSources, triggerOf } from '../runs/run-members.ts';
 export function shownRepetition(sources: TriggerSources, repetition: StoredRun | null) {
   const last = repetition?.executions.at(-1);
   if (repetition === null || last === undefined) return undefined;
-  const { job, dueMs, result, group } = repetition;
+  const { job, dueMs, result, runStamp } = repetition;
   const times = new LocalTimes(zoneOfJob(sources.rules, sources.state.job(job)), dueMs);
   return {
-    run: runId(group),
+    run: runId(runStamp),
     trigger: triggerOf(sources, last),
     state: result ?? ('running' as const),
     execution: executionId(last.stamp, last.node),

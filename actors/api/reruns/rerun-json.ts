@@ -28,7 +28,7 @@ import {
 } from '../../../src/state/reruns/records.ts';
 import { isRerunActive, stepKey, stepsPrefix, stoppedReason } from '../../../src/state/reruns/reruns.ts';
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
-import { launchKey } from '../../../src/state/runs/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 
 const limits = {
@@ -231,8 +231,9 @@ export function summaryJson(rerun: Rerun, first: RerunStep | undefined): ValueOf
 }
 
 /** Returns the progress of a running step on its nodes. */
-function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, group }: RerunStep) {
-  const run = state === 'running' && group !== null ? reads.get('launches', launchKey(planned.job, group)) : undefined;
+function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, runStamp }: RerunStep) {
+  const run =
+    state === 'running' && runStamp !== null ? reads.get('launches', keyOfRun(planned.job, runStamp)) : undefined;
   return run === undefined ? {} : { nodes: { pending: run.pending, succeeded: run.succeeded, failed: run.failed } };
 }
 
@@ -247,13 +248,13 @@ export function rerunJson(
   return {
     ...summaryJson(rerun, steps[0]),
     steps: steps.map((step) => {
-      const { planned, state, group, endedAtMs, reason } = step;
+      const { planned, state, runStamp, endedAtMs, reason } = step;
       const wasStopped = state === 'waiting' && !isActive;
       return {
         ...plannedFields(planned),
         state: wasStopped ? 'cancelled' : state,
         ...nodesOf(reads, step),
-        launch: group === null ? null : String(group),
+        launch: runStamp === null ? null : String(runStamp),
         ended_at: timeOrNull(endedAtMs),
         reason: wasStopped ? stoppedReason : describeNoteReason(reason),
       };

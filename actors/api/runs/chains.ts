@@ -14,7 +14,7 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { criticalPath, type Delay, findDelays, periodOf } from '../../../src/state/runs/chains/chain-delays.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
-import { groupOfRun, runId } from '../../../src/state/runs/runs.ts';
+import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { mayAccessJob } from '../server/authentication.ts';
 import { refuse } from '../server/refusals.ts';
@@ -74,10 +74,10 @@ const getChain = route('GET /v1/runs/:run/chain', {
   answers: { 200: ['The chain.', chainSchema] },
   errors: ['query_invalid', runNotFound],
   handle({ path, query: { timezone }, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>) {
-    const group = groupOfRun(path.run);
-    const job = group === null ? undefined : services.state.jobOfRun(group);
-    if (group === null || job === undefined || !mayAccessJob(caller, job)) return refuse(runNotFound);
-    const reading = readChain(services.state, { job, group }, (name) => mayAccessJob(caller, name));
+    const runStamp = stampOfRunId(path.run);
+    const job = runStamp === null ? undefined : services.state.jobOfRun(runStamp);
+    if (runStamp === null || job === undefined || !mayAccessJob(caller, job)) return refuse(runNotFound);
+    const reading = readChain(services.state, { job, runStamp }, (name) => mayAccessJob(caller, name));
     return ({ reply }) =>
       runInSlices(reading, services.after, (chain) =>
         reply(() => (chain.runs.length === 0 ? refuse(runNotFound) : chainJson(services, chain, timezone))),
@@ -119,13 +119,14 @@ function runJson(
   delay: Delay | null,
   isCritical: boolean,
 ): ValueOf<typeof chainRun> {
-  const { group, job, state, dueMs, startMs, endMs, executions, parents, repeats, usualMs } = run;
+  const { runStamp, job, state, dueMs, startMs, endMs, executions, parents, repeats, usualMs } = run;
   const last = executions.at(-1);
-  const retry = state === 'waiting' ? services.state.waitingWork(job).find((work) => work.group === group) : undefined;
+  const retry =
+    state === 'waiting' ? services.state.waitingWork(job).find((work) => work.runStamp === runStamp) : undefined;
   const reason = run.reason || (retry === undefined ? '' : (shownAttempt(services, retry)?.text ?? ''));
-  const shownDelay = group === null ? null : delay;
+  const shownDelay = runStamp === null ? null : delay;
   return {
-    run: group === null ? undefined : runId(group),
+    run: runStamp === null ? undefined : runId(runStamp),
     job,
     state,
     reason: reason === '' ? undefined : reason,
@@ -162,7 +163,7 @@ function answerFor(runs: readonly ChainRun[], delay: Delay | null, endText: stri
     ...new Set(runs.filter(({ state }) => states.includes(state)).map(({ job }) => job)),
   ];
   const repeated = new Set(runs.map(({ repeats }) => repeats));
-  const failed = runs.filter(({ group, state }) => isBad(state) && !repeated.has(group));
+  const failed = runs.filter(({ runStamp, state }) => isBad(state) && !repeated.has(runStamp));
   const [idle, active] = [jobsWith('not_started', 'skipped', 'missed'), jobsWith('running')];
   const waiting = jobsWith('waiting');
   const sentences = [

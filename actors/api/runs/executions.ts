@@ -28,10 +28,10 @@ import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
 import { fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
 import { endStates, hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
-import { groupOfRun, runId } from '../../../src/state/runs/runs.ts';
+import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import type { BusyExecution } from '../../dispatcher/protocol.ts';
 import { noteMembers, waitReasonOf } from '../problems/overview.ts';
 import { Repetitions } from '../reruns/repetitions.ts';
@@ -62,7 +62,7 @@ import { runListLimits } from './limits.ts';
 import { nextAttemptMembers, shownAttempt } from './next-attempts.ts';
 import { inputJson } from './run-input.ts';
 import { runMembers, type TriggerSources } from './run-members.ts';
-import { type HeldLaunch, type HeldTimes, heldTimes } from './running.ts';
+import { type HeldRun, type HeldTimes, heldTimes } from './running.ts';
 
 export const limits = {
   /**
@@ -135,7 +135,7 @@ const recentExecutionJson = (execution: ExecutionRecord, more: string): string =
 
 /** A running execution with the latest piece of its output. */
 export function busyJson(busy: BusyExecution): string {
-  const { id, job, node, group, attempt, startedAtNs, latestOutput } = busy;
+  const { id, job, node, runStamp, attempt, startedAtNs, latestOutput } = busy;
   return executionMembers({
     id,
     job,
@@ -144,7 +144,7 @@ export function busyJson(busy: BusyExecution): string {
     success: false,
     output: latestOutput,
     node,
-    group,
+    runStamp,
     attempt,
     extra: '',
   });
@@ -176,7 +176,7 @@ function executionObject(
     success: hasSucceeded(execution),
     output,
     node: execution.node,
-    group: execution.group,
+    runStamp: execution.runStamp,
     attempt: execution.attempt,
     extra: `${extra}${late}${stop}${stoppedBy}${input}${values}`,
   });
@@ -190,7 +190,7 @@ interface Members {
   readonly success: boolean;
   readonly output: Uint8Array;
   readonly node: string;
-  readonly group: bigint;
+  readonly runStamp: bigint;
   readonly attempt: number;
   readonly extra: string;
 }
@@ -201,7 +201,7 @@ function executionMembers(members: Members): string {
   return (
     `{"id":${jsonString(members.id)},"job_name":${jsonString(members.job)}` +
     `,"started_at":"${members.startedAt}","finished_at":"${members.finishedAt}","success":${members.success}${output}` +
-    `,"node_name":${jsonString(members.node)},"group":${members.group},"attempt":${members.attempt}${members.extra}}`
+    `,"node_name":${jsonString(members.node)},"group":${members.runStamp},"attempt":${members.attempt}${members.extra}}`
   );
 }
 
@@ -368,9 +368,9 @@ export function storedExecution(state: StateReads, path: ExecutionPath): Executi
   if (!isJobName(path.job)) return undefined;
   const job = jobName(path.job);
   if (possibleId.test(path.execution)) return state.execution(job, path.execution as ExecutionId);
-  const group = groupOfRun(path.execution);
-  if (group === null) return undefined;
-  const last = lastAttempts(state.executions(job).filter((execution) => execution.group === group));
+  const runStamp = stampOfRunId(path.execution);
+  if (runStamp === null) return undefined;
+  const last = lastAttempts(state.executions(job).filter((execution) => execution.runStamp === runStamp));
   return last.length === 1 ? last[0] : undefined;
 }
 
@@ -392,9 +392,9 @@ const stoppedSchema: Schema = { oneOf: [reference('Execution'), reference('Waiti
  * waits. This is a run that has not started on all its nodes, or that is retried on several ones.
  */
 function findWaitingRun(state: StateReads, path: ExecutionPath): UnplacedWork | undefined {
-  const group = possibleId.test(path.execution) ? null : groupOfRun(path.execution);
-  if (group === null || !isJobName(path.job)) return undefined;
-  const waiting = state.waitingWork(jobName(path.job)).filter((work) => work.group === group);
+  const runStamp = possibleId.test(path.execution) ? null : stampOfRunId(path.execution);
+  if (runStamp === null || !isJobName(path.job)) return undefined;
+  const waiting = state.waitingWork(jobName(path.job)).filter((work) => work.runStamp === runStamp);
   return (
     waiting.find(({ reason }) => isFirstAttempt(reason)) ??
     (storedExecution(state, path) === undefined ? waiting[0] : undefined)
@@ -409,11 +409,11 @@ function stopWaitingRun(
   awaitsEnd: boolean,
 ): Reply<never> {
   const { state, writes, nowMs } = services;
-  const { job, group } = waiting;
+  const { job, runStamp } = waiting;
   const shown = waitingJson(services, waiting, state.job(job)?.owner ?? '');
-  return propose(writes, { type: 'stopRun', nowNs: wallNsOf(nowMs()), job, group }, () => ({ refuse }) => {
+  return propose(writes, { type: 'stopRun', nowNs: wallNsOf(nowMs()), job, runStamp }, () => ({ refuse }) => {
     const respond = (): void => {
-      const running = awaitsEnd ? state.openExecutions(job).find((one) => one.group === group) : undefined;
+      const running = awaitsEnd ? state.openExecutions(job).find((one) => one.runStamp === runStamp) : undefined;
       if (running === undefined) call.json(awaitsEnd ? 200 : 202, shown);
       else
         call.onAborted(
@@ -685,7 +685,7 @@ export function recentExecutions(
     const members = `${runMembers(services, record)},"state":"${stateOf(record)}","cause":"${cause}","scheduled_at":${timeJson(scheduledAtMs)}${droppedMember(record)}`;
     return recentExecutionJson(
       withDates(record),
-      `${members}${late}${usually}${resultMembers(record)}${errorMembers(state, record)}${nextAttempt(record)}${repetitions?.member(scheduledAtMs, record.group) ?? ''}`,
+      `${members}${late}${usually}${resultMembers(record)}${errorMembers(state, record)}${nextAttempt(record)}${repetitions?.member(scheduledAtMs, record.runStamp) ?? ''}`,
     );
   };
 }
@@ -694,12 +694,12 @@ function* textsOf<Value>(records: readonly Value[], text: (record: Value) => str
   for (const record of records) yield text(record);
 }
 
-const noteJson = (note: LaunchNote): string => `{"job_name":${jsonString(note.job)}${noteMembers(note)}}`;
+const noteJson = (note: RunNote): string => `{"job_name":${jsonString(note.job)}${noteMembers(note)}}`;
 
 /** An additional JSON member with a comma in front of it. Empty if the job has no owner. */
 const ownerMember = (owner = ''): string => (owner === '' ? '' : `,"owner":${jsonString(owner)}`);
 
-const heldJson = ({ job, dueAtMs, reason }: HeldLaunch, { due, launches }: HeldTimes, owner: string): string =>
+const heldJson = ({ job, dueAtMs, reason }: HeldRun, { due, launches }: HeldTimes, owner: string): string =>
   `{"job_name":${jsonString(job)},"state":"waiting","scheduled_at":${timeJson(dueAtMs)},"due_at":${timeJson(dueAtMs)}` +
   `,"attempt":1,"due_times":${due},"launches":${launches},"reason":${jsonString(reason)}${ownerMember(owner)}}`;
 
@@ -716,7 +716,7 @@ export function waitingJson(
   const why = next?.text ?? waitReasonOf(work, services.nowMs());
   return (
     `{"job_name":${jsonString(job)},"state":"waiting","scheduled_at":${timeJson(scheduledAtMs)},"due_at":${timeJson(dueAtMs)}` +
-    `,"attempt":${attempt}${attempts},"run":"${runId(work.group)}"${where},"reason":${jsonString(why)}${ownerMember(owner)}}`
+    `,"attempt":${attempt}${attempts},"run":"${runId(work.runStamp)}"${where},"reason":${jsonString(why)}${ownerMember(owner)}}`
   );
 }
 

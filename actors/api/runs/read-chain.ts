@@ -8,9 +8,9 @@ import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
 import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
 import {
   type ExecutionRecord,
-  type LaunchRef,
-  launchKey,
-  type OpenLaunch,
+  keyOfRun,
+  type OpenRun,
+  type RunRef,
   type StartedBy,
 } from '../../../src/state/runs/records.ts';
 import { type RunResult, resultOf, resultOfNote, statusOfResult } from '../../../src/state/runs/run-results.ts';
@@ -31,7 +31,7 @@ export type ChainState = (typeof chainStates)[number];
 export interface ChainRun extends ChainTimes {
   readonly job: JobName;
   /** Null if the job hasn't run. */
-  readonly group: Stamp | null;
+  readonly runStamp: Stamp | null;
   readonly state: ChainState;
   readonly executions: readonly ExecutionRecord[];
   /** The earlier run that this one has repeated. Null if it is not a rerun. */
@@ -55,7 +55,7 @@ type Reads = Pick<
   'scan' | 'get' | 'list' | 'job' | 'jobOfRun' | 'notes' | 'executions' | 'latestExecutions'
 >;
 
-interface FoundRun extends LaunchRef {
+interface FoundRun extends RunRef {
   readonly dueMs: WallMs;
   readonly executions: readonly ExecutionRecord[];
   readonly result: RunResult | null;
@@ -67,7 +67,7 @@ interface FoundRun extends LaunchRef {
 /** A job that runs after another one, and the run that may have triggered it. */
 interface Follower {
   readonly child: JobName;
-  readonly after: LaunchRef;
+  readonly after: RunRef;
 }
 
 /** Finds all runs that have triggered a run, that it has triggered, and that are otherwise connected to it. */
@@ -75,18 +75,18 @@ class ChainSearch {
   readonly #state: Reads;
   readonly #isVisible: (job: JobName) => boolean;
   /** Runs to read, and jobs whose runs may follow them. */
-  readonly #open: (LaunchRef | Follower)[];
+  readonly #open: (RunRef | Follower)[];
   readonly #seen: Set<Stamp>;
   readonly #followers = new Map<JobName, readonly JobName[]>();
   readonly found = new Map<Stamp, FoundRun>();
   /** The jobs that one of the runs would have triggered, but that were skipped. */
   readonly skipped = new Map<JobName, { readonly by: Stamp; readonly state: ChainState; readonly reason: string }>();
 
-  constructor(state: Reads, first: LaunchRef, isVisible: (job: JobName) => boolean) {
+  constructor(state: Reads, first: RunRef, isVisible: (job: JobName) => boolean) {
     this.#state = state;
     this.#isVisible = isVisible;
     this.#open = [first];
-    this.#seen = new Set([first.group]);
+    this.#seen = new Set([first.runStamp]);
   }
 
   /** Returns false if there are too many runs. */
@@ -110,37 +110,37 @@ class ChainSearch {
     return followers;
   }
 
-  #add(ref: LaunchRef): void {
-    if (this.#seen.has(ref.group) || !this.#isVisible(ref.job)) return;
-    this.#seen.add(ref.group);
+  #add(ref: RunRef): void {
+    if (this.#seen.has(ref.runStamp) || !this.#isVisible(ref.job)) return;
+    this.#seen.add(ref.runStamp);
     this.#open.push(ref);
   }
 
-  #read({ job, group }: LaunchRef): void {
-    const executions = this.#executionsOf(job, group);
-    const launch: OpenLaunch | undefined = this.#state.get('launches', launchKey(job, group));
-    const begun = executions[0] ?? launch;
+  #read({ job, runStamp }: RunRef): void {
+    const executions = this.#executionsOf(job, runStamp);
+    const open: OpenRun | undefined = this.#state.get('launches', keyOfRun(job, runStamp));
+    const begun = executions[0] ?? open;
     if (begun === undefined) return;
     const { cause, startedBy, scheduledAtMs: dueMs } = begun;
     // A failed execution may still be retried.
-    const result = launch === undefined ? resultOf(executions) : null;
+    const result = open === undefined ? resultOf(executions) : null;
     const parents = startedBy?.parents ?? [];
     for (const parent of parents) {
       // The job may have been renamed since then.
-      const name = this.#state.jobOfRun(parent.group);
-      if (name !== undefined) this.#add({ job: name, group: parent.group });
+      const name = this.#state.jobOfRun(parent.runStamp);
+      if (name !== undefined) this.#add({ job: name, runStamp: parent.runStamp });
     }
-    const isRepeating = isRepetition({ job, group, dueMs, cause, startedBy });
-    const repeated = isRepeating ? this.#runsFor(job, dueMs).findLast((run) => run.group < group) : undefined;
+    const isRepeating = isRepetition({ job, runStamp, dueMs, cause, startedBy });
+    const repeated = isRepeating ? this.#runsFor(job, dueMs).findLast((run) => run.runStamp < runStamp) : undefined;
     const isFailed = result !== null && result !== 'succeeded';
     const repetition = isFailed
-      ? this.#runsFor(job, dueMs).find((run) => run.group > group && isRepetition(run))
+      ? this.#runsFor(job, dueMs).find((run) => run.runStamp > runStamp && isRepetition(run))
       : undefined;
     for (const other of [repeated, repetition]) if (other !== undefined) this.#add(other);
-    const repeats = repeated?.group ?? null;
-    const before = [...parents.map((parent) => parent.group), ...(repeats === null ? [] : [repeats])];
-    this.found.set(group, { job, group, dueMs, executions, result, before, repeats });
-    for (const child of this.followersOf(job)) this.#open.push({ child, after: { job, group } });
+    const repeats = repeated?.runStamp ?? null;
+    const before = [...parents.map((parent) => parent.runStamp), ...(repeats === null ? [] : [repeats])];
+    this.found.set(runStamp, { job, runStamp, dueMs, executions, result, before, repeats });
+    for (const child of this.followersOf(job)) this.#open.push({ child, after: { job, runStamp } });
   }
 
   /** Returns all runs of a job for the same due time, oldest first. This includes runs that haven't started yet. */
@@ -148,37 +148,43 @@ class ChainSearch {
     const stored = groupRuns(this.#state.executions(job).filter(({ wiped }) => !wiped));
     const waiting = this.#state
       .list('launches', `${job}\0`)
-      .filter(({ group }) => stored.every((run) => run.group !== group))
-      .map(({ group, scheduledAtMs, cause, startedBy }) => ({ job, group, dueMs: scheduledAtMs, cause, startedBy }));
+      .filter(({ runStamp }) => stored.every((run) => run.runStamp !== runStamp))
+      .map(({ runStamp, scheduledAtMs, cause, startedBy }) => ({
+        job,
+        runStamp,
+        dueMs: scheduledAtMs,
+        cause,
+        startedBy,
+      }));
     return [...stored, ...waiting].filter((run) => run.dueMs === dueMs);
   }
 
-  #executionsOf(job: JobName, group: Stamp): readonly ExecutionRecord[] {
+  #executionsOf(job: JobName, runStamp: Stamp): readonly ExecutionRecord[] {
     const executions: ExecutionRecord[] = [];
     let others = 0;
     const visit = (_: string, record: ExecutionRecord): boolean => {
-      if (record.group !== group) others += 1;
+      if (record.runStamp !== runStamp) others += 1;
       else if (!record.wiped) executions.push(record);
       // Runs of the same job can overlap, so their executions can be stored between the retries of this one.
       return others < SEARCHED_FOR_RETRIES;
     };
-    this.#state.scan('executions', `${job}\0`, visit, `${job}\0${group}`);
+    this.#state.scan('executions', `${job}\0`, visit, `${job}\0${runStamp}`);
     return executions;
   }
 
   /** Finds the run of a child that this run has triggered. */
-  #addFollower({ child, after: { group } }: Follower): void {
+  #addFollower({ child, after: { runStamp } }: Follower): void {
     if (!this.#isVisible(child)) return;
     const isTriggered = ({ startedBy }: { readonly startedBy?: StartedBy | undefined }): boolean =>
-      startedBy?.parents?.some((parent) => parent.group === group) === true;
+      startedBy?.parents?.some((parent) => parent.runStamp === runStamp) === true;
     let left: number = limits.searchedFollowers;
-    let found: LaunchRef | undefined;
+    let found: RunRef | undefined;
     const visit = (_: string, record: ExecutionRecord): boolean => {
       if (isTriggered(record)) found = record;
       left -= 1;
       return found === undefined && left > 0;
     };
-    this.#state.scan('executions', `${child}\0`, visit, `${child}\0${group}`);
+    this.#state.scan('executions', `${child}\0`, visit, `${child}\0${runStamp}`);
     found ??= this.#state.list('launches', `${child}\0`).find(isTriggered);
     if (found !== undefined) {
       this.#add(found);
@@ -186,7 +192,7 @@ class ChainSearch {
     }
     const note = this.#state.notes(child).find(isTriggered);
     if (note !== undefined)
-      this.skipped.set(child, { by: group, state: resultOfNote(note), reason: describeReason(note.reason) });
+      this.skipped.set(child, { by: runStamp, state: resultOfNote(note), reason: describeReason(note.reason) });
   }
 }
 
@@ -194,12 +200,12 @@ class ChainSearch {
 const SEARCHED_FOR_RETRIES = 8;
 
 /** Reads the chain to which a run belongs. Empty if the run is no longer stored. */
-export function* readChain(state: Reads, first: LaunchRef, isVisible: (job: JobName) => boolean): TimeSliced<Chain> {
+export function* readChain(state: Reads, first: RunRef, isVisible: (job: JobName) => boolean): TimeSliced<Chain> {
   const search = new ChainSearch(state, first, isVisible);
   const isComplete = yield* search.run();
   const usualMs = usualDurations(state);
-  const found = [...search.found.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
-  const positions = new Map(found.map(({ group }, at) => [group, at]));
+  const found = [...search.found.values()].sort((a, b) => (a.runStamp < b.runStamp ? -1 : 1));
+  const positions = new Map(found.map(({ runStamp }, at) => [runStamp, at]));
   const runs: ChainRun[] = [];
   for (const run of found) {
     runs.push(withTimes(run, positions, usualMs(run.job)));
@@ -210,7 +216,7 @@ export function* readChain(state: Reads, first: LaunchRef, isVisible: (job: JobN
 }
 
 function withTimes(
-  { job, group, dueMs, executions, result, before, repeats }: FoundRun,
+  { job, runStamp, dueMs, executions, result, before, repeats }: FoundRun,
   positions: ReadonlyMap<Stamp, number>,
   usualMs: number | null,
 ): ChainRun {
@@ -218,13 +224,13 @@ function withTimes(
   const ends = executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
   return {
     job,
-    group,
+    runStamp,
     executions,
     repeats,
     usualMs,
     reason: '',
     // A run that repeats another one has the same due time.
-    dueMs: repeats === null ? dueMs : wallMsOf(wallNs(group)),
+    dueMs: repeats === null ? dueMs : wallMsOf(wallNs(runStamp)),
     parents: before.flatMap((parent) => positions.get(parent) ?? []),
     startMs: starts.length === 0 ? null : wallMs(Math.min(...starts)),
     endMs: result === null || ends.length === 0 ? null : wallMs(Math.max(...ends)),
@@ -245,7 +251,7 @@ function* addIdleJobs(
   // The list grows while it is iterated, so this also visits the jobs that follow the added ones.
   for (const [at, run] of runs.entries()) {
     if (at % RUNS_PER_SLICE === RUNS_PER_SLICE - 1) yield;
-    if (run.group !== null && repeated.has(run.group)) continue;
+    if (run.runStamp !== null && repeated.has(run.runStamp)) continue;
     for (const name of search.followersOf(run.job)) {
       const child = present.has(name) || !isVisible(name) ? undefined : state.job(name);
       if (child === undefined) continue;
@@ -258,7 +264,7 @@ function* addIdleJobs(
       const times = { startMs: null, endMs: null, usualMs: null, dueMs: run.dueMs, parents: [by] };
       runs.push({
         job: child.name,
-        group: null,
+        runStamp: null,
         executions: [],
         repeats: null,
         ...times,
@@ -272,7 +278,7 @@ function* addIdleJobs(
 /** Returns why a job hasn't run after its parent. Null if it didn't have to, or if the reason isn't known. */
 function whyIdle(
   child: JobRecord,
-  { job, group, state, endMs }: ChainRun,
+  { job, runStamp, state, endMs }: ChainRun,
 ): { readonly state: ChainState; readonly reason: string } | null {
   // The job may have been added to the chain later.
   if (endMs !== null && child.effectiveFromMs > endMs) return null;
@@ -288,7 +294,7 @@ function whyIdle(
     default: {
       if (!followsStatus(child, statusOfResult(state)))
         return state === 'succeeded' ? null : { state: 'not_started', reason: `${job} ${endWords[state]}` };
-      const awaited = child.parentEnds.some((end) => end.group === group) ? awaitedParents(child) : null;
+      const awaited = child.parentEnds.some((end) => end.runStamp === runStamp) ? awaitedParents(child) : null;
       return awaited === null ? null : { state: 'waiting', reason: `waits for ${awaited.jobs.join(' and ')}` };
     }
   }

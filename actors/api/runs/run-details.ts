@@ -1,9 +1,9 @@
 import type { JobName, Stamp } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
-import { launchKey } from '../../../src/state/runs/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { lastAttempts } from '../../../src/state/runs/run-results.ts';
-import { groupOfRun, isTrialRun, runId } from '../../../src/state/runs/runs.ts';
+import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { changesOf } from '../jobs/job-changes.ts';
 import { failedNodesOf } from '../reruns/failed-nodes.ts';
 import { repetitionMember } from '../reruns/repetitions.ts';
@@ -69,10 +69,10 @@ const getRun = route('GET /v1/runs/:run', {
   errors: [runNotFound],
   handle({ path, caller, call }, services: RunReads) {
     const { state } = services;
-    const group = groupOfRun(path.run);
-    const job = group === null ? undefined : state.jobOfRun(group);
+    const runStamp = stampOfRunId(path.run);
+    const job = runStamp === null ? undefined : state.jobOfRun(runStamp);
     const isVisible = job !== undefined && mayAccessJob(caller, job);
-    const shown = (isVisible && group !== null ? runJson(services, job, group) : null) ?? refuse(runNotFound);
+    const shown = (isVisible && runStamp !== null ? runJson(services, job, runStamp) : null) ?? refuse(runNotFound);
     return () => call.json(200, shown);
   },
 });
@@ -82,12 +82,12 @@ export const runDetailRoutes = [getRun];
 export type RunReads = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
 
 /** Null if the run is no longer stored. */
-export function runJson(services: RunReads, job: JobName, group: Stamp, hasOutput = false): string | null {
-  const situation = new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(group);
+export function runJson(services: RunReads, job: JobName, runStamp: Stamp, hasOutput = false): string | null {
+  const situation = new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(runStamp);
   if (situation === null) return null;
   const { runs, waiting, repetition, waitedFor, atMs } = situation;
   const { outcome, answer } = reachVerdict(situation);
-  const launch = runs[0] ?? services.state.get('launches', launchKey(job, group));
+  const open = runs[0] ?? services.state.get('launches', keyOfRun(job, runStamp));
   const owner = services.state.job(job)?.owner ?? '';
   const attempts = [
     ...runs.map(recentExecutions(services)),
@@ -95,13 +95,13 @@ export function runJson(services: RunReads, job: JobName, group: Stamp, hasOutpu
   ];
   const waited = waitedFor === null ? '' : `,"waited":${jsonString(waitTextOf(waitedFor).past(situation))}`;
   const repeated = repetitionMember(services, repetition);
-  const failedNodes = failedNodesOf(services, job, group);
+  const failedNodes = failedNodesOf(services, job, runStamp);
   const failed = failedNodes.length === 0 ? '' : `,"failed_nodes":${JSON.stringify(failedNodes)}`;
   const outputs = hasOutput ? lastAttempts(runs).map((run) => Buffer.from(services.state.output(run)).toString()) : [];
   const output = hasOutput ? `,"output":${jsonString(outputs.join(''))}` : '';
   return (
-    `{"run":"${runId(group)}","job":${jsonString(job)},"scheduled_at":${timeJson(atMs)}` +
-    `,"trigger":${jsonString(launch === undefined ? '' : triggerOf(services, launch))},"trial":${isTrialRun(launch ?? {})}` +
+    `{"run":"${runId(runStamp)}","job":${jsonString(job)},"scheduled_at":${timeJson(atMs)}` +
+    `,"trigger":${jsonString(open === undefined ? '' : triggerOf(services, open))},"trial":${isTrialRun(open ?? {})}` +
     `,"state":"${outcome}","answer":${jsonString(answer)}${waited},"attempts":[${attempts.join(',')}]${repeated}${failed}${output}}`
   );
 }

@@ -6,20 +6,20 @@ import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.t
 import type { Services } from '../server/services.ts';
 
 /** The data of an execution, or of a run that has none yet, that shows what started it. */
-type Started = Pick<ExecutionRecord, 'job' | 'group' | 'scheduledAtMs' | 'cause' | 'startedBy' | 'input'>;
+type Started = Pick<ExecutionRecord, 'job' | 'runStamp' | 'scheduledAtMs' | 'cause' | 'startedBy' | 'input'>;
 
 /** What the API needs in order to describe what started a run. */
 export type TriggerSources = Pick<Services, 'state' | 'rules'>;
 
 /** Describes what started a run. Times are in the time zone of the job. Empty for scheduled runs. */
 export function triggerOf({ state, rules }: TriggerSources, started: Started): string {
-  const { job, group, scheduledAtMs: dueMs, cause, startedBy, input } = started;
+  const { job, runStamp, scheduledAtMs: dueMs, cause, startedBy, input } = started;
   // Only reruns and backfills have a time in this text. So for other runs, the job isn't read.
   const timeOf = (atMs: number): string =>
-    new LocalTimes(zoneOfJob(rules, state.job(job)), wallMsOf(wallNs(group))).at(atMs);
+    new LocalTimes(zoneOfJob(rules, state.job(job)), wallMsOf(wallNs(runStamp))).at(atMs);
   return describeTrigger({ cause, startedBy, dueMs, input }, timeOf);
 }
 
 /** The ID of the run of an execution, and what started it, as JSON members with a comma in front. */
 export const runMembers = (sources: TriggerSources, execution: ExecutionRecord): string =>
-  `,"run":"${runId(execution.group)}","trigger":${jsonString(triggerOf(sources, execution))}`;
+  `,"run":"${runId(execution.runStamp)}","trigger":${jsonString(triggerOf(sources, execution))}`;

@@ -66,7 +66,7 @@ export class ActiveWork {
   readonly #state: StateReads;
   readonly #running: CoalescedRead<Running>;
   readonly #waiting: CoalescedRead<readonly UnplacedWork[]>;
-  readonly #held: CoalescedRead<readonly HeldLaunch[]>;
+  readonly #held: CoalescedRead<readonly HeldRun[]>;
   readonly #sources: Sources;
 
   constructor(sources: Sources) {
@@ -75,7 +75,7 @@ export class ActiveWork {
     this.#state = state;
     this.#running = new CoalescedRead(() => readRunning(state), sources, MAX_CACHE_MS);
     this.#waiting = new CoalescedRead(() => readWaiting(state), sources, MAX_CACHE_MS);
-    this.#held = new CoalescedRead(() => readHeldLaunches(sources, null), sources);
+    this.#held = new CoalescedRead(() => readHeldRuns(sources, null), sources);
   }
 
   /**
@@ -102,7 +102,7 @@ export class ActiveWork {
   }
 
   /** Launches that are due but have not begun, and those that wait for a node that is offline. */
-  unstarted(job: JobName | null, done: (launches: readonly HeldLaunch[]) => void): void {
+  unstarted(job: JobName | null, done: (launches: readonly HeldRun[]) => void): void {
     this.held(job, (held) => {
       this.waiting(job, (work) => {
         const awaiting = work.filter((each) => awaitsNode(each, this.#sources.nowMs()));
@@ -119,9 +119,9 @@ export class ActiveWork {
   /**
    * Runs that are due, but were neither started nor recorded as missed or skipped. If `job` is null, includes all jobs.
    */
-  held(job: JobName | null, done: (launches: readonly HeldLaunch[]) => void): void {
+  held(job: JobName | null, done: (launches: readonly HeldRun[]) => void): void {
     if (job === null) this.#held.get(done);
-    else done(runToCompletion(readHeldLaunches(this.#sources, job)));
+    else done(runToCompletion(readHeldRuns(this.#sources, job)));
   }
 }
 
@@ -175,7 +175,7 @@ const inOrder = (work: readonly UnplacedWork[]): readonly UnplacedWork[] =>
 const STALLED_MS = 30_000;
 
 /** A launch that is due but has not begun. */
-export interface HeldLaunch {
+export interface HeldRun {
   readonly job: JobName;
   readonly dueAtMs: WallMs;
   readonly reason: string;
@@ -185,13 +185,13 @@ export interface HeldLaunch {
  * Returns launches that should have begun, ordered by due time. If `only` is null, includes those of all jobs, but at
  * most `runLimits.listedLaunches`.
  */
-function* readHeldLaunches(sources: Omit<Sources, 'after'>, only: JobName | null): TimeSliced<readonly HeldLaunch[]> {
+function* readHeldRuns(sources: Omit<Sources, 'after'>, only: JobName | null): TimeSliced<readonly HeldRun[]> {
   const { state, rules, cluster, nowMs } = sources;
   // Launches that were due after `beforeMs` don't count as late yet.
   const beforeMs = wallMs(nowMs() - runLimits.lateStartThresholdMs);
   const names = only === null ? state.namesDueBefore(beforeMs, runLimits.listedLaunches) : [only];
   const live = liveTags(cluster.regionMembers());
-  const held: HeldLaunch[] = [];
+  const held: HeldRun[] = [];
   for (const [index, name] of names.entries()) {
     const job = state.job(name);
     const dueAtMs = job === undefined ? null : firstDueTime(job, rules);
@@ -230,7 +230,7 @@ export interface HeldTimes {
 /** Counts the due times of a delayed job. Both numbers are at most `runListLimits.maxCountedHeldDueTimes`. */
 export function heldTimes(
   { state, rules, nowMs }: Omit<Sources, 'cluster'>,
-  { job: name, dueAtMs }: HeldLaunch,
+  { job: name, dueAtMs }: HeldRun,
 ): HeldTimes {
   const job = state.job(name);
   if (job === undefined) return { due: 1, launches: 0 };

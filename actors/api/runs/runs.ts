@@ -89,7 +89,7 @@ const startRun =
     job: JobRecord,
     wish: Wish,
     awaitsEnd: boolean,
-    answer: (group: Stamp) => void,
+    answer: (runStamp: Stamp) => void,
   ) =>
   ({ refuse }: { readonly refuse: (failure: Failure) => void }): void => {
     const giveUp = writes.run({ name: job.name, tags: neededTags(job), ...wish }, awaitsEnd, (outcome) => {
@@ -110,14 +110,14 @@ function showJob(
   unknownKeys: readonly string[] = [],
 ) {
   const awaitsEnd = query.wait === true;
-  return startRun(call, services, job, wish, awaitsEnd, (group) => {
+  return startRun(call, services, job, wish, awaitsEnd, (runStamp) => {
     // An ephemeral job is deleted after it has succeeded. In that case, the response contains the job as it was before
     // the run.
-    const name = awaitsEnd ? (services.state.jobOfRun(group) ?? job.name) : job.name;
+    const name = awaitsEnd ? (services.state.jobOfRun(runStamp) ?? job.name) : job.name;
     const shown = awaitsEnd ? (services.state.job(name) ?? job) : job;
     call.json(200, shownJob(services, shown), [
       ['Location', call.request.target],
-      ['Carillon-Launch', String(group)],
+      ['Carillon-Launch', String(runStamp)],
       ...unknownKeys.map((key): Header => ['Carillon-Warning', headerText(describeUnknownKey(key))]),
     ]);
   });
@@ -141,9 +141,9 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   handle({ path, call }, services: Running & RunReads) {
     const job = findJob(services, path.job);
     const { unknownKeys: _, ...wish } = readWish(call, services, job);
-    return startRun(call, services, job, wish, true, (group) => {
+    return startRun(call, services, job, wish, true, (runStamp) => {
       // The job may have been renamed during the run.
-      const run = runJson(services, services.state.jobOfRun(group) ?? job.name, group, true);
+      const run = runJson(services, services.state.jobOfRun(runStamp) ?? job.name, runStamp, true);
       if (run === null) call.refuse({ code: runNotFound, message: 'The run has ended, but is no longer stored.' });
       else call.json(200, run);
     });
@@ -159,7 +159,7 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
     const job = findJob(services, input.path.job);
     const found = findFailedNodes(services, job);
     if (typeof found === 'string') return refuse('run_invalid', `job ${job.name} ${found}`);
-    const { group: _, hasSeveral: __, ...rerun } = found;
+    const { runStamp: _, hasSeveral: __, ...rerun } = found;
     if (rerun.input !== undefined) checkOverrides(input.caller, job, rerun.input);
     return showJob(input, services, job, rerun);
   },

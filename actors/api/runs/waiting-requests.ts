@@ -1,24 +1,24 @@
 import type { ExecutionId, JobName, Stamp } from '../../../src/common/units.ts';
 
 /** A request that has started a run and waits for its end. */
-interface LaunchWaiter {
+interface RunWaiter {
   job: JobName;
-  readonly ended: (group: Stamp) => void;
+  readonly ended: (runStamp: Stamp) => void;
   /** The stamp that identifies the launch. Null until the launch is committed. */
-  group: Stamp | null;
+  runStamp: Stamp | null;
 }
 
 /**
  * Requests that have started a run and wait for its end. They are added before the launch is committed, so that they
  * can't miss its end.
  */
-export class LaunchWaiters {
-  readonly #isOpen: (job: JobName, group: Stamp) => boolean;
-  readonly #waits = new Map<JobName, Set<LaunchWaiter>>();
+export class RunWaiters {
+  readonly #isOpen: (job: JobName, runStamp: Stamp) => boolean;
+  readonly #waits = new Map<JobName, Set<RunWaiter>>();
   #size = 0;
 
   /** `isOpen` returns true until the launch has ended, according to the replicated state. */
-  constructor(isOpen: (job: JobName, group: Stamp) => boolean) {
+  constructor(isOpen: (job: JobName, runStamp: Stamp) => boolean) {
     this.#isOpen = isOpen;
   }
 
@@ -26,8 +26,8 @@ export class LaunchWaiters {
     return this.#size;
   }
 
-  begin(job: JobName, ended: (group: Stamp) => void): LaunchWaiter {
-    const wait: LaunchWaiter = { job, ended, group: null };
+  begin(job: JobName, ended: (runStamp: Stamp) => void): RunWaiter {
+    const wait: RunWaiter = { job, ended, runStamp: null };
     const waits = this.#waits.get(job) ?? new Set();
     this.#waits.set(job, waits.add(wait));
     this.#size += 1;
@@ -38,21 +38,21 @@ export class LaunchWaiters {
    * Must be called when the launch is committed. If the launch has already ended at that time, its end won't be
    * reported again, so the request is answered immediately.
    */
-  launched(wait: LaunchWaiter, group: Stamp): void {
-    wait.group = group;
-    if (!this.#isOpen(wait.job, group)) this.#finish(wait, group);
+  launched(wait: RunWaiter, runStamp: Stamp): void {
+    wait.runStamp = runStamp;
+    if (!this.#isOpen(wait.job, runStamp)) this.#finish(wait, runStamp);
   }
 
-  launchEnded(job: JobName, group: Stamp): void {
+  runEnded(job: JobName, runStamp: Stamp): void {
     for (const wait of [...(this.#waits.get(job) ?? [])]) {
-      if (wait.group === group) this.#finish(wait, group);
+      if (wait.runStamp === runStamp) this.#finish(wait, runStamp);
     }
   }
 
-  /** If a job is deleted, its launches count as ended. */
+  /** If a job is deleted, its runs count as ended. */
   jobDeleted(job: JobName): void {
     for (const wait of [...(this.#waits.get(job) ?? [])]) {
-      if (wait.group !== null) this.#finish(wait, wait.group);
+      if (wait.runStamp !== null) this.#finish(wait, wait.runStamp);
     }
   }
 
@@ -65,26 +65,26 @@ export class LaunchWaiters {
   }
 
   /**
-   * Called when this actor may have missed the end of launches. Checks for each launch whether it has ended, according
+   * Called when this actor may have missed the end of launches. Checks for each run whether it has ended, according
    * to the replicated state.
    */
   recheck(): void {
     for (const wait of [...this.#waits.values()].flatMap((waits) => [...waits])) {
-      if (wait.group !== null && !this.#isOpen(wait.job, wait.group)) this.#finish(wait, wait.group);
+      if (wait.runStamp !== null && !this.#isOpen(wait.job, wait.runStamp)) this.#finish(wait, wait.runStamp);
     }
   }
 
   /** Stops waiting for the launch. Can be called repeatedly. */
-  forget(wait: LaunchWaiter): void {
+  forget(wait: RunWaiter): void {
     const waits = this.#waits.get(wait.job);
     if (waits?.delete(wait) !== true) return;
     this.#size -= 1;
     if (waits.size === 0) this.#waits.delete(wait.job);
   }
 
-  #finish(wait: LaunchWaiter, group: Stamp): void {
+  #finish(wait: RunWaiter, runStamp: Stamp): void {
     this.forget(wait);
-    wait.ended(group);
+    wait.ended(runStamp);
   }
 }
 

@@ -167,7 +167,7 @@ function itemJson(
   const past = run !== null && {
     execution: executionId(run.stamp, run.node),
     node: run.node,
-    run: runId(run.group),
+    run: runId(run.runStamp),
     trigger: triggerOf(services, run),
     ...(run.outcome === 'running' ? {} : { duration_ms: durationMs(run) }),
   };

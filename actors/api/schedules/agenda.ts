@@ -249,7 +249,7 @@ function addRunsOf(
   const added = new Set<string>();
   const add = (kind: AgendaState, reason: string, atMs: WallMs, run: ExecutionRecord | null): void => {
     const key = `${startOfMinute(atMs)} ${kind} ${reason}`;
-    const repetition = findRepetition(stored, atMs, run?.group ?? null);
+    const repetition = findRepetition(stored, atMs, run?.runStamp ?? null);
     if (!added.has(key)) entries.add(kind, reason, [name], { atMs, run, repetition });
     added.add(key);
   };
@@ -267,7 +267,7 @@ function addRunsOf(
   for (const [dueMs, run] of runs) {
     const running = runningOf(run.executions);
     // A run on several nodes may be running on some of them while it waits on the others.
-    const isWaiting = waiting.some(({ group }) => group === run.group);
+    const isWaiting = waiting.some(({ runStamp }) => runStamp === run.runStamp);
     if (!isInPeriod(dueMs) || (running === undefined && !isWaiting)) continue;
     open.add(dueMs);
     if (isSelectedRun(run))

@@ -9,7 +9,7 @@ import { loginLimits } from '../access/limits.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { Clock } from './clock.ts';
 import type { Exchange, HttpRequest, RequestHeaders } from './http.ts';
-import { failure, type Outcome } from './outcomes.ts';
+import { failure, type Result } from './outcomes.ts';
 import { decodePercent } from './query.ts';
 
 export const limits = {
@@ -106,7 +106,7 @@ function sessionOf({ state, nowMs }: AuthServices, hash: string): LoginSession |
 }
 
 /** Returns the person with these groups, or an error if none of the groups has a role. */
-function personOf({ state }: AuthServices, name: string, groups: readonly string[]): Outcome<Caller> {
+function personOf({ state }: AuthServices, name: string, groups: readonly string[]): Result<Caller> {
   const grants = grantsOf(groups, state.single('loginGroups') ?? []);
   const [first] = grants;
   if (first === undefined) return failure('no_login_group', withoutRole(name, groups));
@@ -114,7 +114,7 @@ function personOf({ state }: AuthServices, name: string, groups: readonly string
 }
 
 /** Returns the caller who owns this token or session. Returns undefined if it doesn't exist, or is no longer valid. */
-function callerOf(services: AuthServices, secret: string, hash: string): Outcome<Caller> | undefined {
+function callerOf(services: AuthServices, secret: string, hash: string): Result<Caller> | undefined {
   if (isSessionSecret(secret)) {
     const session = sessionOf(services, hash);
     return session && personOf(services, session.name, session.groups);
@@ -129,7 +129,7 @@ type Sender = Pick<Exchange, 'request' | 'address'>;
  * Returns the person whose name a trusted proxy has sent in the request headers, or null if there is none. If the
  * request comes from any other client, these headers are ignored, because anybody could claim to be somebody else.
  */
-function proxiedPerson(services: AuthServices, exchange: Sender): Outcome<Caller> | null {
+function proxiedPerson(services: AuthServices, exchange: Sender): Result<Caller> | null {
   const { headers } = exchange.request;
   const { forwardedUser: name, forwardedGroups } = headers;
   if (name === '' || !services.access.isTrustedProxy(exchange.address())) return null;
@@ -169,12 +169,7 @@ export function withoutRole(name: string, groups: readonly string[], hasTooManyG
  * An unknown token may just be new to this server. So it doesn't count as wrong while the server is starting, or if its
  * state may be outdated (`isCurrent` is false).
  */
-export function checkSecret(
-  services: AuthServices,
-  secret: string,
-  address: string,
-  isCurrent = true,
-): Outcome<Caller> {
+export function checkSecret(services: AuthServices, secret: string, address: string, isCurrent = true): Result<Caller> {
   const { tokenRateLimiter, nowMs, cluster } = services;
   const hash = hashOf(secret);
   if (!tokenRateLimiter.isAllowed(address, hash, nowMs())) return failure('too_many_tries');
@@ -204,7 +199,7 @@ export function admit(
   exchange: Exchange,
   rule: AccessRule,
   { job, isCurrent }: AdmissionContext,
-): Outcome<Caller | null> {
+): Result<Caller | null> {
   const isForAnybody = accessRules[rule].role === null;
   const proxied = proxiedPerson(services, exchange);
   const { headers } = exchange.request;
@@ -242,7 +237,7 @@ interface Wanted {
   readonly chosen: string;
 }
 
-function ifAllowed(given: Caller, rule: AccessRule, { job, chosen }: Wanted): Outcome<Caller> {
+function ifAllowed(given: Caller, rule: AccessRule, { job, chosen }: Wanted): Result<Caller> {
   const caller = withGrant(given, rule, { job, chosen });
   const refusal = refusalTo(caller, rule, job);
   return refusal === null ? { ok: true, value: caller } : failure('not_allowed', refusal);

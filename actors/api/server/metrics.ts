@@ -45,7 +45,7 @@ interface Family {
 
 interface JobFacts {
   /** Null if the number is unknown, so that the metric is missing instead of claiming that all jobs start. */
-  readonly heldLaunches: number | null;
+  readonly heldRuns: number | null;
   readonly counts: readonly EndCounts[];
   /** Jobs that have failed, with the most recent failure first. */
   readonly failed: readonly EndedJob[];
@@ -53,12 +53,12 @@ interface JobFacts {
   readonly usage: readonly (readonly [job: string, measured: Measurements])[];
 }
 
-const noJobFacts: JobFacts = { heldLaunches: null, counts: [], failed: [], usage: [] };
+const noJobFacts: JobFacts = { heldRuns: null, counts: [], failed: [], usage: [] };
 
 /** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
 function metricsPage(
   source: MetricsSource,
-  { heldLaunches, counts: jobs, failed, usage }: JobFacts,
+  { heldRuns, counts: jobs, failed, usage }: JobFacts,
   facts: ProcessFacts,
 ): string {
   const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
@@ -91,7 +91,7 @@ function metricsPage(
       samples: usageOf(({ cpuMs }) => (cpuMs === undefined ? undefined : cpuMs / 1_000)),
     },
     { name: 'carillon_job_last_memory_bytes', type: 'gauge', samples: usageOf(({ memoryBytes }) => memoryBytes) },
-    { name: 'carillon_launches_held', type: 'gauge', samples: heldLaunches === null ? [] : [['', heldLaunches]] },
+    { name: 'carillon_launches_held', type: 'gauge', samples: heldRuns === null ? [] : [['', heldRuns]] },
     ...events,
     counter('process_cpu_seconds_total', [['', facts.cpuSeconds]]),
     { name: 'process_resident_memory_bytes', type: 'gauge', samples: [['', facts.residentBytes]] },
@@ -221,8 +221,8 @@ const getMetrics = route('GET /metrics', {
       const cancel = after(JOBS_WAIT_MS, () => answer(noJobFacts));
       // Only the leader reports the counters of jobs. Otherwise, a sum over all nodes would count them several times.
       activeWork.unstarted(null, ({ length: unstarted }) => {
-        const heldLaunches = unstarted + countSkippedJobs(state, nowMs());
-        if (!cluster.isLeader()) answer({ ...noJobFacts, heldLaunches });
+        const heldRuns = unstarted + countSkippedJobs(state, nowMs());
+        if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
         else {
           jobIndex((jobs) => {
             const counts = jobs.endCounts(limits.jobsInMetrics);
@@ -231,7 +231,7 @@ const getMetrics = route('GET /metrics', {
             // based on it would not end until then.
             const failed = ended.filter(({ at }) => at * 1_000 <= nowMs());
             runInSlices(readJobFacts(state, counts, failed, nowMs()), after, (facts) =>
-              answer({ heldLaunches, counts, ...facts }),
+              answer({ heldRuns, counts, ...facts }),
             );
           });
         }

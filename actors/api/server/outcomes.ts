@@ -10,11 +10,11 @@ export interface Failure {
   readonly field?: string | undefined;
 }
 
-export type Outcome<Value> =
+export type Result<Value> =
   | { readonly ok: true; readonly value: Value }
   | { readonly ok: false; readonly failure: Failure };
 
-export const failure = (code: ApiError, message = ''): Extract<Outcome<never>, { ok: false }> => ({
+export const failure = (code: ApiError, message = ''): Extract<Result<never>, { ok: false }> => ({
   ok: false,
   failure: { code, message },
 });
@@ -23,7 +23,7 @@ export const failure = (code: ApiError, message = ''): Extract<Outcome<never>, {
  * Receives the result of a request. Called exactly once, as part of the `api` actor, so that it may use the actor's
  * data.
  */
-export type Done<Value> = (outcome: Outcome<Value>) => void;
+export type Done<Value> = (outcome: Result<Value>) => void;
 
 const maxAttempts = 100;
 

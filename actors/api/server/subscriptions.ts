@@ -18,7 +18,7 @@ import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
 import { OutputSnapshots } from '../outputs/output-snapshots.ts';
 import type { ApiCommand } from '../protocol.ts';
-import type { ExecutionWaiters, LaunchWaiters } from '../runs/waiting-requests.ts';
+import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';
 import type { JobLoads } from '../schedules/job-loads.ts';
 import type { Clock } from './clock.ts';
 import type { EventHub } from './events/event-hub.ts';
@@ -38,7 +38,7 @@ interface StateSubscribers {
   readonly listing: JobListing;
   readonly jobLoads: JobLoads;
   readonly jobTexts: JobJsonCache;
-  readonly launches: LaunchWaiters;
+  readonly launches: RunWaiters;
   readonly executions: ExecutionWaiters;
   readonly follows: OutputFollowers;
 }
@@ -87,7 +87,7 @@ export class StateSubscription {
     const { launches, executions, follows } = this.#subscribers;
     if (change[0] === 'launchEnded') {
       const [, job, group] = change;
-      launches.launchEnded(job, stamp(BigInt(group)));
+      launches.runEnded(job, stamp(BigInt(group)));
     } else if (change[0] === 'executionEnded') {
       const [, , id] = change;
       executions.executionEnded(id);

@@ -12,14 +12,14 @@ import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { ManualRun } from '../../dispatcher/protocol.ts';
 import type { ProposalOutcome, Proposer } from '../../log/client.ts';
-import type { ExecutionWaiters, LaunchWaiters } from '../runs/waiting-requests.ts';
+import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';
 import { type ApiErrorCode, isApiErrorCode } from './errors.ts';
-import { type Done, failure, type Outcome } from './outcomes.ts';
+import { type Done, failure, type Result } from './outcomes.ts';
 import { WritePacer } from './write-pacer.ts';
 
 export const limits = {
   /** Maximum number of requests that wait for a run to end (`?wait`). Each holds a connection. */
-  maxLaunchWaiters: 10_000,
+  maxRunWaiters: 10_000,
 } as const;
 
 /** A request to run a job now. */
@@ -71,7 +71,7 @@ export interface Writes {
   propose(command: Command, done: Done<null>): void;
 }
 
-export function resultOf(outcome: ProposalOutcome): Outcome<CommandResult> {
+export function resultOfProposal(outcome: ProposalOutcome): Result<CommandResult> {
   switch (outcome.type) {
     case 'refused':
       return failure(toApiErrorCode(outcome.reason));
@@ -103,7 +103,7 @@ export const toApiErrorCode = (reason: string): ApiErrorCode =>
   reasons.get(reason) ?? (isApiErrorCode(reason) ? reason : 'internal_error');
 
 export interface CompletionWaiters {
-  readonly launches: LaunchWaiters;
+  readonly launches: RunWaiters;
   readonly executions: ExecutionWaiters;
 }
 
@@ -119,7 +119,7 @@ export class ActorWrites<Message> implements Writes {
   readonly #context: Context<Message>;
   readonly #proposer: Proposer;
   readonly #state: StateReads;
-  readonly #waits: LaunchWaiters;
+  readonly #waits: RunWaiters;
   readonly #executionWaits: ExecutionWaiters;
   readonly #pacer: WritePacer;
   /** Who makes the changes. Null for changes by the server itself. */
@@ -211,7 +211,7 @@ export class ActorWrites<Message> implements Writes {
       return () => undefined;
     }
     if (this.#hasTooManyWaits(done)) return () => undefined;
-    const wait = this.#waits.begin(wish.name, (group) => done({ ok: true, value: group }));
+    const wait = this.#waits.begin(wish.name, (runStamp) => done({ ok: true, value: runStamp }));
     this.#run(wish, (outcome) => {
       if (outcome.ok) {
         this.#waits.launched(wait, outcome.value);
@@ -226,7 +226,7 @@ export class ActorWrites<Message> implements Writes {
   importRecords(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {
     const command: Command = { type: 'import', nowMs: this.#context.wallNow(), lastStamp, items };
     this.#proposer.propose({ ...command, ...this.#signatureWithFormer }, (outcome) =>
-      done(refusalsOf(resultOf(outcome))),
+      done(refusalsOf(resultOfProposal(outcome))),
     );
   }
 
@@ -264,7 +264,7 @@ export class ActorWrites<Message> implements Writes {
   }
 
   #hasTooManyWaits(done: Done<never>): boolean {
-    if (this.#waits.size + this.#executionWaits.size < limits.maxLaunchWaiters) return false;
+    if (this.#waits.size + this.#executionWaits.size < limits.maxRunWaiters) return false;
     done(failure('overloaded', 'Too many requests are waiting for the end of a run.'));
     return true;
   }
@@ -283,7 +283,7 @@ export class ActorWrites<Message> implements Writes {
     );
   }
 
-  #propose<Value>(command: Command, read: (outcome: ProposalOutcome) => Outcome<Value>, done: Done<Value>): void {
+  #propose<Value>(command: Command, read: (outcome: ProposalOutcome) => Result<Value>, done: Done<Value>): void {
     const changesJobs = jobCommands.has(command.type);
     const signature = changesJobs ? this.#signatureWithFormer : this.#signature;
     this.#pace(
@@ -299,7 +299,7 @@ export class ActorWrites<Message> implements Writes {
   /** Calls `begin` to propose a command, when there is capacity. */
   #pace<Value>(
     begin: (ended: (outcome: ProposalOutcome) => void) => void,
-    read: (outcome: ProposalOutcome) => Outcome<Value>,
+    read: (outcome: ProposalOutcome) => Result<Value>,
     done: Done<Value>,
   ): void {
     const attempt = (ended: () => void): void =>
@@ -323,27 +323,27 @@ const jobCommands: ReadonlySet<Command['type']> = new Set([
 
 const tooManyWrites = failure('overloaded', 'Too many changes are waiting: try again in a moment.');
 
-function jobOf(outcome: ProposalOutcome): Outcome<JobRecord> {
-  const applied = resultOf(outcome);
+function jobOf(outcome: ProposalOutcome): Result<JobRecord> {
+  const applied = resultOfProposal(outcome);
   if (!applied.ok) return applied;
   assert(applied.value.type === 'job', 'the result of a job command must contain the job');
   return { ok: true, value: applied.value.job };
 }
 
-function groupOf(outcome: ProposalOutcome): Outcome<Stamp> {
-  const applied = resultOf(outcome);
+function groupOf(outcome: ProposalOutcome): Result<Stamp> {
+  const applied = resultOfProposal(outcome);
   if (!applied.ok) return applied;
   assert(applied.value.type === 'launched', 'the result of a run command must contain the launch');
-  return { ok: true, value: applied.value.group };
+  return { ok: true, value: applied.value.runStamp };
 }
 
-function refusalsOf(outcome: Outcome<CommandResult>): Outcome<readonly ImportRefusal[]> {
+function refusalsOf(outcome: Result<CommandResult>): Result<readonly ImportRefusal[]> {
   if (!outcome.ok) return outcome;
   assert(outcome.value.type === 'imported', 'the result of an import must list the rejected items');
   return { ok: true, value: outcome.value.refusals };
 }
 
-function doneOf(outcome: ProposalOutcome): Outcome<null> {
-  const applied = resultOf(outcome);
+function doneOf(outcome: ProposalOutcome): Result<null> {
+  const applied = resultOfProposal(outcome);
   return applied.ok ? { ok: true, value: null } : applied;
 }

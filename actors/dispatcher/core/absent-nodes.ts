@@ -10,7 +10,7 @@ import {
 } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
-import { type LaunchRef, launchKey } from '../../../src/state/runs/records.ts';
+import { keyOfRun, type RunRef } from '../../../src/state/runs/records.ts';
 import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
@@ -19,7 +19,7 @@ import type { StoredRuns, WaitingWorkInput } from './types.ts';
 import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 
 /**
- * Returns until when work waits for an absent node. For a scheduled launch, the job's `catchup` setting limits the
+ * Returns until when work waits for an absent node. For a scheduled run, the job's `catchup` setting limits the
  * delay after the due time. All other work was already accepted: retries, manual runs, and executions that had to wait
  * for capacity or for other runs. It must survive a restart of its node, however long it has waited before. So it waits
  * for at least the default time, beginning now.
@@ -32,14 +32,14 @@ export function nodeUntilMs(now: Now, { work, late, needsItsNode }: WaitingWorkI
     return monoMs(now.monoMs + Math.min(Math.max(windowMs, scheduleLimits.catchupWindowMs), dispatcherLimits.bootMs));
   const isLaunch = work.cause === 'schedule' && work.reason === 'start' && work.waits === null;
   const restMs = isLaunch ? Math.min(windowMs, msUntil(work.scheduledAtMs, now.wallNs) + windowMs) : windowMs;
-  // If a launch already has a node, it may have given up its capacity when the node became absent. After a change of the
+  // If a run already has a node, it may have given up its capacity when the node became absent. After a change of the
   // leader, it isn't known when that was.
   const isNew = isLaunch && work.node === null;
   return monoMs(now.monoMs + (isNew ? restMs : Math.max(restMs, scheduleLimits.catchupWindowMs)));
 }
 
 /**
- * Selects the scheduled launches that must not start any more, and returns their stamps. There are two kinds:
+ * Selects the scheduled runes that must not start any more, and returns their stamps. There are two kinds:
  *
  * - Many launches of a job may have been due while a node was absent. Only the latest of them run, and the job's
  *   `catchup` setting limits their number. Launches that already had to wait for something else were accepted before,
@@ -55,11 +55,11 @@ export function outdatedOf(waited: readonly WaitingWorkItem[], unknownUntilMs: W
     // A new leader doesn't know which launches gave up their capacity, but these still name the node that they had.
     const wasAccepted = work.waits !== null || hasGivenUpCapacity || (work.node !== null && needsItsNode !== true);
     if (awaited === null || wasAccepted) continue;
-    // A launch on several nodes has several executions, which all belong to the same group.
+    // A run on several nodes has several executions.
     const groups = latest.get(work.job) ?? new Set();
     latest.set(work.job, groups);
-    if (groups.size < (late?.cap ?? scheduleLimits.catchupCap)) groups.add(work.group);
-    if (!groups.has(work.group)) outdated.add(work.stamp);
+    if (groups.size < (late?.cap ?? scheduleLimits.catchupCap)) groups.add(work.runStamp);
+    if (!groups.has(work.runStamp)) outdated.add(work.stamp);
   }
   return outdated;
 }
@@ -91,10 +91,10 @@ export class RunsWithoutNodes {
   untilMs(now: Now, { work, needsItsNode }: WaitingWorkInput): number {
     if (needsItsNode !== true) return Number.POSITIVE_INFINITY;
     this.#jobs.add(work.job);
-    const { launchesWaiting = 0, dependentJobs = null } = this.#stored.job(work.job) ?? {};
-    if (launchesWaiting === 0 && dependentJobs === null) return Number.POSITIVE_INFINITY;
+    const { runsWaiting = 0, dependentJobs = null } = this.#stored.job(work.job) ?? {};
+    if (runsWaiting === 0 && dependentJobs === null) return Number.POSITIVE_INFINITY;
     const dueMs = now.monoMs + msUntil(work.scheduledAtMs, now.wallNs);
-    const limitMs = launchesWaiting > 0 ? dueMs : dueMs + dispatcherLimits.bootMs;
+    const limitMs = runsWaiting > 0 ? dueMs : dueMs + dispatcherLimits.bootMs;
     return limitMs > now.monoMs || this.#restOf(work).length > 0 ? limitMs : Number.POSITIVE_INFINITY;
   }
 
@@ -112,7 +112,7 @@ export class RunsWithoutNodes {
   blocking(job: JobName): readonly WaitingWorkItem[] {
     const stored = this.#jobs.has(job) ? this.#stored.job(job) : undefined;
     if (stored === undefined || !canBlockNextRun(stored)) return [];
-    const runs = new Map(this.#work.ofJob(job).map(({ work }) => [work.group, work]));
+    const runs = new Map(this.#work.ofJob(job).map(({ work }) => [work.runStamp, work]));
     return [...runs.values()].flatMap((run) => this.#restOf(run));
   }
 
@@ -126,11 +126,13 @@ export class RunsWithoutNodes {
   }
 
   /** Returns the remaining work of a run if all of it needs nodes that are offline. Otherwise, returns an empty list. */
-  #restOf({ job, group }: LaunchRef): readonly WaitingWorkItem[] {
+  #restOf({ job, runStamp }: RunRef): readonly WaitingWorkItem[] {
     const rest = this.#work
       .ofJob(job)
-      .filter(({ work, needsItsNode }) => work.group === group && needsItsNode === true && this.#isOffline(work.node));
-    return rest.length === this.#stored.get('launches', launchKey(job, group))?.pending ? rest : [];
+      .filter(
+        ({ work, needsItsNode }) => work.runStamp === runStamp && needsItsNode === true && this.#isOffline(work.node),
+      );
+    return rest.length === this.#stored.get('launches', keyOfRun(job, runStamp))?.pending ? rest : [];
   }
 
   #isOffline(node: NodeName | null): boolean {

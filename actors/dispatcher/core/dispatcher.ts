@@ -275,7 +275,7 @@ export class DispatcherCore {
         if (node !== null) addTo(ended, node, change.id);
         this.#placement.executionEnded(now, change.job);
       } else if (change.type === 'launchEnded') {
-        this.#placement.launchEnded(now, change.job);
+        this.#placement.runEnded(now, change.job);
         // If the run never started, it may have occupied capacity of its job while it waited for a pool or a node.
         // Another run can now use this capacity.
         if (change.status === '') this.#placement.executionEnded(now, change.job);
@@ -482,7 +482,7 @@ export class DispatcherCore {
     const isRefused = end.type === 'refused';
     if (pending.type === 'run') {
       const { request } = pending;
-      if (end.type === 'launched') out.push({ type: 'runLaunched', request, group: end.group });
+      if (end.type === 'launched') out.push({ type: 'runLaunched', request, runStamp: end.runStamp });
       else out.push({ type: 'runRefused', request, reason: isRefused ? end.reason : 'unknown' });
     } else if (pending.type === 'finish') {
       // The log refuses these items if an offline server runs an older release that can't decode all of their fields.

@@ -13,7 +13,7 @@ import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
-import type { Outcome, StopReason } from '../../../src/state/runs/records.ts';
+import type { ExecutionState, StopReason } from '../../../src/state/runs/records.ts';
 import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { WorkerReport } from '../../executor/core/types.ts';
@@ -149,7 +149,7 @@ export class OpenExecutions {
    * null if the execution was recorded as lost but may still be running, because its node will then report the real end
    * later.
    */
-  ended(id: ExecutionId, outcome: Outcome): NodeName | null {
+  ended(id: ExecutionId, outcome: ExecutionState): NodeName | null {
     const execution = this.#byId.get(id);
     this.drop(id);
     return execution === undefined || (outcome === 'lost' && !execution.isInterrupted) ? null : execution.start.node;

@@ -251,7 +251,7 @@ export class Placement {
     }
   }
 
-  launchEnded(now: Now, job: JobName): void {
+  runEnded(now: Now, job: JobName): void {
     this.#wakeNextOf(now, job, ['queue', 'replace']);
   }
 
@@ -534,7 +534,7 @@ export class Placement {
       // If retention has already deleted all attempts, the node of the latest one is still known.
       const isLatest = failed.size === 0 && worker.node === work.node;
       const attempt = failed.get(worker.node) ?? Number(isLatest);
-      return attempt === 0 ? Number(isFull) : 1 + attempt + (isFull ? runLimits.attemptsPerLaunch : 0);
+      return attempt === 0 ? Number(isFull) : 1 + attempt + (isFull ? runLimits.attemptsPerRun : 0);
     };
   }
 

@@ -3,7 +3,7 @@ import type { JobRecord, PlacementRule } from '../../../src/state/jobs/records.t
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { FinishItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
-import type { ExecutionRecord, LaunchRef, OpenLaunch, StopReason } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, OpenRun, RunRef, StopReason } from '../../../src/state/runs/records.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork } from '../../executor/core/types.ts';
 import type { ManualRun } from '../protocol.ts';
@@ -54,7 +54,7 @@ export type Effect =
    */
   | { readonly type: 'lookUpEnd'; readonly node: NodeName; readonly finished: FinishedWork }
   | { readonly type: 'runRefused'; readonly request: number; readonly reason: string }
-  | { readonly type: 'runLaunched'; readonly request: number; readonly group: Stamp };
+  | { readonly type: 'runLaunched'; readonly request: number; readonly runStamp: Stamp };
 
 /** Which launches the dispatcher currently accepts from the scheduler. */
 export interface DueWanted {
@@ -68,7 +68,7 @@ export interface DueWanted {
 
 export type ProposalEnd =
   | { readonly type: 'done' }
-  | { readonly type: 'launched'; readonly group: Stamp }
+  | { readonly type: 'launched'; readonly runStamp: Stamp }
   | { readonly type: 'refused'; readonly reason: string };
 
 /** An execution that is open in the state, with what the dispatcher knows about it. */
@@ -113,8 +113,8 @@ export interface OpenExecution {
 /** The part of the state that is needed to choose nodes. */
 export interface StoredRuns {
   job(name: JobName): JobRecord | undefined;
-  get(table: 'launches', key: string): OpenLaunch | undefined;
-  executionsOfRun(run: LaunchRef): readonly ExecutionRecord[];
+  get(table: 'launches', key: string): OpenRun | undefined;
+  executionsOfRun(run: RunRef): readonly ExecutionRecord[];
 }
 
 /** Work that has no node yet, with the job settings that are needed to choose one. */

@@ -85,7 +85,7 @@ class EntryCache {
 }
 
 /** A range of consecutive entries with the same term. It ends where the next range begins. */
-interface Run {
+interface TermSpan {
   readonly from: LogIndex;
   readonly term: Term;
 }
@@ -99,9 +99,9 @@ class Terms {
   readonly base: LogIndex;
   readonly last: LogIndex;
   /** The ranges of entries with the same term, in log order. The first range contains the entry `base`. */
-  readonly #runs: readonly Run[];
+  readonly #runs: readonly TermSpan[];
 
-  private constructor(base: LogIndex, last: LogIndex, runs: readonly Run[]) {
+  private constructor(base: LogIndex, last: LogIndex, runs: readonly TermSpan[]) {
     this.base = base;
     this.last = last;
     this.#runs = runs;

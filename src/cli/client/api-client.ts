@@ -117,11 +117,11 @@ export function objectsIn<Body>(answer: ApiAnswer<Body>): readonly ItemIn<Body>[
  * number, so it is converted to a string. The expression can't match text within a JSON string, because quotes are
  * escaped there.
  */
-const groupNumber = /"group":\s*(\d{16,})/g;
+const stampNumber = /"group":\s*(\d{16,})/g;
 
 function valueIn(answer: ApiAnswer): unknown {
   try {
-    return JSON.parse(answer.text.replace(groupNumber, '"group":"$1"'));
+    return JSON.parse(answer.text.replace(stampNumber, '"group":"$1"'));
   } catch {
     return misunderstood(answer);
   }

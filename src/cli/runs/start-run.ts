@@ -117,7 +117,7 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
       if (!json) host.output.out(`${await describeStart(client, name, answer.launch)}\n`);
       return;
     }
-    const outcome = await resultOf(client, name, answer);
+    const outcome = await readRunResult(client, name, answer);
     if (outcome === null) {
       throw new CliError(`${shown} did not run. To see why: carillon launches ${shown}`, exitCodes.jobFailed);
     }
@@ -162,7 +162,7 @@ async function describeStart(client: ApiClient, name: string, launch: string): P
  * Returns how a run ended, or null if nothing was executed. Dkron's response doesn't identify the run, so the status of the
  * job is used instead.
  */
-async function resultOf(client: ApiClient, name: string, answer: Started): Promise<RunResult | null> {
+async function readRunResult(client: ApiClient, name: string, answer: Started): Promise<RunResult | null> {
   const job = objectIn(answer);
   const { launch } = answer;
   if (job.ephemeral === true && (await isGone(client, name))) return 'succeeded';

@@ -32,7 +32,7 @@ import type { StateMeta } from '../machine/state-meta.ts';
 import { singles, tables } from '../machine/tables.ts';
 import type { NamedWebhook, RunSummary } from '../notifications/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
-import { type ExecutionRecord, type LaunchNote, outputKey } from '../runs/records.ts';
+import { type ExecutionRecord, outputKey, type RunNote } from '../runs/records.ts';
 import { decodeExecution } from '../runs/run-codec.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import type { Variable } from '../variables/records.ts';
@@ -228,7 +228,7 @@ export type BackupRecord =
   | BackupHeader
   | BackupJob
   | { readonly type: 'execution'; readonly record: ExecutionRecord; readonly output: Uint8Array }
-  | { readonly type: 'note'; readonly stamp: Stamp; readonly note: LaunchNote }
+  | { readonly type: 'note'; readonly stamp: Stamp; readonly note: RunNote }
   | { readonly type: 'pool'; readonly name: string; readonly size: number }
   | ({ readonly type: 'calendar' } & CalendarRecord)
   /** The secret is encrypted, as in the state. */

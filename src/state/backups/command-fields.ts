@@ -17,7 +17,7 @@ import { wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release05Level, release06Level } from '../machine/command-levels.ts';
 import { tables } from '../machine/tables.ts';
 import { levelOfDetails } from '../runs/execution-result.ts';
-import type { ExecutionRecord, LaunchNote, StartedBy } from '../runs/records.ts';
+import type { ExecutionRecord, RunNote, StartedBy } from '../runs/records.ts';
 import { secretRecord } from '../secrets/records.ts';
 import { backedUpSettings, jobIdentity } from './records.ts';
 
@@ -25,7 +25,7 @@ const storedExecution: Shape<ExecutionRecord> = {
   write: (value) => tables.executions.encode(value),
   read: (plain, here) => tables.executions.decode(bytes.read(plain, here)),
 };
-const storedNote: Shape<LaunchNote> = {
+const storedNote: Shape<RunNote> = {
   write: (value) => tables.notes.encode(value),
   read: (plain, here) => tables.notes.decode(bytes.read(plain, here)),
 };
@@ -79,7 +79,7 @@ export function importLevel(item: ImportItem): number {
       return Math.max(levelOfDetails(item.record), starterLevel(startedBy));
     }
     case 'note':
-      return item.note.group === undefined ? starterLevel(item.note.startedBy) : release06Level;
+      return item.note.runStamp === undefined ? starterLevel(item.note.startedBy) : release06Level;
     case 'settings':
       return item.runSummaries === undefined && item.variables === undefined ? oldestLevel : release06Level;
     default:

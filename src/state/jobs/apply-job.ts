@@ -25,7 +25,7 @@ import { retainParentEnds } from '../runs/chains/apply-after.ts';
 import { keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
 import { isExclusive, placementOf } from '../runs/launch-rules.ts';
-import type { ExecutionRecord, OpenLaunch, StopReason, UnplacedWork } from '../runs/records.ts';
+import type { ExecutionRecord, OpenRun, StopReason, UnplacedWork } from '../runs/records.ts';
 import { forgetRunKeys } from '../runs/run-keys.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
@@ -49,8 +49,8 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (isNew) ledger.outcomes.forget(submitted.name);
   const kept = keptOf(ledger, submitted, stored);
   const job = jobRecordOf(submitted, mergedFields(submitted, stored), timingFields(command, index, stored), {
-    openLaunches: stored?.openLaunches ?? 0,
-    launchesWaiting: stored?.launchesWaiting ?? 0,
+    openRuns: stored?.openRuns ?? 0,
+    runsWaiting: stored?.runsWaiting ?? 0,
     executionsWaiting: stored?.executionsWaiting ?? 0,
     executionsWaitingForNode: stored?.executionsWaitingForNode ?? 0,
     executionsWaitingForPool: stored?.executionsWaitingForPool ?? 0,
@@ -61,7 +61,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     quarantine: null,
   });
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
-  const isRepaired = stored === undefined ? hasLaunches(ledger, job.name) : stored.quarantine !== null;
+  const isRepaired = stored === undefined ? hasOpenRuns(ledger, job.name) : stored.quarantine !== null;
   putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, stored === undefined ? 'created' : 'updated', out);
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
@@ -90,9 +90,9 @@ function refuseFormerName(ledger: Ledger, { name }: SubmittedJob): Refused | nul
   return null;
 }
 
-function hasLaunches(ledger: Ledger, name: JobName): boolean {
+function hasOpenRuns(ledger: Ledger, name: JobName): boolean {
   let has = false;
-  ledger.visitLaunches(name, () => {
+  ledger.visitOpenRuns(name, () => {
     has = true;
     return false;
   });
@@ -257,8 +257,8 @@ function removeChild(ledger: Ledger, parentName: string, child: JobName): void {
 export function stopExecution(ledger: Ledger, record: ExecutionRecord, reason: StopReason, out: Change[]): void {
   if (record.stop !== null) return;
   ledger.putExecution({ ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) }, record);
-  const { job, stamp, node, group } = record;
-  out.push({ type: 'executionStopping', id: executionId(stamp, node), job, group, reason });
+  const { job, stamp, node, runStamp } = record;
+  out.push({ type: 'executionStopping', id: executionId(stamp, node), job, runStamp, reason });
 }
 
 /** Who has requested to stop an execution. Servers of earlier releases don't store this. */
@@ -285,7 +285,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   for (const execution of executions) {
     const isRunning = execution.outcome === 'running';
     if (isRunning && running !== 'forgotten') {
-      kept.set(execution.group, (kept.get(execution.group) ?? 0) + 1);
+      kept.set(execution.runStamp, (kept.get(execution.runStamp) ?? 0) + 1);
       if (running === 'stopped') stopExecution(ledger, execution, 'request', out);
       continue;
     }
@@ -295,12 +295,12 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   const work: UnplacedWork[] = [];
   ledger.visitWork(name, (item) => work.push(item) > 0);
   for (const item of work) listIfPlanned(ledger, item, `there is no job ${name}`);
-  const launches: OpenLaunch[] = [];
-  ledger.visitLaunches(name, (launch) => launches.push(launch) > 0);
-  for (const launch of launches) {
-    const pending = kept.get(launch.group);
-    if (pending === undefined) ledger.deleteLaunch(launch);
-    else ledger.putLaunch({ ...launch, pending });
+  const launches: OpenRun[] = [];
+  ledger.visitOpenRuns(name, (run) => launches.push(run) > 0);
+  for (const run of launches) {
+    const pending = kept.get(run.runStamp);
+    if (pending === undefined) ledger.deleteOpenRun(run);
+    else ledger.putOpenRun({ ...run, pending });
   }
   for (const item of work) ledger.deleteWork(item);
   ledger.deleteNotes(name);

@@ -38,7 +38,7 @@ export function applyRenameJob(ledger: Ledger, { name, to, nowMs }: RenameJob, o
   if (ledger.job(to) !== undefined) return refused('job_exists', `there is already a job ${to}`);
   if (earlierBackfillOf(ledger, name) !== undefined) return refused('backfill_running', '');
   let isInUse = false;
-  ledger.visitLaunches(to, () => {
+  ledger.visitOpenRuns(to, () => {
     isInUse = true;
     return false;
   });
@@ -108,8 +108,8 @@ class Renaming {
       return true;
     });
     this.#move(overlay.table('executions'), (run) => ({ ...run, job: to, startedAs: run.startedAs ?? from }));
-    this.#updateLaunches(from);
-    this.#move(overlay.table('launches'), (launch) => ({ ...launch, job: to }));
+    this.#updateRuns(from);
+    this.#move(overlay.table('launches'), (open) => ({ ...open, job: to }));
     this.#move(overlay.table('launchParents'));
     this.#move(overlay.table('work'), (work) => ({ ...work, job: to }));
     this.#move(overlay.table('notes'), (note) => ({ ...note, job: to }));
@@ -160,7 +160,7 @@ class Renaming {
   /** Updates a job that runs after the renamed one, so that results of its parents still belong together. */
   updateDescendant({ name }: JobRecord, out: Change[]): void {
     const { overlay, pauses } = this.#ledger;
-    this.#updateLaunches(name);
+    this.#updateRuns(name);
     const cycles = overlay.table('parentCycles');
     const cycle = cycles.get(name);
     if (cycle?.some(({ job }) => job === this.#from)) cycles.put(name, this.#runs(cycle));
@@ -178,14 +178,14 @@ class Renaming {
   }
 
   /** Renames the job where unfinished runs of a job refer to the runs that led to them. */
-  #updateLaunches(name: JobName): void {
+  #updateRuns(name: JobName): void {
     const launches = this.#ledger.overlay.table('launches');
     const parents = this.#ledger.overlay.table('launchParents');
-    launches.visit(`${name}\0`, (key, launch) => {
+    launches.visit(`${name}\0`, (key, run) => {
       const runs = parents.get(key);
       if (runs?.some(({ job }) => job === this.#from)) parents.put(key, this.#runs(runs));
-      if (launch.origins?.some(({ job }) => job === this.#from))
-        launches.put(key, { ...launch, origins: this.#runs(launch.origins) });
+      if (run.origins?.some(({ job }) => job === this.#from))
+        launches.put(key, { ...run, origins: this.#runs(run.origins) });
       return true;
     });
   }

@@ -12,7 +12,7 @@ import {
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import { encodeFields, openFields } from '../machine/table-row.ts';
 import { kubernetesTag } from '../nodes/targets.ts';
-import { endedStatuses, type LaunchRef, type ParentEnd } from '../runs/records.ts';
+import { endedStatuses, type ParentEnd, type RunRef } from '../runs/records.ts';
 import type { TimeRange } from '../schedules/time-range.ts';
 import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
@@ -185,13 +185,13 @@ export function readSubmittedJob(reader: FieldReader): SubmittedJob {
 
 type Waiting = Pick<
   JobRecord,
-  'launchesWaiting' | 'executionsWaiting' | 'executionsWaitingForNode' | 'executionsWaitingForPool'
+  'runsWaiting' | 'executionsWaiting' | 'executionsWaitingForNode' | 'executionsWaitingForPool'
 >;
 
 /** These fields are omitted while they have their default values, which keeps most records short. */
 function plainRareFields(job: Waiting & Pick<JobRecord, 'recordedAhead' | 'parentEnds' | 'failuresInRow'>): Plain[] {
-  const { launchesWaiting, executionsWaiting, executionsWaitingForNode, recordedAhead } = job;
-  const waiting = [launchesWaiting, executionsWaiting, executionsWaitingForNode];
+  const { runsWaiting, executionsWaiting, executionsWaitingForNode, recordedAhead } = job;
+  const waiting = [runsWaiting, executionsWaiting, executionsWaitingForNode];
   const ahead = recordedAhead.map(({ fromMs, toMs }) => [fromMs, toMs]);
   if (job.parentEnds.length > 0 || job.failuresInRow > 0) {
     const ends = job.parentEnds.map(plainParentEnd);
@@ -203,30 +203,30 @@ function plainRareFields(job: Waiting & Pick<JobRecord, 'recordedAhead' | 'paren
   return waiting.every((count) => count === 0) ? [] : waiting;
 }
 
-const plainParentEnd = ({ job, group, status, endedAtMs, origins }: ParentEnd): Plain => [
+const plainParentEnd = ({ job, runStamp, status, endedAtMs, origins }: ParentEnd): Plain => [
   job,
-  group,
+  runStamp,
   status,
   endedAtMs,
-  origins.map(plainLaunchRef),
+  origins.map(plainRunRef),
 ];
 
 function readParentEnd(field: FieldReader): ParentEnd {
   const reader = field.tuple('end');
   return {
     job: jobName(reader.string()),
-    group: stamp(reader.bigint()),
+    runStamp: stamp(reader.bigint()),
     status: reader.oneOf(endedStatuses),
     endedAtMs: wallMs(reader.number()),
-    origins: reader.list(readLaunchRef),
+    origins: reader.list(readRunRef),
   };
 }
 
-export const plainLaunchRef = ({ job, group }: LaunchRef): Plain => [job, group];
+export const plainRunRef = ({ job, runStamp }: RunRef): Plain => [job, runStamp];
 
-export function readLaunchRef(field: FieldReader): LaunchRef {
+export function readRunRef(field: FieldReader): RunRef {
   const reader = field.tuple('launch');
-  return { job: jobName(reader.string()), group: stamp(reader.bigint()) };
+  return { job: jobName(reader.string()), runStamp: stamp(reader.bigint()) };
 }
 
 function readTimeRange(field: FieldReader): TimeRange {
@@ -242,7 +242,7 @@ export function plainJobRecord(job: JobRecord): Plain {
     job.effectiveFromMs,
     job.anchorMs,
     job.highWaterMs,
-    job.openLaunches,
+    job.openRuns,
     job.executionsKept,
     job.executionsRunning,
     job.notesKept,
@@ -262,12 +262,12 @@ export function readJobRecord(reader: FieldReader): JobRecord {
     highWaterMs: wallMs(reader.number()),
   };
   const counts = {
-    openLaunches: reader.number(),
+    openRuns: reader.number(),
     executionsKept: reader.number(),
     executionsRunning: reader.number(),
     notesKept: reader.number(),
     quarantine: reader.nullable((field) => field.string()),
-    launchesWaiting: reader.remaining === 0 ? 0 : reader.number(),
+    runsWaiting: reader.remaining === 0 ? 0 : reader.number(),
     executionsWaiting: reader.remaining === 0 ? 0 : reader.number(),
     executionsWaitingForNode: reader.remaining === 0 ? 0 : reader.number(),
   };

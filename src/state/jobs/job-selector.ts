@@ -50,7 +50,7 @@ export const selectsJob = (selector: JobSelector, job: SelectableJob): boolean =
   hasAll(job.tags, selector.tags, withoutCount) &&
   (selector.names.length === 0 || isIn(selector.names, job.name));
 
-/** Whether the sorted list contains the name. Uses a binary search, because each launch is compared with all pauses. */
+/** Whether the sorted list contains the name. Uses a binary search, because each run is compared with all pauses. */
 function isIn(sorted: readonly JobName[], name: JobName): boolean {
   let [low, high] = [0, sorted.length];
   while (low < high) {

@@ -204,9 +204,9 @@ export interface JobRecord extends JobDefinition {
    */
   readonly parentEnds: readonly ParentEnd[];
   /** Number of unfinished runs. With `concurrency: forbid`, a due job is skipped if there are any. */
-  readonly openLaunches: number;
+  readonly openRuns: number;
   /** Number of unfinished runs that wait for other runs to finish (`queue` and `replace`). */
-  readonly launchesWaiting: number;
+  readonly runsWaiting: number;
   /**
    * Number of executions that wait for the job's `maxExecutions`, for capacity of their node, and for capacity of their
    * pool.

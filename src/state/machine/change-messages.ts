@@ -4,7 +4,7 @@ import type { AuditRecord } from '../access/records.ts';
 import type { JobStatus } from '../jobs/records.ts';
 import type { Cordon } from '../nodes/records.ts';
 import type { SchedulePause } from '../pauses/records.ts';
-import type { Cause, LaunchNote, Outcome, StopReason, UnplacedWork } from '../runs/records.ts';
+import type { Cause, ExecutionState, RunNote, StopReason, UnplacedWork } from '../runs/records.ts';
 import type { RunResult } from '../runs/run-results.ts';
 import type { Change, JobChange } from './changes.ts';
 
@@ -16,7 +16,7 @@ export const limits = {
 /** An integer that exceeds the precision of JSON numbers: a stamp, or a time in nanoseconds. */
 export type Digits = string;
 
-type LaunchWait = NonNullable<UnplacedWork['waits']>['for'];
+type RunWait = NonNullable<UnplacedWork['waits']>['for'];
 
 /** A state change in the compact form that subscribers receive. */
 export type EncodedChange =
@@ -26,17 +26,17 @@ export type EncodedChange =
   | readonly [
       'workOpened',
       job: JobName,
-      group: Digits,
+      runStamp: Digits,
       attempt: number,
       reason: UnplacedWork['reason'],
       dueAtMs: WallMs,
-      waitsFor: LaunchWait | null,
+      waitsFor: RunWait | null,
     ]
   | readonly [
       'executionOpened',
       job: JobName,
       id: ExecutionId,
-      group: Digits,
+      runStamp: Digits,
       node: NodeName,
       attempt: number,
       cause: Cause,
@@ -46,27 +46,27 @@ export type EncodedChange =
       'executionEnded',
       job: JobName,
       id: ExecutionId,
-      group: Digits,
+      runStamp: Digits,
       node: NodeName,
       attempt: number,
-      outcome: Exclude<Outcome, 'running'>,
+      outcome: Exclude<ExecutionState, 'running'>,
       startedAtNs: Digits,
       finishedAtNs: Digits,
       outputBytes: number,
     ]
-  | readonly ['executionStopping', job: JobName, id: ExecutionId, group: Digits, reason: StopReason]
+  | readonly ['executionStopping', job: JobName, id: ExecutionId, runStamp: Digits, reason: StopReason]
   | readonly ['executionDropped', job: JobName, id: ExecutionId]
-  | readonly ['launchBegan', job: JobName, group: Digits, cause: Cause, scheduledAtMs: WallMs]
+  | readonly ['launchBegan', job: JobName, runStamp: Digits, cause: Cause, scheduledAtMs: WallMs]
   | readonly [
       'launchEnded',
       job: JobName,
-      group: Digits,
+      runStamp: Digits,
       status: JobStatus,
       result: RunResult | null,
       isCorrection: boolean,
     ]
-  | readonly ['launchNoted', job: JobName, note: Omit<LaunchNote, 'startedBy' | 'group'>]
-  | readonly ['parentEnded', job: JobName, parent: JobName, group: Digits, status: JobStatus]
+  | readonly ['launchNoted', job: JobName, note: Omit<RunNote, 'startedBy' | 'runStamp'>]
+  | readonly ['parentEnded', job: JobName, parent: JobName, runStamp: Digits, status: JobStatus]
   | readonly ['audited', record: AuditRecord]
   | readonly ['cordonSet', node: NodeName, value: Cordon | null]
   | readonly ['pauseChanged', how: 'began' | 'ended', pause: SchedulePause];
@@ -133,32 +133,39 @@ function encode(change: ObservedChange): EncodedChange {
     case 'jobRenamed':
       return [change.type, change.name, change.to];
     case 'workOpened': {
-      const { job, group, attempt, reason, dueAtMs, waits } = change.work;
-      return [change.type, job, `${group}`, attempt, reason, dueAtMs, waits?.for ?? null];
+      const { job, runStamp, attempt, reason, dueAtMs, waits } = change.work;
+      return [change.type, job, `${runStamp}`, attempt, reason, dueAtMs, waits?.for ?? null];
     }
     case 'executionOpened': {
-      const { id, job, group, node, attempt, cause, scheduledAtMs } = change.start;
-      return [change.type, job, id, `${group}`, node, attempt, cause, scheduledAtMs];
+      const { id, job, runStamp, node, attempt, cause, scheduledAtMs } = change.start;
+      return [change.type, job, id, `${runStamp}`, node, attempt, cause, scheduledAtMs];
     }
     case 'executionEnded': {
-      const { type, job, id, group, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes } = change;
-      return [type, job, id, `${group}`, node, attempt, outcome, `${startedAtNs}`, `${finishedAtNs}`, outputBytes];
+      const { type, job, id, runStamp, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes } = change;
+      return [type, job, id, `${runStamp}`, node, attempt, outcome, `${startedAtNs}`, `${finishedAtNs}`, outputBytes];
     }
     case 'executionStopping':
-      return [change.type, change.job, change.id, `${change.group}`, change.reason];
+      return [change.type, change.job, change.id, `${change.runStamp}`, change.reason];
     case 'executionDropped':
       return [change.type, change.job, change.id];
     case 'launchBegan':
-      return [change.type, change.job, `${change.group}`, change.cause, change.scheduledAtMs];
+      return [change.type, change.job, `${change.runStamp}`, change.cause, change.scheduledAtMs];
     case 'launchEnded':
-      return [change.type, change.job, `${change.group}`, change.status, change.result, change.isCorrection === true];
+      return [
+        change.type,
+        change.job,
+        `${change.runStamp}`,
+        change.status,
+        change.result,
+        change.isCorrection === true,
+      ];
     case 'launchNoted': {
       // The IDs of runs exceed the precision of JSON numbers.
-      const { startedBy: _, group: __, ...note } = change.note;
+      const { startedBy: _, runStamp: __, ...note } = change.note;
       return [change.type, note.job, note];
     }
     case 'parentEnded':
-      return [change.type, change.job, change.parent, `${change.group}`, change.status];
+      return [change.type, change.job, change.parent, `${change.runStamp}`, change.status];
     case 'audited':
       return [change.type, change.record];
     case 'cordonSet':

@@ -17,7 +17,7 @@ import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
 import type { Measurements } from '../runs/execution-result.ts';
-import type { Cause, ExecutionRecord, LaunchNote, Outcome, StopReason, UnplacedWork } from '../runs/records.ts';
+import type { Cause, ExecutionRecord, ExecutionState, RunNote, StopReason, UnplacedWork } from '../runs/records.ts';
 import { isStoppedResult, type RunResult } from '../runs/run-results.ts';
 import type { LateLaunches } from '../schedules/catchup.ts';
 import type { UntaggedRule } from '../settings/records.ts';
@@ -86,7 +86,7 @@ export interface ExecutionStart {
   readonly stamp: Stamp;
   readonly node: NodeName;
   readonly epoch: Epoch;
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   readonly attempt: number;
   readonly scheduledAtMs: WallMs;
   readonly cause: Cause;
@@ -197,8 +197,8 @@ export type Change =
       readonly type: 'executionEnded';
       readonly id: ExecutionId;
       readonly job: JobName;
-      readonly group: Stamp;
-      readonly outcome: Exclude<Outcome, 'running'>;
+      readonly runStamp: Stamp;
+      readonly outcome: Exclude<ExecutionState, 'running'>;
       /** Whether more executions are stored now than the job's `retention` allows. */
       readonly hasSurplus: boolean;
       /** Whether the job's `retention` deletes executions by age. */
@@ -230,7 +230,7 @@ export type Change =
       readonly type: 'executionStopping';
       readonly id: ExecutionId;
       readonly job: JobName;
-      readonly group: Stamp;
+      readonly runStamp: Stamp;
       readonly reason: StopReason;
     }
   /**
@@ -247,14 +247,14 @@ export type Change =
   | {
       readonly type: 'launchBegan';
       readonly job: JobName;
-      readonly group: Stamp;
+      readonly runStamp: Stamp;
       readonly cause: Cause;
       readonly scheduledAtMs: WallMs;
     }
   | {
       readonly type: 'launchEnded';
       readonly job: JobName;
-      readonly group: Stamp;
+      readonly runStamp: Stamp;
       readonly status: JobStatus;
       /** The status of the job before this run. */
       readonly before: string;
@@ -269,13 +269,13 @@ export type Change =
       readonly dropped?: ExecutionRecord;
       readonly isReported?: true;
     }
-  | { readonly type: 'launchNoted'; readonly note: LaunchNote }
+  | { readonly type: 'launchNoted'; readonly note: RunNote }
   /** One of the job's parents has finished, and the job still waits for the others. */
   | {
       readonly type: 'parentEnded';
       readonly job: JobName;
       readonly parent: JobName;
-      readonly group: Stamp;
+      readonly runStamp: Stamp;
       readonly status: Exclude<JobStatus, ''>;
     };
 

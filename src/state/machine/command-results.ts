@@ -17,7 +17,7 @@ export type CommandResult =
   | { readonly type: 'done' }
   /** The created or changed job. For a deletion, the job as it was before. */
   | { readonly type: 'job'; readonly job: JobRecord }
-  | { readonly type: 'launched'; readonly group: Stamp }
+  | { readonly type: 'launched'; readonly runStamp: Stamp }
   | { readonly type: 'imported'; readonly refusals: readonly ImportRefusal[] }
   | { readonly type: 'refused'; readonly code: RefusalCode; readonly message: string };
 

@@ -28,13 +28,13 @@ import { runLimits } from '../runs/limits.ts';
 import {
   type ExecutionRecord,
   executionKey,
-  type LaunchNote,
-  type LaunchParent,
-  type LaunchRef,
-  launchKey,
-  type OpenLaunch,
+  keyOfRun,
+  type OpenRun,
   outputKey,
   type Rollback,
+  type RunNote,
+  type RunParent,
+  type RunRef,
   type StartedBy,
   type UnplacedWork,
   type WaitCause,
@@ -52,10 +52,10 @@ import { EMPTY_META, type StateMeta } from './state-meta.ts';
 
 const isNatural = (count: number): boolean => Number.isSafeInteger(count) && count >= 0;
 
-/** Checks the job's counters. Returns the first problem, or null. Called several times for each launch. */
+/** Checks the job's counters. Returns the first problem, or null. Called several times for each run. */
 function brokenJobInvariant(job: JobRecord): string | null {
-  if (!isNatural(job.openLaunches)) return 'openLaunches is not a natural number';
-  const isCounted = isNatural(job.launchesWaiting) && isNatural(job.executionsWaiting);
+  if (!isNatural(job.openRuns)) return 'openLaunches is not a natural number';
+  const isCounted = isNatural(job.runsWaiting) && isNatural(job.executionsWaiting);
   if (!isCounted || !isNatural(job.executionsWaitingForNode) || !isNatural(job.executionsWaitingForPool))
     return 'a count of what waits is not natural';
   if (!isNatural(job.executionsKept)) return 'executionsKept is not a natural number';
@@ -71,13 +71,13 @@ function brokenJobInvariant(job: JobRecord): string | null {
 
 /** Recomputes the job's counters from the stored records. This repairs a quarantined job. */
 export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
-  let openLaunches = 0;
+  let openRuns = 0;
   let executionsKept = 0;
   let executionsRunning = 0;
   let notesKept = 0;
   const waiting = { queue: 0, replace: 0, job: 0, pool: 0, node: 0 };
-  ledger.visitLaunches(job.name, () => {
-    openLaunches += 1;
+  ledger.visitOpenRuns(job.name, () => {
+    openRuns += 1;
     return true;
   });
   ledger.visitExecutions(job.name, (record) => {
@@ -95,8 +95,8 @@ export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
   });
   return {
     ...job,
-    openLaunches,
-    launchesWaiting: waiting.queue + waiting.replace,
+    openRuns,
+    runsWaiting: waiting.queue + waiting.replace,
     executionsWaiting: waiting.job,
     executionsWaitingForNode: waiting.node,
     executionsWaitingForPool: waiting.pool,
@@ -134,7 +134,7 @@ function nextMeta(
   return { lastStamp, jobCount, statusCounts };
 }
 
-const noteKey = launchKey;
+const noteKey = keyOfRun;
 const never = (): boolean => false;
 const keyPrefixOf = (job: JobName): string => `${job}\0`;
 
@@ -164,10 +164,10 @@ export class Ledger {
   readonly #jobs: OverlayTable<JobRecord>;
   readonly #executions: OverlayTable<ExecutionRecord>;
   readonly #outputs: OverlayTable<Uint8Array>;
-  readonly #launches: OverlayTable<OpenLaunch>;
-  readonly #launchParents: OverlayTable<readonly LaunchParent[]>;
+  readonly #launches: OverlayTable<OpenRun>;
+  readonly #runParents: OverlayTable<readonly RunParent[]>;
   readonly #work: OverlayTable<UnplacedWork>;
-  readonly #notes: OverlayTable<LaunchNote>;
+  readonly #notes: OverlayTable<RunNote>;
   readonly #remembered: OverlayTable<RememberedResult>;
   readonly #quarantined = new Set<JobName>();
   #lastStamp: Stamp;
@@ -188,7 +188,7 @@ export class Ledger {
     this.#executions = overlay.table('executions', isRunning);
     this.#outputs = overlay.table('outputs', never);
     this.#launches = overlay.table('launches');
-    this.#launchParents = overlay.table('launchParents', never);
+    this.#runParents = overlay.table('launchParents', never);
     this.#work = overlay.table('work');
     this.#notes = overlay.table('notes', never);
     this.#remembered = overlay.table('remembered');
@@ -369,44 +369,44 @@ export class Ledger {
   }
 
   /** Returns the executions of a run. */
-  executionsOf({ job, group }: LaunchRef): readonly ExecutionRecord[] {
+  executionsOf({ job, runStamp }: RunRef): readonly ExecutionRecord[] {
     const executions: ExecutionRecord[] = [];
     // Executions are sorted by their stamp, which is at least that of their run.
-    this.visitExecutions(job, (record) => record.group !== group || executions.push(record) > 0, group);
+    this.visitExecutions(job, (record) => record.runStamp !== runStamp || executions.push(record) > 0, runStamp);
     return executions;
   }
 
-  launch(job: JobName, group: Stamp): OpenLaunch | undefined {
-    return this.#launches.get(launchKey(job, group));
+  openRun(job: JobName, runStamp: Stamp): OpenRun | undefined {
+    return this.#launches.get(keyOfRun(job, runStamp));
   }
 
-  putLaunch(launch: OpenLaunch): void {
-    assert(launch.pending >= 0, 'the number of pending attempts of a launch must not be negative');
-    this.#launches.put(launchKey(launch.job, launch.group), launch);
+  putOpenRun(run: OpenRun): void {
+    assert(run.pending >= 0, 'the number of pending attempts of a launch must not be negative');
+    this.#launches.put(keyOfRun(run.job, run.runStamp), run);
   }
 
-  deleteLaunch(launch: OpenLaunch): void {
-    const key = launchKey(launch.job, launch.group);
+  deleteOpenRun(run: OpenRun): void {
+    const key = keyOfRun(run.job, run.runStamp);
     this.#launches.delete(key);
-    if (launch.cause === 'parent') this.#launchParents.delete(key);
-    if (launch.rerun !== undefined) this.reruns.launchDeleted(launch, this.lastStampNs, this.hasRules(release06Level));
+    if (run.cause === 'parent') this.#runParents.delete(key);
+    if (run.rerun !== undefined) this.reruns.runDeleted(run, this.lastStampNs, this.hasRules(release06Level));
   }
 
   /** Stores the parent runs that triggered a run. They are passed to it as environment variables. */
-  putLaunchParents({ job, group }: LaunchRef, parents: readonly LaunchParent[]): void {
-    this.#launchParents.put(launchKey(job, group), parents);
+  putRunParents({ job, runStamp }: RunRef, parents: readonly RunParent[]): void {
+    this.#runParents.put(keyOfRun(job, runStamp), parents);
   }
 
-  launchParents({ job, group }: LaunchRef): readonly LaunchParent[] {
-    return this.#launchParents.get(launchKey(job, group)) ?? [];
+  launchParents({ job, runStamp }: RunRef): readonly RunParent[] {
+    return this.#runParents.get(keyOfRun(job, runStamp)) ?? [];
   }
 
-  visitLaunches(job: JobName, visit: (launch: OpenLaunch) => boolean): void {
-    this.#launches.visit(keyPrefixOf(job), (_, launch) => visit(launch));
+  visitOpenRuns(job: JobName, visit: (run: OpenRun) => boolean): void {
+    this.#launches.visit(keyPrefixOf(job), (_, run) => visit(run));
   }
 
   work(job: JobName, at: Stamp): UnplacedWork | undefined {
-    return this.#work.get(launchKey(job, at));
+    return this.#work.get(keyOfRun(job, at));
   }
 
   /**
@@ -415,13 +415,13 @@ export class Ledger {
    */
   putWork(work: UnplacedWork): void {
     this.#countWaiting(work.job, this.work(work.job, work.stamp)?.waits ?? null, work.waits);
-    this.#work.put(launchKey(work.job, work.stamp), work);
+    this.#work.put(keyOfRun(work.job, work.stamp), work);
   }
 
   /** Deletes waiting work and updates the counters of its job. */
   deleteWork(work: UnplacedWork): void {
     this.#countWaiting(work.job, this.work(work.job, work.stamp)?.waits ?? null, null);
-    this.#work.delete(launchKey(work.job, work.stamp));
+    this.#work.delete(keyOfRun(work.job, work.stamp));
   }
 
   visitWork(job: JobName, visit: (work: UnplacedWork) => boolean): void {
@@ -432,14 +432,14 @@ export class Ledger {
    * Adds a note about missed or skipped runs, and deletes the oldest note if there are too many. Returns the number of
    * notes.
    */
-  addNote(note: LaunchNote, kept: number, at: Stamp = this.allotStamp(wallNsOf(note.toMs))): number {
+  addNote(note: RunNote, kept: number, at: Stamp = this.allotStamp(wallNsOf(note.toMs))): number {
     this.stats.noted(note);
     this.#notes.put(noteKey(note.job, at), note);
     return this.#countNote(note, kept);
   }
 
   /** Adds due times to a note. Returns false if the note no longer exists, because old notes are deleted. */
-  extendNote(at: Stamp, added: LaunchNote): boolean {
+  extendNote(at: Stamp, added: RunNote): boolean {
     const key = noteKey(added.job, at);
     const note = this.#notes.get(key);
     if (note === undefined) return false;
@@ -452,7 +452,7 @@ export class Ledger {
   }
 
   /** Restores a note with its original stamp, unless it already exists. Returns the number of notes. */
-  restoreNote(note: LaunchNote, at: Stamp, kept: number): number {
+  restoreNote(note: RunNote, at: Stamp, kept: number): number {
     this.raiseLastStamp(at);
     const key = noteKey(note.job, at);
     if (this.#notes.get(key) !== undefined) return kept;
@@ -460,7 +460,7 @@ export class Ledger {
     return this.#countNote(note, kept);
   }
 
-  #countNote(note: LaunchNote, kept: number): number {
+  #countNote(note: RunNote, kept: number): number {
     if (kept < runLimits.notesPerJob) return kept + 1;
     this.#visitNoteKeys(note.job, (key, oldest) => {
       this.#notes.delete(key, oldest);
@@ -469,11 +469,11 @@ export class Ledger {
     return kept;
   }
 
-  visitNotes(job: JobName, visit: (note: LaunchNote) => boolean): void {
+  visitNotes(job: JobName, visit: (note: RunNote) => boolean): void {
     this.#visitNoteKeys(job, (_, note) => visit(note));
   }
 
-  deleteNotes(job: JobName, isDropped: (note: LaunchNote) => boolean = () => true): void {
+  deleteNotes(job: JobName, isDropped: (note: RunNote) => boolean = () => true): void {
     this.#visitNoteKeys(job, (key, note) => {
       if (isDropped(note)) this.#notes.delete(key, note);
       return true;
@@ -514,7 +514,7 @@ export class Ledger {
     const by = (causes: readonly WaitCause[]): number =>
       (after !== null && causes.includes(after.for) ? 1 : 0) - (before !== null && causes.includes(before.for) ? 1 : 0);
     const changed = changedJob(job, {
-      launchesWaiting: job.launchesWaiting + by(['queue', 'replace']),
+      runsWaiting: job.runsWaiting + by(['queue', 'replace']),
       executionsWaiting: job.executionsWaiting + by(['job']),
       executionsWaitingForNode: job.executionsWaitingForNode + by(['node']),
       executionsWaitingForPool: job.executionsWaitingForPool + by(['pool']),
@@ -522,7 +522,7 @@ export class Ledger {
     this.putJob(changed);
   }
 
-  #visitNoteKeys(job: JobName, visit: (key: string, note: LaunchNote) => boolean): void {
+  #visitNoteKeys(job: JobName, visit: (key: string, note: RunNote) => boolean): void {
     this.#notes.visit(keyPrefixOf(job), visit);
   }
 }

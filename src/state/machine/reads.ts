@@ -13,7 +13,7 @@ import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { MinuteStats } from '../runs/history/stats-records.ts';
 import { runLimits } from '../runs/limits.ts';
-import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../runs/records.ts';
+import type { ExecutionRecord, RunNote, UnplacedWork } from '../runs/records.ts';
 import type { EndState } from '../runs/run-results.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import type { TableReader } from './overlay.ts';
@@ -26,7 +26,7 @@ export interface TimeRange {
 }
 
 /** The lists of the index of runs by time. See src/state/runs/history/runs-by-time.ts. */
-export type RunList = 'started' | EndState | 'late' | LaunchNote['kind'];
+export type RunList = 'started' | EndState | 'late' | RunNote['kind'];
 
 /** An entry of a list in this index. */
 export interface RunEntry {
@@ -172,13 +172,13 @@ export interface StateReads extends Pick<TableReader, 'get' | 'scan' | 'single'>
   ): readonly { readonly job: JobName; readonly isOwed: boolean }[];
   execution(job: JobName, id: ExecutionId): ExecutionRecord | undefined;
   /** Returns the job of the run with this stamp. Undefined if the run isn't stored. */
-  jobOfRun(group: Stamp): JobName | undefined;
+  jobOfRun(runStamp: Stamp): JobName | undefined;
   /** Returns the stored output. Empty if there is none. */
   output(execution: ExecutionRecord): Uint8Array;
   /** Returns a part of the output. */
   outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array;
-  notes(job: JobName): readonly LaunchNote[];
-  recentNotes(kind: LaunchNote['kind'], query: RecentQuery): RecentPage<LaunchNote>;
+  notes(job: JobName): readonly RunNote[];
+  recentNotes(kind: RunNote['kind'], query: RecentQuery): RecentPage<RunNote>;
   /**
    * Whether the index of runs by time is complete. After an upgrade from 0.5.0 or earlier, the server needs some minutes
    * to create it.

@@ -28,7 +28,7 @@ function plainResult(result: CommandResult): Plain {
     case 'job':
       return ['job', plainJobRecord(result.job)];
     case 'launched':
-      return ['launched', result.group];
+      return ['launched', result.runStamp];
     case 'imported':
       return ['imported', result.refusals.map(({ job, code, message }) => [job, code, message])];
     case 'refused':
@@ -54,9 +54,9 @@ function readResult(reader: FieldReader): CommandResult {
     case 'job':
       return { type, job: readJobRecord(reader.tuple('job')) };
     case 'launched':
-      // Earlier releases stored the job's record in front of the group. It isn't needed, so it is skipped.
+      // Earlier releases stored the job's record in front of the stamp. It isn't needed, so it is skipped.
       if (reader.remaining > 1) reader.tuple('job');
-      return { type, group: stamp(reader.bigint()) };
+      return { type, runStamp: stamp(reader.bigint()) };
     case 'imported':
       return { type, refusals: reader.list(readRefusal) };
     case 'refused':

@@ -69,7 +69,7 @@ let secondLane = 0;
 
 /**
  * Returns the hash (8 bytes) of the record that was last added to or removed from a `RecordSum`. This avoids hashing
- * the record again, which would be the most expensive part of a launch here.
+ * the record again, which would be the most expensive part of a run here.
  */
 export function latestRecordHash(): Uint8Array {
   const [first, second] = [firstLane, secondLane];

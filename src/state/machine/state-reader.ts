@@ -27,12 +27,12 @@ import { decodeJobMinute, decodeMinute, type MinuteStats } from '../runs/history
 import { runLimits } from '../runs/limits.ts';
 import {
   type ExecutionRecord,
-  type LaunchNote,
-  type LaunchRef,
-  launchKey,
-  type OpenLaunch,
+  keyOfRun,
+  type OpenRun,
   outputKey,
   type Rollback,
+  type RunNote,
+  type RunRef,
   type UnplacedWork,
 } from '../runs/records.ts';
 import { endStateOf, hasSucceeded, lastAttempts, resultOfNote } from '../runs/run-results.ts';
@@ -256,11 +256,11 @@ export class StateReader implements TableReader, StateReads {
     return this.#store.read(storedOutputKey(execution), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
   }
 
-  notes(job: JobName): readonly LaunchNote[] {
+  notes(job: JobName): readonly RunNote[] {
     return this.list('notes', `${job}\0`);
   }
 
-  recentNotes(kind: LaunchNote['kind'], query: RecentQuery): RecentPage<LaunchNote> {
+  recentNotes(kind: RunNote['kind'], query: RecentQuery): RecentPage<RunNote> {
     if (query.job === null) return this.#recentIn(kind, 'notes', query);
     const ofKind = this.notes(query.job).filter((note) => resultOfNote(note) === kind);
     return cutNewestFirst(ofKind, query, ({ toMs }) => toMs);
@@ -310,8 +310,8 @@ export class StateReader implements TableReader, StateReads {
   }
 
   /** Returns the parent runs that triggered an unfinished run, if they are still stored. */
-  parentRuns(job: JobName, group: Stamp): readonly ParentRun[] {
-    return (this.get('launchParents', launchKey(job, group)) ?? []).map((parent) => {
+  parentRuns(job: JobName, runStamp: Stamp): readonly ParentRun[] {
+    return (this.get('launchParents', keyOfRun(job, runStamp)) ?? []).map((parent) => {
       const executions = lastAttempts(this.executionsOfRun(parent));
       const told = executions.find((one) => !hasSucceeded(one)) ?? executions.at(-1);
       return {
@@ -329,24 +329,24 @@ export class StateReader implements TableReader, StateReads {
   }
 
   /** Returns the stored executions of a run. If the job has run very often since then, the latest ones may be missing. */
-  executionsOfRun({ job, group }: LaunchRef): readonly ExecutionRecord[] {
+  executionsOfRun({ job, runStamp }: RunRef): readonly ExecutionRecord[] {
     const found: ExecutionRecord[] = [];
-    const range = { ...jobRange('executions', job), from: tableKey('executions', `${job}\0${group}`) };
+    const range = { ...jobRange('executions', job), from: tableKey('executions', `${job}\0${runStamp}`) };
     this.#scan('executions', { ...range, limit: limits.parentExecutionsRead }, (_, record) => {
-      if (record.group === group) found.push(record);
+      if (record.runStamp === runStamp) found.push(record);
       return true;
     });
     return found;
   }
 
-  jobOfRun(group: Stamp): JobName | undefined {
-    const job = jobOfStoredRun(this.#store, group);
+  jobOfRun(runStamp: Stamp): JobName | undefined {
+    const job = jobOfStoredRun(this.#store, runStamp);
     if (job !== undefined) return job;
     // The run may still wait for its first execution. There are only a few unfinished runs.
     const open: string[] = [];
     this.#store.range({ ...tableRange('launches'), keysOnly: true }, (key) => {
       const [name = '', at] = keyText(key).split('\0');
-      return at !== String(group) || open.push(name) < 1;
+      return at !== String(runStamp) || open.push(name) < 1;
     });
     return open.map(jobName)[0];
   }
@@ -398,9 +398,9 @@ export class StateReader implements TableReader, StateReads {
     return minutesBetween(this.#store, job, from, to);
   }
 
-  #openLaunches(job: JobName | null, visit: (launch: OpenLaunch) => void): void {
-    this.scan('launches', job === null ? '' : `${job}\0`, (_, launch) => {
-      visit(launch);
+  #openRuns(job: JobName | null, visit: (run: OpenRun) => void): void {
+    this.scan('launches', job === null ? '' : `${job}\0`, (_, run) => {
+      visit(run);
       return true;
     });
   }
@@ -408,8 +408,8 @@ export class StateReader implements TableReader, StateReads {
   /** Visits the running executions of one job or of all jobs, until `visit` returns false. */
   eachOpenExecution(visit: (record: ExecutionRecord) => unknown, only: JobName | null = null): void {
     const open = new Map<JobName, Set<Stamp>>();
-    this.#openLaunches(only, ({ job, group }) => {
-      open.set(job, (open.get(job) ?? new Set()).add(group));
+    this.#openRuns(only, ({ job, runStamp }) => {
+      open.set(job, (open.get(job) ?? new Set()).add(runStamp));
     });
     let isWanted = true;
     for (const [job, groups] of open) {
@@ -418,7 +418,7 @@ export class StateReader implements TableReader, StateReads {
       const [first = ''] = groups;
       const range = { ...jobRange('executions', job), from: tableKey('executions', `${job}\0${first}`) };
       this.#scan('executions', range, (_, record) => {
-        if (groups.has(record.group) && record.outcome === 'running') isWanted = visit(record) !== false;
+        if (groups.has(record.runStamp) && record.outcome === 'running') isWanted = visit(record) !== false;
         return isWanted;
       });
     }

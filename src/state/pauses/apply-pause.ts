@@ -14,14 +14,14 @@ import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
 import { earlierRunAfterPauseFailed } from '../reruns/earlier-requested-runs.ts';
 import type { PlannedStep } from '../reruns/records.ts';
-import { settleLaunch } from '../runs/apply-finish.ts';
+import { settleRun } from '../runs/apply-finish.ts';
 import { startAfterPause } from '../runs/requested-runs.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { skipWaitingRuns } from './pause-rules.ts';
 import type { PausedJob, SchedulePause } from './records.ts';
 
 export const limits = {
-  /** Maximum number of schedule pauses. All of them are checked before each launch. */
+  /** Maximum number of schedule pauses. All of them are checked before each run. */
   schedulePauses: 100,
 } as const;
 
@@ -53,7 +53,7 @@ export function applyResumeSchedules(
   for (const { job: name } of ledger.pauses.pausedJobs(pause, jobs)) {
     const job = ledger.job(name);
     if (job !== undefined)
-      for (const launch of skipWaitingRuns(ledger, job, pause, nowNs, out)) settleLaunch(ledger, launch, nowNs, out);
+      for (const run of skipWaitingRuns(ledger, job, pause, nowNs, out)) settleRun(ledger, run, nowNs, out);
     // The record is read again, because skipping the waiting runs may have changed it.
     const paused = ledger.pauses.pausedJob(pause, name);
     const step = paused === undefined ? null : resumeJob(ledger, pause, name, paused, nowNs);

@@ -45,7 +45,7 @@ export const pauseCommands = {
     apply(ledger, { name }, out) {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
-      putAndNotify(ledger, { ...auditedJobs, failuresInRow: 0 }, 'updated', out);
+      putAndNotify(ledger, { ...stored, failuresInRow: 0 }, 'updated', out);
       return DONE;
     },
   }),

@@ -7,7 +7,7 @@ import { startedByParents } from '../runs/begin-launch.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { isFirstAttempt } from '../runs/launch-rules.ts';
 import { pausedReason } from '../runs/note-reasons.ts';
-import type { LaunchNote, OpenLaunch, ParentEnd, UnplacedWork } from '../runs/records.ts';
+import type { OpenRun, ParentEnd, RunNote, UnplacedWork } from '../runs/records.ts';
 import type { SchedulePause } from './records.ts';
 
 interface PausedTimes extends DueTimes {
@@ -55,7 +55,7 @@ function recordPaused(
   const before = ledger.pauses.pausedJob(pause, job.name);
   const { fromMs, toMs, count } = due;
   const startedBy = follows && startedByParents(follows);
-  const added: LaunchNote = {
+  const added: RunNote = {
     job: job.name,
     kind: 'skipped',
     fromMs,
@@ -89,10 +89,10 @@ export interface PauseRule {
  * and all servers must have the same state. So it is only set once the cluster has a default time zone, which requires
  * that all servers support pauses.
  */
-export const pauseRuleAfter = ({ timezone }: Ledger, launch: OpenLaunch): PauseRule =>
-  timezone === null ? {} : { ignoresPauses: ignoresPauses(launch) };
+export const pauseRuleAfter = ({ timezone }: Ledger, run: OpenRun): PauseRule =>
+  timezone === null ? {} : { ignoresPauses: ignoresPauses(run) };
 
-const ignoresPauses = (launch: OpenLaunch): boolean => launch.ignoresPauses ?? launch.cause === 'manual';
+const ignoresPauses = (run: OpenRun): boolean => run.ignoresPauses ?? run.cause === 'manual';
 
 /**
  * Called when a waiting run could start. If its job is paused, removes all work of the run, records it as skipped, and
@@ -101,7 +101,7 @@ const ignoresPauses = (launch: OpenLaunch): boolean => launch.ignoresPauses ?? l
 export function skipWaitingIfPaused(
   ledger: Ledger,
   job: JobRecord,
-  launch: OpenLaunch,
+  run: OpenRun,
   work: UnplacedWork,
   nowNs: WallNs,
   out: Change[],
@@ -109,13 +109,13 @@ export function skipWaitingIfPaused(
   if (!isFirstAttempt(work.reason)) return false;
   const pauses = activePauses(ledger, job, wallMsOf(nowNs));
   if (pauses.length === 0) return false;
-  const waiting = launch.pending === 1 ? [work] : waitingWorkOf(ledger, job.name, launch.group);
-  return skipWaiting(ledger, job, launch, waiting, pauses, out);
+  const waiting = run.pending === 1 ? [work] : waitingWorkOf(ledger, job.name, run.runStamp);
+  return skipWaiting(ledger, job, run, waiting, pauses, out);
 }
 
 /**
  * Called when a job is about to run after a pause. Skips the runs that have waited during the whole pause, for example
- * for a pool, so that the job runs only once. Returns the skipped runs. The caller must pass them to `settleLaunch`.
+ * for a pool, so that the job runs only once. Returns the skipped runs. The caller must pass them to `settleRun`.
  */
 export function skipWaitingRuns(
   ledger: Ledger,
@@ -123,18 +123,18 @@ export function skipWaitingRuns(
   pause: SchedulePause,
   nowNs: WallNs,
   out: Change[],
-): readonly OpenLaunch[] {
+): readonly OpenRun[] {
   const pauses = [pause, ...activePauses(ledger, job, wallMsOf(nowNs)).filter(({ id }) => id !== pause.id)];
   const launches = new Map<Stamp, UnplacedWork[]>();
   for (const work of waitingWorkOf(ledger, job.name)) {
-    const others = launches.get(work.group);
-    if (others === undefined) launches.set(work.group, [work]);
+    const others = launches.get(work.runStamp);
+    if (others === undefined) launches.set(work.runStamp, [work]);
     else others.push(work);
   }
-  return [...launches].flatMap(([group, waiting]) => {
-    const launch = ledger.launch(job.name, group);
-    if (launch === undefined || launch.scheduledAtMs >= pause.untilMs) return [];
-    return skipWaiting(ledger, job, launch, waiting, pauses, out) ? [launch] : [];
+  return [...launches].flatMap(([runStamp, waiting]) => {
+    const run = ledger.openRun(job.name, runStamp);
+    if (run === undefined || run.scheduledAtMs >= pause.untilMs) return [];
+    return skipWaiting(ledger, job, run, waiting, pauses, out) ? [run] : [];
   });
 }
 
@@ -145,63 +145,57 @@ export function skipWaitingRuns(
 function skipWaiting(
   ledger: Ledger,
   job: JobRecord,
-  launch: OpenLaunch,
+  run: OpenRun,
   waiting: readonly UnplacedWork[],
   pauses: readonly SchedulePause[],
   out: Change[],
 ): boolean {
-  if (ignoresPauses(launch) || !dropIfWaiting(ledger, launch, waiting)) return false;
-  ledger.reruns.setReason(launch, 'the schedule was paused again');
-  const { scheduledAtMs } = launch;
+  if (ignoresPauses(run) || !dropIfWaiting(ledger, run, waiting)) return false;
+  ledger.reruns.setReason(run, 'the schedule was paused again');
+  const { scheduledAtMs } = run;
   const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
-  recordPaused(
-    ledger,
-    job,
-    launch.cause === 'parent' ? { ...due, follows: parentEndsOf(ledger, launch) } : due,
-    pauses,
-    out,
-  );
+  recordPaused(ledger, job, run.cause === 'parent' ? { ...due, follows: parentEndsOf(ledger, run) } : due, pauses, out);
   return true;
 }
 
 /**
- * Removes the work of a run that hasn't started on any node. The caller must then pass the run to `settleLaunch`. Returns
+ * Removes the work of a run that hasn't started on any node. The caller must then pass the run to `settleRun`. Returns
  * false if the run has started.
  */
 export function dropIfWaiting(
   ledger: Ledger,
-  launch: OpenLaunch,
-  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, launch.job, launch.group),
+  run: OpenRun,
+  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, run.job, run.runStamp),
 ): boolean {
-  return !hasStarted(ledger, launch, waiting) && dropWaiting(ledger, launch, waiting);
+  return !hasStarted(ledger, run, waiting) && dropWaiting(ledger, run, waiting);
 }
 
 /** Whether a run has started on at least one node. */
 export const hasStarted = (
   ledger: Ledger,
-  launch: OpenLaunch,
-  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, launch.job, launch.group),
-): boolean => launch.succeeded + launch.failed > 0 || waiting.length < launch.pending;
+  run: OpenRun,
+  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, run.job, run.runStamp),
+): boolean => run.succeeded + run.failed > 0 || waiting.length < run.pending;
 
 /**
  * Removes the work of a run for all nodes on which it hasn't started. The caller must then pass the run to
- * `settleLaunch`. Returns false if there are no such nodes.
+ * `settleRun`. Returns false if there are no such nodes.
  */
 export function dropWaiting(
   ledger: Ledger,
-  launch: OpenLaunch,
-  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, launch.job, launch.group),
+  run: OpenRun,
+  waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, run.job, run.runStamp),
 ): boolean {
   for (const each of waiting) ledger.deleteWork(each);
-  ledger.putLaunch({ ...launch, pending: launch.pending - waiting.length });
+  ledger.putOpenRun({ ...run, pending: run.pending - waiting.length });
   return waiting.length > 0;
 }
 
 /** Returns the first attempts of a job that are waiting, or only those of one run. */
-export function waitingWorkOf(ledger: Ledger, job: JobName, group?: Stamp): readonly UnplacedWork[] {
+export function waitingWorkOf(ledger: Ledger, job: JobName, runStamp?: Stamp): readonly UnplacedWork[] {
   const waiting: UnplacedWork[] = [];
   ledger.visitWork(job, (work) => {
-    if ((group === undefined || work.group === group) && isFirstAttempt(work.reason)) waiting.push(work);
+    if ((runStamp === undefined || work.runStamp === runStamp) && isFirstAttempt(work.reason)) waiting.push(work);
     return true;
   });
   return waiting;
@@ -211,16 +205,16 @@ export function waitingWorkOf(ledger: Ledger, job: JobName, group?: Stamp): read
  * Returns the parent runs that triggered this run, so that they can trigger it again when the pause ends. If the run
  * began before all servers supported pauses, only some of them may have stored its parent runs, so none are returned.
  */
-function parentEndsOf(ledger: Ledger, launch: OpenLaunch): readonly ParentEnd[] {
-  if (launch.ignoresPauses === undefined) return [];
-  return ledger.launchParents(launch).map((parent) => ({
+function parentEndsOf(ledger: Ledger, run: OpenRun): readonly ParentEnd[] {
+  if (run.ignoresPauses === undefined) return [];
+  return ledger.launchParents(run).map((parent) => ({
     ...parent,
-    endedAtMs: launch.scheduledAtMs,
-    origins: launch.origins ?? [{ job: parent.job, group: parent.group }],
+    endedAtMs: run.scheduledAtMs,
+    origins: run.origins ?? [{ job: parent.job, runStamp: parent.runStamp }],
   }));
 }
 
-function addNote(ledger: Ledger, note: LaunchNote): Stamp {
+function addNote(ledger: Ledger, note: RunNote): Stamp {
   const at = ledger.allotStamp(wallNsOf(note.toMs));
   const job = ledger.job(note.job);
   if (job !== undefined) ledger.putJob({ ...job, notesKept: ledger.addNote(note, job.notesKept, at) });

@@ -4,11 +4,11 @@ import { release06Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting } from '../pauses/pause-rules.ts';
-import { settleLaunch } from '../runs/apply-finish.ts';
+import { settleRun } from '../runs/apply-finish.ts';
 import { checkRun, type RunReads } from '../runs/apply-launch.ts';
 import type { Begun } from '../runs/begin-launch.ts';
 import { recordNotRepeated } from '../runs/dropped-runs.ts';
-import { hasTooManyLaunches, recordSkippedLaunch, tooManyLaunches } from '../runs/launch-rules.ts';
+import { hasTooManyRuns, recordSkippedRun, tooManyRuns } from '../runs/launch-rules.ts';
 import { isRunStoppedReason } from '../runs/note-reasons.ts';
 import type { RunInput } from '../runs/records.ts';
 import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
@@ -58,7 +58,7 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill, out: Chang
       'backfill_running',
       `a backfill of job ${name} is already in progress: wait until it ends, or stop it`,
     );
-  if (hasTooManyLaunches(checked.job)) return refused('limit_reached', tooManyLaunches);
+  if (hasTooManyRuns(checked.job)) return refused('limit_reached', tooManyRuns);
   if (!ledger.hasRules(release06Level)) {
     beginEarlierBackfill(ledger, command, checked.input.input ?? { params: {} }, out);
     return DONE;
@@ -108,12 +108,12 @@ function stop(ledger: Ledger, rerun: Rerun, nowNs: WallNs, out: Change[]): void 
   reruns.put({ ...rerun, stoppedAtMs, endedAtMs: rerun.running === 0 ? stoppedAtMs : null });
   // In earlier releases, runs continue to wait for a node.
   for (let at = 0; at < rerun.total && ledger.hasRules(release06Level); at += 1) {
-    const { state, group, planned } = reruns.step(rerun, at) ?? {};
-    const launch = state === 'running' && group && planned ? ledger.launch(planned.job, group) : undefined;
+    const { state, runStamp, planned } = reruns.step(rerun, at) ?? {};
+    const run = state === 'running' && runStamp && planned ? ledger.openRun(planned.job, runStamp) : undefined;
     const drop = rerun.kind === 'failed_nodes' ? dropWaiting : dropIfWaiting;
-    if (launch === undefined || !drop(ledger, launch)) continue;
-    reruns.setReason(launch, stoppedReason);
-    settleLaunch(ledger, launch, nowNs, out);
+    if (run === undefined || !drop(ledger, run)) continue;
+    reruns.setReason(run, stoppedReason);
+    settleRun(ledger, run, nowNs, out);
   }
 }
 
@@ -146,7 +146,7 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
     if (step?.state === 'waiting' && !isAwaiting) {
       const begun = beginStep(ledger, before, at, step.planned, nowNs, out);
       if (begun.type === 'started') {
-        reruns.putStep(before, at, { ...step, state: 'running', group: begun.group });
+        reruns.putStep(before, at, { ...step, state: 'running', runStamp: begun.runStamp });
         running += 1;
       } else if (begun.type === 'refused') {
         const { job, scheduledAtMs } = step.planned;
@@ -160,7 +160,7 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
   }
   const stoppedAtMs = isActive && isHopeless() ? nowMs : before.stoppedAtMs;
   if (stoppedAtMs !== before.stoppedAtMs && next < total)
-    recordSkippedLaunch(ledger, before.jobsPrefix as JobName, nowMs, restLeftOut(total - next), out, 'manual');
+    recordSkippedRun(ledger, before.jobsPrefix as JobName, nowMs, restLeftOut(total - next), out, 'manual');
   const isOver = running === 0 && (stoppedAtMs !== null || next === total);
   reruns.put({ ...before, next, running, cancelled, stoppedAtMs, endedAtMs: isOver ? nowMs : null });
 }

@@ -4,11 +4,11 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release05Level, release06Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { openUnplacedLaunch } from '../runs/begin-launch.ts';
-import { isExclusive, isFirstAttempt, recordSkippedLaunch } from '../runs/launch-rules.ts';
+import { openUnplacedRun } from '../runs/begin-launch.ts';
+import { isExclusive, isFirstAttempt, recordSkippedRun } from '../runs/launch-rules.ts';
 import { manualRunWords } from '../runs/note-reasons.ts';
 import { jobDeletedReason, plannedPrefix, plannedRunKey, storeFailedPlan } from '../runs/planned-runs.ts';
-import type { LaunchRef, OpenLaunch, PlannedRun, RunInput, UnplacedWork } from '../runs/records.ts';
+import type { OpenRun, PlannedRun, RunInput, RunRef, UnplacedWork } from '../runs/records.ts';
 import type { StartBackfill } from './command-fields.ts';
 import { rerunLimits } from './limits.ts';
 import type { Backfill, PlannedStep } from './records.ts';
@@ -63,12 +63,12 @@ export function stopEarlierBackfill(ledger: Ledger, job: JobName): boolean {
 export function continueEarlierBackfill(
   ledger: Ledger,
   job: JobRecord,
-  launch: OpenLaunch,
+  run: OpenRun,
   nowNs: WallNs,
   out: Change[],
 ): void {
   if (ledger.hasRules(release06Level)) return;
-  const isOfBackfill = launch.cause === 'manual' && endEarlierRun(ledger, launch, nowNs, out);
+  const isOfBackfill = run.cause === 'manual' && endEarlierRun(ledger, run, nowNs, out);
   if (isOfBackfill || isExclusive(job)) openNextEarlierRun(ledger, job.name, nowNs, out);
 }
 
@@ -78,17 +78,17 @@ export function continueEarlierBackfill(
  */
 function endEarlierRun(
   ledger: Ledger,
-  { job, group, succeeded, failed }: OpenLaunch,
+  { job, runStamp, succeeded, failed }: OpenRun,
   nowNs: WallNs,
   out: Change[],
 ): boolean {
   const backfill = earlierBackfillOf(ledger, job);
-  if (backfill === undefined || !backfill.open.includes(group)) return false;
-  const ended = { ...backfill, open: backfill.open.filter((other) => other !== group) };
+  if (backfill === undefined || !backfill.open.includes(runStamp)) return false;
+  const ended = { ...backfill, open: backfill.open.filter((other) => other !== runStamp) };
   const hasRun = succeeded + failed > 0;
   put(ledger, hasRun ? ended : withoutRest(ended));
   if (!hasRun && ended.left.length > 0)
-    recordSkippedLaunch(ledger, job, wallMsOf(nowNs), restLeftOut(ended.left.length), out, 'manual');
+    recordSkippedRun(ledger, job, wallMsOf(nowNs), restLeftOut(ended.left.length), out, 'manual');
   return hasRun;
 }
 
@@ -102,19 +102,19 @@ export function openNextEarlierRun(ledger: Ledger, name: JobName, nowNs: WallNs,
   const job = ledger.job(name);
   const [scheduledAtMs, ...left] = backfill?.left ?? [];
   if (backfill === undefined || job === undefined || scheduledAtMs === undefined) return;
-  if (isExclusive(job) && (job.openLaunches > 0 || ledger.pauses.endedFor(name, wallMsOf(nowNs)).length > 0)) return;
+  if (isExclusive(job) && (job.openRuns > 0 || ledger.pauses.endedFor(name, wallMsOf(nowNs)).length > 0)) return;
   const { ownParams, ...others } = backfill;
   const [own = {}, ...ownLeft] = ownParams ?? [];
   const input = { ...backfill.input, params: { ...backfill.input.params, ...own } };
   const startedBy = { how: 'backfill', who: backfill.who } as const;
   const times = { scheduledAtMs, stampAtNs: nowNs, nowNs };
-  const group = openUnplacedLaunch(ledger, { job: name, cause: 'manual', ...times, input, startedBy }, null, out);
+  const runStamp = openUnplacedRun(ledger, { job: name, cause: 'manual', ...times, input, startedBy }, null, out);
   const next = { ...others, left, ...(ownParams === undefined ? {} : { ownParams: ownLeft }) };
-  if (group !== null) put(ledger, { ...next, open: [...backfill.open, group] });
+  if (runStamp !== null) put(ledger, { ...next, open: [...backfill.open, runStamp] });
 }
 
-export const isOfEarlierBackfill = (ledger: Ledger, { job, group }: LaunchRef): boolean =>
-  earlierBackfillOf(ledger, job)?.open.includes(group) === true;
+export const isOfEarlierBackfill = (ledger: Ledger, { job, runStamp }: RunRef): boolean =>
+  earlierBackfillOf(ledger, job)?.open.includes(runStamp) === true;
 
 /** Returns a planned run that is due, as `startRequestedRun` needs it. */
 export const requestOfEarlierPlan = ({ atMs, id, by, job, input }: PlannedRun) => ({
@@ -136,7 +136,7 @@ export function earlierPlanFailed(
 ): void {
   storeEarlierFailedPlan(ledger, { ...run, failure });
   const reason = `${manualRunWords}, planned for ${formatInstant(instantOfMs(run.atMs))}: ${failure}`;
-  recordSkippedLaunch(ledger, run.job, wallMsOf(nowNs), reason, out, 'manual');
+  recordSkippedRun(ledger, run.job, wallMsOf(nowNs), reason, out, 'manual');
 }
 
 /** Earlier releases don't store to which of several jobs with the same name a planned run belongs. */
@@ -160,11 +160,11 @@ function storeEarlierFailedPlan({ overlay }: Ledger, run: PlannedRun): void {
  * Called before a waiting attempt is dropped. If it belongs to a planned run that has not started on any node, the run
  * is listed with the reason.
  */
-export function listIfPlanned(ledger: Ledger, { job, group, reason }: UnplacedWork, failure: string): void {
-  const launch = ledger.launch(job, group);
-  if (launch?.plan === undefined || !isFirstAttempt(reason) || ledger.hasRules(release06Level)) return;
-  const hasStarted = launch.pending > 1 || launch.succeeded + launch.failed > 0;
-  if (!hasStarted) storeEarlierFailedPlan(ledger, { ...launch.plan, job, input: launch.input ?? null, failure });
+export function listIfPlanned(ledger: Ledger, { job, runStamp, reason }: UnplacedWork, failure: string): void {
+  const run = ledger.openRun(job, runStamp);
+  if (run?.plan === undefined || !isFirstAttempt(reason) || ledger.hasRules(release06Level)) return;
+  const hasStarted = run.pending > 1 || run.succeeded + run.failed > 0;
+  if (!hasStarted) storeEarlierFailedPlan(ledger, { ...run.plan, job, input: run.input ?? null, failure });
 }
 
 /** Called when a job can't run after a pause. */
@@ -176,7 +176,7 @@ export function earlierRunAfterPauseFailed(
   out: Change[],
 ): void {
   const isQueueFull = reason.startsWith('as many launches wait');
-  recordSkippedLaunch(ledger, job, isQueueFull ? scheduledAtMs : wallMsOf(nowNs), reason, out, 'manual');
+  recordSkippedRun(ledger, job, isQueueFull ? scheduledAtMs : wallMsOf(nowNs), reason, out, 'manual');
 }
 
 /** Called when the cluster adopts the rules of release 0.6. */
@@ -204,7 +204,7 @@ export function convertRequestedRuns(ledger: Ledger): void {
 
 function convertBackfill(ledger: Ledger, { job, total, left, open, input, ownParams = [], who }: Backfill): void {
   const nowNs = ledger.lastStampNs;
-  const launches = open.flatMap((group) => ledger.launch(job, group) ?? []);
+  const launches = open.flatMap((runStamp) => ledger.openRun(job, runStamp) ?? []);
   const waiting = left.map((atMs, at) => ({ atMs, own: ownParams[at] }));
   const steps = [...launches.map(({ scheduledAtMs: atMs }) => ({ atMs, own: undefined })), ...waiting].map(
     ({ atMs, own }): PlannedStep => ({
@@ -217,9 +217,9 @@ function convertBackfill(ledger: Ledger, { job, total, left, open, input, ownPar
   );
   const first = total - steps.length;
   const given = { kind: 'backfill', who, atOnce: Math.max(1, launches.length), input } as const;
-  const begun = launches.map(({ group }) => group);
+  const begun = launches.map(({ runStamp }) => runStamp);
   const backfill = ledger.reruns.begin({ ...given, total, succeeded: first }, steps, nowNs, begun);
   for (const [at, launch] of launches.entries())
-    ledger.putLaunch({ ...launch, rerun: { rerun: backfill.id, step: first + at } });
+    ledger.putOpenRun({ ...launch, rerun: { rerun: backfill.id, step: first + at } });
   tableOf(ledger).delete(job);
 }

@@ -24,7 +24,7 @@ export interface MissedPeriod {
 }
 
 /** A stored job, or a deleted one. */
-export type PastJob = Pick<JobRecord, 'lastSuccess' | 'openLaunches' | 'anchorMs'> &
+export type PastJob = Pick<JobRecord, 'lastSuccess' | 'openRuns' | 'anchorMs'> &
   Pick<JobRecord, 'name' | 'schedule' | 'timezone' | 'startsAt' | 'clockChange' | 'calendars'>;
 
 /** A run that didn't succeed. */
@@ -64,8 +64,8 @@ export function findPastRuns(sources: PastRunSources, job: PastJob, request: Rer
   }
   if (found.size === 0) return [];
   const runs = groupRuns(state.executions(job.name).filter(({ wiped }) => !wiped));
-  const open = job.openLaunches === 0 ? [] : state.list('launches', `${job.name}\0`);
-  const isOpen = ({ group }: StoredRun): boolean => open.some((launch) => launch.group === group);
+  const open = job.openRuns === 0 ? [] : state.list('launches', `${job.name}\0`);
+  const isOpen = ({ runStamp }: StoredRun): boolean => open.some((run) => run.runStamp === runStamp);
   const repeated = repeatedManually(found, runs);
   const lastSuccessMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
   return [...found]

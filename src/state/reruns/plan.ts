@@ -96,7 +96,7 @@ export function* planChosenRuns(
     const job = mayRun(planner, name) ? given.state.job(name) : undefined;
     const request = { fromMs: atMs, toMs: atMs, causes: rerunCauses, selector: everyJob, skipsRecovered: false };
     if (job === undefined) draft.leftOut.add(name, atMs, notFound);
-    else if (job.openLaunches > 0) draft.leftOut.add(name, atMs, 'is not repeated, because the job is running');
+    else if (job.openRuns > 0) draft.leftOut.add(name, atMs, 'is not repeated, because the job is running');
     else if (draft.add(job, request) === 0) draft.leftOut.add(name, atMs, "can't be repeated: it is not stored");
     planned += 1;
     if (planned % CHOSEN_PER_SLICE === 0) yield;
@@ -211,7 +211,7 @@ function addDeletedJobs(
     if (by.atMs < request.fromMs || !mayRun(planner, name) || state.job(name) !== undefined) continue;
     const job = readVersion(former);
     if (!selectsJob(request.selector, job)) continue;
-    const past = { ...job, openLaunches: 0, notesKept: 0, anchorMs: wallMs(0) };
+    const past = { ...job, openRuns: 0, notesKept: 0, anchorMs: wallMs(0) };
     for (const { scheduledAtMs, settled } of findPastRuns(sources, past, request))
       if (settled === null) leftOut.add(name, scheduledAtMs, `can't be repeated: the job was deleted${byWhom(by)}`);
   }

@@ -54,7 +54,7 @@ export const rerunStepRecord = record({
   planned: plannedStep,
   state: oneOf(...stepStates),
   /** The run that the step has started. Null if there is none. */
-  group: nullable(long<Stamp>()),
+  runStamp: nullable(long<Stamp>()),
   endedAtMs: nullable(amount<WallMs>()),
   /** Why the step was cancelled. */
   reason: text(),
@@ -118,7 +118,7 @@ export const backfillRecord = record({
 export type Backfill = Static<typeof backfillRecord>;
 
 const seriesFields = {
-  /** ID (`group`) of the run with which the series began. */
+  /** Stamp of the run with which the series began. */
   first: long<Stamp>(),
   /** The nodes on which the job has succeeded since the series began. */
   succeeded: listOf(text<NodeName>()),
@@ -138,6 +138,6 @@ export type SeriesSoFar = Static<typeof seriesSoFar>;
  */
 export const runSeries = record({
   ...seriesFields,
-  /** ID (`group`) of the latest run in the series. If the job has run again since, the series has ended. */
+  /** Stamp of the latest run in the series. If the job has run again since, the series has ended. */
   latest: long<Stamp>(),
 });

@@ -1,7 +1,7 @@
 import { type JobName, type Stamp, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { everyJob } from '../jobs/job-selector.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-import type { OpenLaunch, RerunRef, RunInput } from '../runs/records.ts';
+import type { OpenRun, RerunRef, RunInput } from '../runs/records.ts';
 import { rerunLimits } from './limits.ts';
 import type { PlannedStep, Rerun, RerunRequest, RerunStep } from './records.ts';
 
@@ -47,7 +47,7 @@ export function inputOfStep({ input: common }: Rerun, { input: own }: PlannedSte
 export const stoppedReason = 'the rerun was stopped';
 
 /** The run of a step. */
-type StepLaunch = Pick<OpenLaunch, 'job' | 'group'> & { readonly rerun?: RerunRef };
+type StepRun = Pick<OpenRun, 'job' | 'runStamp'> & { readonly rerun?: RerunRef };
 
 /** Stores reruns, and keeps track of which ones can continue after a run has ended. */
 export class RerunLedger {
@@ -102,7 +102,7 @@ export class RerunLedger {
 
   putStep(rerun: Rerun, at: number, step: RerunStep): void {
     this.#steps.put(stepKey(rerun, at), step);
-    if (step.group !== null) this.#stepsByRun.get(rerun.id)?.set(step.group, at);
+    if (step.runStamp !== null) this.#stepsByRun.get(rerun.id)?.set(step.runStamp, at);
   }
 
   /** Returns the step that has started a run. Undefined if this rerun hasn't started it. */
@@ -112,8 +112,8 @@ export class RerunLedger {
       steps = new Map();
       this.#stepsByRun.set(rerun.id, steps);
       for (let at = 0; at < rerun.total; at += 1) {
-        const group = this.step(rerun, at)?.group ?? null;
-        if (group !== null) steps.set(group, at);
+        const runStamp = this.step(rerun, at)?.runStamp ?? null;
+        if (runStamp !== null) steps.set(runStamp, at);
       }
     }
     const at = steps.get(run);
@@ -144,9 +144,9 @@ export class RerunLedger {
     const ended = this.all(rerun.kind).filter(({ endedAtMs }) => endedAtMs !== null);
     for (const old of ended.slice(0, Math.max(0, ended.length - most + 1))) this.#delete(old);
     for (const [at, planned] of steps.entries()) {
-      const group = begun[at] ?? null;
-      const state = group === null ? 'waiting' : 'running';
-      this.putStep(rerun, first + at, { planned, state, group, endedAtMs: null, reason: '' });
+      const runStamp = begun[at] ?? null;
+      const state = runStamp === null ? 'waiting' : 'running';
+      this.putStep(rerun, first + at, { planned, state, runStamp, endedAtMs: null, reason: '' });
     }
     for (const job of new Set(steps.map(({ job }) => job))) addId(this.#active, job, rerun.id);
     this.put(rerun);
@@ -173,31 +173,31 @@ export class RerunLedger {
   }
 
   /** Called when a run has ended. `isIdle`: whether the job has no other unfinished run. */
-  launchEnded(launch: OpenLaunch, isIdle: boolean, nowNs: WallNs): void {
-    if (launch.rerun !== undefined) this.#endStep(launch, nowNs);
+  runEnded(run: OpenRun, isIdle: boolean, nowNs: WallNs): void {
+    if (run.rerun !== undefined) this.#endStep(run, nowNs);
     // A step may have waited for this run, because runs of the job must not overlap.
-    if (isIdle) this.jobChanged(launch.job, nowNs);
+    if (isIdle) this.jobChanged(run.job, nowNs);
   }
 
   /** Called when a run is deleted with its job. Earlier releases don't store its result (`hasResult`). */
-  launchDeleted(launch: OpenLaunch, nowNs: WallNs, hasResult: boolean): void {
-    this.setReason(launch, 'the job was deleted during the run');
-    this.#endStep(hasResult ? launch : { ...launch, succeeded: 0, failed: 0 }, nowNs);
+  runDeleted(run: OpenRun, nowNs: WallNs, hasResult: boolean): void {
+    this.setReason(run, 'the job was deleted during the run');
+    this.#endStep(hasResult ? run : { ...run, succeeded: 0, failed: 0 }, nowNs);
   }
 
   /**
    * Records why the run of a step can't start. Users see this reason if the run ends without an execution. Returns false
    * if the run doesn't belong to a step.
    */
-  setReason(launch: StepLaunch | undefined, reason: string): boolean {
-    const found = launch === undefined ? null : this.#runningStep(launch);
+  setReason(run: StepRun | undefined, reason: string): boolean {
+    const found = run === undefined ? null : this.#runningStep(run);
     if (found !== null) this.putStep(found.rerun, found.at, { ...found.step, reason });
     return found !== null;
   }
 
   /** Whether the rerun to which the run belongs was stopped before the run had started on all its nodes. */
-  wasStopped(launch: StepLaunch): boolean {
-    return launch.rerun !== undefined && this.#runningStep(launch)?.step.reason === stoppedReason;
+  wasStopped(run: StepRun): boolean {
+    return run.rerun !== undefined && this.#runningStep(run)?.step.reason === stoppedReason;
   }
 
   /**
@@ -236,22 +236,22 @@ export class RerunLedger {
   }
 
   /** Records the result of a running step. */
-  #endStep(launch: OpenLaunch, nowNs: WallNs): void {
-    const found = this.#runningStep(launch);
+  #endStep(run: OpenRun, nowNs: WallNs): void {
+    const found = this.#runningStep(run);
     if (found === null) return;
     const { rerun, at, step } = found;
-    const isIncomplete = launch.pending > 0 || step.reason === stoppedReason;
-    const state = stateOf(launch, isIncomplete);
+    const isIncomplete = run.pending > 0 || step.reason === stoppedReason;
+    const state = stateOf(run, isIncomplete);
     const reason = state === 'cancelled' || isIncomplete ? step.reason : '';
     this.putStep(rerun, at, { ...step, state, endedAtMs: wallMsOf(nowNs), reason });
     this.put({ ...rerun, running: rerun.running - 1, ...countStep(rerun, state) });
     this.#toContinue.set(rerun.id, nowNs);
   }
 
-  #runningStep({ group, rerun: ref }: StepLaunch): Readonly<{ rerun: Rerun; at: number; step: RerunStep }> | null {
+  #runningStep({ runStamp, rerun: ref }: StepRun): Readonly<{ rerun: Rerun; at: number; step: RerunStep }> | null {
     const rerun = ref === undefined ? undefined : this.get(ref.rerun);
     const step = ref === undefined || rerun === undefined ? undefined : this.step(rerun, ref.step);
-    const isRunning = step?.state === 'running' && step.group === group;
+    const isRunning = step?.state === 'running' && step.runStamp === runStamp;
     return ref === undefined || rerun === undefined || !isRunning ? null : { rerun, at: ref.step, step };
   }
 
@@ -293,7 +293,7 @@ export function countStep(rerun: Rerun, state: RerunStep['state']): Pick<Rerun, 
   return { succeeded, failed: failed + 1, cancelled };
 }
 
-function stateOf({ succeeded, failed }: OpenLaunch, isIncomplete: boolean): RerunStep['state'] {
+function stateOf({ succeeded, failed }: OpenRun, isIncomplete: boolean): RerunStep['state'] {
   if (succeeded + failed === 0) return 'cancelled';
   if (failed === 0 && !isIncomplete) return 'succeeded';
   return succeeded === 0 ? 'failed' : 'partially_failed';

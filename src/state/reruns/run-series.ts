@@ -17,19 +17,24 @@ export function continueSeries(overlay: Overlay, job: JobName, latest: Stamp, { 
  * Called when an execution begins. If it is the first execution of a run, a new series begins, unless the run continues
  * a series.
  */
-export function beginSeries(overlay: Overlay, { name, rollout }: JobRecord, { group, input }: ExecutionRecord): void {
+export function beginSeries(
+  overlay: Overlay,
+  { name, rollout }: JobRecord,
+  { runStamp, input }: ExecutionRecord,
+): void {
   if (rollout === null || input?.node !== undefined) return;
   const table = overlay.table('runSeries');
-  if ((table.get(name)?.latest ?? 0n) < group) table.put(name, { first: group, latest: group, succeeded: [] });
+  if ((table.get(name)?.latest ?? 0n) < runStamp) table.put(name, { first: runStamp, latest: runStamp, succeeded: [] });
 }
 
 /** Called when an execution has succeeded, or when a lost one is reported as succeeded. */
 export function addSuccess(overlay: Overlay, { name, rollout }: JobRecord, execution: ExecutionRecord): void {
-  const { group, node, input } = execution;
+  const { runStamp, node, input } = execution;
   if (rollout === null || input?.node !== undefined) return;
   const table = overlay.table('runSeries');
   const known = table.get(name);
-  if (known === undefined || group < known.first || group > known.latest || known.succeeded.includes(node)) return;
+  if (known === undefined || runStamp < known.first || runStamp > known.latest || known.succeeded.includes(node))
+    return;
   table.put(name, { ...known, succeeded: [...known.succeeded, node] });
 }
 

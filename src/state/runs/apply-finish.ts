@@ -18,13 +18,7 @@ import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.
 import { hasStarted, type PauseRule, pauseRuleAfter, skipIfPaused } from '../pauses/pause-rules.ts';
 import { continueEarlierBackfill } from '../reruns/earlier-requested-runs.ts';
 import { addSuccess } from '../reruns/run-series.ts';
-import {
-  type Begun,
-  openUnplacedLaunch,
-  openUnplacedWork,
-  type PlannedLaunch,
-  startedByParents,
-} from './begin-launch.ts';
+import { type Begun, type NewRun, openUnplacedRun, openUnplacedWork, startedByParents } from './begin-launch.ts';
 import { parentsOf } from './chains/after.ts';
 import { takeParentEnds } from './chains/apply-after.ts';
 import { originsOf } from './chains/parent-cycles.ts';
@@ -35,26 +29,18 @@ import { correctDeletedRun, finishDeleted, forgetExecution } from './history/del
 import { countNodes, recordPastRun, wasStoppedEarly } from './history/past-results.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import {
-  addLaunchNote,
+  addRunNote,
   defaultInput,
   findRunObstacle,
   isFirstAttempt,
   isWorkDisabled,
   noRetry,
-  recordSkippedLaunch,
+  recordSkippedRun,
   replacedReason,
 } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { disabledDuringRunReason, rolloutStoppedReason } from './note-reasons.ts';
-import type {
-  ExecutionRecord,
-  LaunchNote,
-  LaunchRef,
-  OpenLaunch,
-  ParentEnd,
-  UnplacedWork,
-  WaitCause,
-} from './records.ts';
+import type { ExecutionRecord, OpenRun, ParentEnd, RunNote, RunRef, UnplacedWork, WaitCause } from './records.ts';
 import {
   isFailedResult,
   isStoppedResult,
@@ -72,46 +58,46 @@ import { groupRuns, isRepetition, isTrialRun } from './runs.ts';
  * failures that were retried. `last`: the execution that has just finished. Undefined if the run ends for another
  * reason.
  */
-export function settleLaunch(ledger: Ledger, of: LaunchRef, atNs: WallNs, out: Change[], last?: ExecutionRecord): void {
-  const { job: name, group } = of;
-  const launch = ledger.launch(name, group);
+export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[], last?: ExecutionRecord): void {
+  const { job: name, runStamp } = of;
+  const run = ledger.openRun(name, runStamp);
   const stored = ledger.job(name);
-  if (launch === undefined || stored === undefined || launch.pending > 0) return;
+  if (run === undefined || stored === undefined || run.pending > 0) return;
   // If a user has stopped a rerun on failed nodes before it had started on all of them, the job keeps its status.
-  const status = launch.failed === 0 && ledger.reruns.wasStopped(launch) ? null : statusOf(launch);
-  const isTrial = isTrialRun(launch);
+  const status = run.failed === 0 && ledger.reruns.wasStopped(run) ? null : statusOf(run);
+  const isTrial = isTrialRun(run);
   const keepsStatus = status === null || (isTrial && ledger.hasRules(release05Level));
   const job = changedJob(stored, {
-    openLaunches: stored.openLaunches - 1,
+    openRuns: stored.openRuns - 1,
     status: keepsStatus ? stored.status : status,
   });
-  ledger.reruns.launchEnded(launch, job.openLaunches === 0, atNs);
-  ledger.deleteLaunch(launch);
-  ledger.stats.launchEnded(name, atNs);
-  const result = status === null ? null : resultOfLaunch(ledger, launch, last);
-  const mayBeCorrected = launch.failed > 0 && launch.succeeded + launch.failed > 1;
-  if (mayBeCorrected && ledger.hasRules(release06Level)) countNodes(ledger, launch, launch);
+  ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
+  ledger.deleteOpenRun(run);
+  ledger.stats.runEnded(name, atNs);
+  const result = status === null ? null : resultOfOpenRun(ledger, run, last);
+  const mayBeCorrected = run.failed > 0 && run.succeeded + run.failed > 1;
+  if (mayBeCorrected && ledger.hasRules(release06Level)) countNodes(ledger, run, run);
   ledger.putJob(countFailure(job, result, isTrial));
   const isReported = status === 'success' && hasNotificationFor(job.notify, 'success');
   out.push({
     type: 'launchEnded',
     job: name,
-    group,
+    runStamp,
     status: status ?? '',
     before: stored.status,
     result,
     ...(isReported ? { isReported } : {}),
   });
   if (result !== null) {
-    const { cause, startedBy, scheduledAtMs: dueMs } = launch;
-    const isRepeated = isRepetition({ job: name, group, dueMs, cause, startedBy });
+    const { cause, startedBy, scheduledAtMs: dueMs } = run;
+    const isRepeated = isRepetition({ job: name, runStamp, dueMs, cause, startedBy });
     ledger.outcomes.ended({ job: name, dueMs, isRepetition: isRepeated, isTrial }, result, wallMsOf(atNs));
   }
-  continueEarlierBackfill(ledger, job, launch, atNs, out);
+  continueEarlierBackfill(ledger, job, run, atNs, out);
   if (status === null || status === '') return;
   if (job.dependentJobs !== null) {
-    const end: ParentEnd = { job: name, group, status, endedAtMs: wallMsOf(atNs), origins: originsOf(launch) };
-    const start = { atNs, ...pauseRuleAfter(ledger, launch) };
+    const end: ParentEnd = { job: name, runStamp, status, endedAtMs: wallMsOf(atNs), origins: originsOf(run) };
+    const start = { atNs, ...pauseRuleAfter(ledger, run) };
     // A run that was stopped or replaced has not failed, even though the job's status is `failed`.
     const hasEndedRegularly = !isStoppedResult(result) || !ledger.hasRules(release05Level);
     for (const child of new Set(job.dependentJobs))
@@ -129,17 +115,17 @@ const countFailure = (job: JobRecord, result: RunResult | null, isTrial: boolean
     : changedJob(job, { failuresInRow: result === 'succeeded' ? 0 : job.failuresInRow + 1 });
 
 /** Returns the job's new status, or null if no execution of the run was started. */
-const statusOf = (launch: OpenLaunch): JobStatus | null =>
-  launch.succeeded + launch.failed === 0 ? null : statusOfResult(resultOfCounts(launch));
+const statusOf = (run: OpenRun): JobStatus | null =>
+  run.succeeded + run.failed === 0 ? null : statusOfResult(resultOfCounts(run));
 
 /** Returns how a run ended. `last`: the execution that finished last. */
-function resultOfLaunch(ledger: Ledger, launch: OpenLaunch, last: ExecutionRecord | undefined): RunResult {
+function resultOfOpenRun(ledger: Ledger, run: OpenRun, last: ExecutionRecord | undefined): RunResult {
   // Most runs have a single execution.
-  const isSingle = last?.attempt === 1 && launch.succeeded + launch.failed === 1;
-  const executions = isSingle ? [last] : ledger.executionsOf(launch);
-  const result = resultOf(executions, launch) ?? resultOfCounts(launch);
+  const isSingle = last?.attempt === 1 && run.succeeded + run.failed === 1;
+  const executions = isSingle ? [last] : ledger.executionsOf(run);
+  const result = resultOf(executions, run) ?? resultOfCounts(run);
   const isStoppedEarly =
-    result === 'succeeded' && !isSingle && wasStoppedEarly(ledger, { ...launch, dueMs: launch.scheduledAtMs });
+    result === 'succeeded' && !isSingle && wasStoppedEarly(ledger, { ...run, dueMs: run.scheduledAtMs });
   return isStoppedEarly ? 'partially_failed' : result;
 }
 
@@ -168,47 +154,47 @@ function launchChild(
   const times = { scheduledAtMs, stampAtNs: atNs, nowNs: atNs };
   const begun = startByRules(ledger, { job: child.name, cause: 'parent', startedBy, ...times, follows, ...chain }, out);
   if (begun.type === 'refused')
-    recordSkippedLaunch(ledger, child.name, scheduledAtMs, begun.reason, out, 'parent', startedBy);
+    recordSkippedRun(ledger, child.name, scheduledAtMs, begun.reason, out, 'parent', startedBy);
 }
 
 /**
  * Starts a run without a node, with the default parameters, unless the rules of its job prevent this. Because of
  * `concurrency`, the run may have to wait for others.
  */
-export function startByRules(ledger: Ledger, given: Omit<PlannedLaunch, 'input'>, out: Change[]): Begun {
+export function startByRules(ledger: Ledger, given: Omit<NewRun, 'input'>, out: Change[]): Begun {
   const stored = ledger.job(given.job);
   if (stored === undefined) return { type: 'refused', reason: `there is no job ${given.job}` };
   const job = ledger.withVariables(stored);
   const obstacle = findRunObstacle(job, wallMsOf(given.nowNs));
   if (obstacle !== null) return { type: 'refused', reason: obstacle };
-  const admission = admitLaunch(ledger, given, out);
+  const admission = admitRun(ledger, given, out);
   if ('reason' in admission) return { type: 'refused', reason: admission.reason };
-  const group = openUnplacedLaunch(ledger, { ...given, ...defaultInput(job) }, admission.waitsFor, out);
-  return group === null ? { type: 'blocked' } : { type: 'started', group };
+  const runStamp = openUnplacedRun(ledger, { ...given, ...defaultInput(job) }, admission.waitsFor, out);
+  return runStamp === null ? { type: 'blocked' } : { type: 'started', runStamp };
 }
 
 /** What a run has to wait for, or the reason why it is skipped. */
 type Admission = { readonly waitsFor: WaitCause | null } | { readonly reason: string };
 
 /** Applies the job's `concurrency` setting to a run that should start now. With `replace`, current runs are stopped. */
-export function admitLaunch(
+export function admitRun(
   ledger: Ledger,
-  { job: name, nowNs }: Pick<PlannedLaunch, 'job' | 'nowNs'>,
+  { job: name, nowNs }: Pick<NewRun, 'job' | 'nowNs'>,
   out: Change[],
 ): Admission {
   const job = ledger.job(name);
   const gone = { reason: `there is no job ${name}` };
   if (job === undefined) return gone;
-  if (job.openLaunches === 0) return { waitsFor: null };
+  if (job.openRuns === 0) return { waitsFor: null };
   if (job.concurrency === 'replace') {
     replaceOpen(ledger, name, nowNs, out);
     // Replaced runs that were only waiting have ended immediately. If the job is ephemeral, this may have deleted it.
     const left = ledger.job(name);
-    return left === undefined ? gone : { waitsFor: left.openLaunches === 0 ? null : 'replace' };
+    return left === undefined ? gone : { waitsFor: left.openRuns === 0 ? null : 'replace' };
   }
   if (job.concurrency !== 'queue') return { waitsFor: null };
   const most = job.queueLimit ?? 1;
-  return job.launchesWaiting < most
+  return job.runsWaiting < most
     ? { waitsFor: 'queue' }
     : { reason: `as many launches wait as may (queue_limit ${most})` };
 }
@@ -232,19 +218,19 @@ function replaceOpen(ledger: Ledger, name: JobName, nowNs: WallNs, out: Change[]
   }
 }
 
-const follows = ({ group, attempt, node }: UnplacedWork, before: ExecutionRecord): boolean =>
-  before.group === group && before.attempt === attempt - 1 && (node === null || node === before.node);
+const follows = ({ runStamp, attempt, node }: UnplacedWork, before: ExecutionRecord): boolean =>
+  before.runStamp === runStamp && before.attempt === attempt - 1 && (node === null || node === before.node);
 
 /**
  * Updates a run after one of its waiting attempts was dropped. This may end the run. A dropped retry counts as a
  * failure, because the previous attempt has failed. A dropped first attempt doesn't count.
  */
 export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallNs, out: Change[]): void {
-  const launch = ledger.launch(work.job, work.group);
-  if (launch === undefined) return;
-  if (isFirstAttempt(work.reason)) ledger.putLaunch({ ...launch, pending: launch.pending - 1 });
-  else nodeFailed(ledger, launch, out);
-  settleLaunch(ledger, work, atNs, out);
+  const run = ledger.openRun(work.job, work.runStamp);
+  if (run === undefined) return;
+  if (isFirstAttempt(work.reason)) ledger.putOpenRun({ ...run, pending: run.pending - 1 });
+  else nodeFailed(ledger, run, out);
+  settleRun(ledger, work, atNs, out);
 }
 
 /**
@@ -287,7 +273,7 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
     type: 'executionEnded',
     id: executionId(item.stamp, item.node),
     job: item.job,
-    group: record.group,
+    runStamp: record.runStamp,
     outcome: item.outcome,
     hasSurplus: hasSurplusExecutions(counted),
     node: item.node,
@@ -339,11 +325,10 @@ function correctLostExecution(
   const hasRules = ledger.hasRules(release05Level);
   if (hasRules) ledger.putJob({ ...job, ...successOf(job, item) });
   const executions = ledger.executionsOf(corrected);
-  const launch = ledger.launch(job.name, corrected.group);
+  const open = ledger.openRun(job.name, corrected.runStamp);
   const isRepeated = !lastAttempts(executions).includes(corrected) || isAwaitingRetry(ledger, corrected);
-  if (launch !== undefined) {
-    if (hasRules && !isRepeated)
-      ledger.putLaunch({ ...launch, failed: launch.failed - 1, succeeded: launch.succeeded + 1 });
+  if (open !== undefined) {
+    if (hasRules && !isRepeated) ledger.putOpenRun({ ...open, failed: open.failed - 1, succeeded: open.succeeded + 1 });
     return;
   }
   if (isRepeated) return;
@@ -366,7 +351,7 @@ function correctLostExecution(
   out.push({
     type: 'launchEnded',
     job: job.name,
-    group: corrected.group,
+    runStamp: corrected.runStamp,
     status,
     before: stored.status,
     result,
@@ -374,36 +359,36 @@ function correctLostExecution(
   });
 }
 
-const isAwaitingRetry = (ledger: Ledger, { job, group, attempt }: ExecutionRecord): boolean => {
+const isAwaitingRetry = (ledger: Ledger, { job, runStamp, attempt }: ExecutionRecord): boolean => {
   let isAwaiting = false;
   ledger.visitWork(job, (work) => {
-    isAwaiting = work.group === group && work.attempt === attempt + 1;
+    isAwaiting = work.runStamp === runStamp && work.attempt === attempt + 1;
     return !isAwaiting;
   });
   return isAwaiting;
 };
 
 /** Whether a later run of the job has ended, so that the job's status no longer depends on this one. */
-function hasEndedSince(ledger: Ledger, { job, group }: ExecutionRecord): boolean {
+function hasEndedSince(ledger: Ledger, { job, runStamp }: ExecutionRecord): boolean {
   const hasRules = ledger.hasRules(release06Level);
   let hasEnded = false;
   ledger.visitExecutions(
     job,
     (record) => {
-      const mayCount = record.group > group && record.outcome !== 'running' && !(hasRules && isTrialRun(record));
-      hasEnded = mayCount && ledger.launch(job, record.group) === undefined;
+      const mayCount = record.runStamp > runStamp && record.outcome !== 'running' && !(hasRules && isTrialRun(record));
+      hasEnded = mayCount && ledger.openRun(job, record.runStamp) === undefined;
       return !hasEnded;
     },
-    group,
+    runStamp,
   );
   return hasEnded;
 }
 
 /** Returns how many later runs of the job have failed. They are all stored, because the oldest ones are deleted first. */
-function countFailuresSince(ledger: Ledger, { job, group }: ExecutionRecord): number {
+function countFailuresSince(ledger: Ledger, { job, runStamp }: ExecutionRecord): number {
   const later: ExecutionRecord[] = [];
-  ledger.visitExecutions(job, (record) => record.group <= group || later.push(record) > 0, group);
-  const ended = groupRuns(later).filter((run) => ledger.launch(job, run.group) === undefined);
+  ledger.visitExecutions(job, (record) => record.runStamp <= runStamp || later.push(record) > 0, runStamp);
+  const ended = groupRuns(later).filter((run) => ledger.openRun(job, run.runStamp) === undefined);
   return ended.filter(({ result, executions }) => isFailedResult(result) && !executions.some(isTrialRun)).length;
 }
 
@@ -437,11 +422,11 @@ function nextAttempt(
   const reason = ended.outcome === 'lost' ? 'rerun' : 'retry';
   const wanted =
     reason === 'rerun' ? job.onLost === 'rerun' : ended.outcome === 'failed' && ended.attempt <= job.retries;
-  if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerLaunch) return null;
+  if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
   return {
     stamp: ledger.allotStamp(nowNs),
     job: ended.job,
-    group: ended.group,
+    runStamp: ended.runStamp,
     attempt: ended.attempt + 1,
     scheduledAtMs: ended.scheduledAtMs,
     cause: ended.cause,
@@ -454,23 +439,23 @@ function nextAttempt(
 }
 
 function endOfNode(ledger: Ledger, ended: ExecutionRecord, nowNs: WallNs, out: Change[]): void {
-  const launch = ledger.launch(ended.job, ended.group);
-  if (launch === undefined) return;
+  const run = ledger.openRun(ended.job, ended.runStamp);
+  if (run === undefined) return;
   if (ended.outcome === 'success')
-    ledger.putLaunch({ ...launch, pending: launch.pending - 1, succeeded: launch.succeeded + 1 });
-  else nodeFailed(ledger, launch, out);
-  settleLaunch(ledger, ended, nowNs, out, ended);
+    ledger.putOpenRun({ ...run, pending: run.pending - 1, succeeded: run.succeeded + 1 });
+  else nodeFailed(ledger, run, out);
+  settleRun(ledger, ended, nowNs, out, ended);
 }
 
 /** Updates a run after its last attempt on a node has failed. If too many nodes have failed, stops the rollout. */
-function nodeFailed(ledger: Ledger, launch: OpenLaunch, out: Change[]): void {
-  const failed = launch.failed + 1;
-  const stopAfter = ledger.job(launch.job)?.rollout?.stopAfter ?? null;
+function nodeFailed(ledger: Ledger, run: OpenRun, out: Change[]): void {
+  const failed = run.failed + 1;
+  const stopAfter = ledger.job(run.job)?.rollout?.stopAfter ?? null;
   const isStopped = stopAfter !== null && failed >= stopAfter;
-  const leftOut = isStopped ? leaveOutNodes(ledger, launch, (left) => rolloutStoppedReason(failed, left), out) : 0;
+  const leftOut = isStopped ? leaveOutNodes(ledger, run, (left) => rolloutStoppedReason(failed, left), out) : 0;
   // If the failed node was lost, it may still report a success. The run must not succeed without the remaining nodes.
   const counted = ledger.hasRules(release06Level) ? leftOut : 0;
-  ledger.putLaunch({ ...launch, pending: launch.pending - 1 - leftOut, failed: failed + counted });
+  ledger.putOpenRun({ ...run, pending: run.pending - 1 - leftOut, failed: failed + counted });
 }
 
 /**
@@ -478,40 +463,40 @@ function nodeFailed(ledger: Ledger, launch: OpenLaunch, out: Change[]): void {
  * remaining ones count as failed, because the run must not succeed without them. Returns false if it hasn't started yet.
  */
 export function endDisabledRun(ledger: Ledger, work: UnplacedWork, nowNs: WallNs, out: Change[]): boolean {
-  const launch = ledger.launch(work.job, work.group);
-  if (launch === undefined || !ledger.hasRules(release06Level) || !hasStarted(ledger, launch)) return false;
-  const leftOut = leaveOutNodes(ledger, launch, disabledDuringRunReason, out);
-  ledger.putLaunch({ ...launch, pending: launch.pending - leftOut, failed: launch.failed + leftOut });
-  settleLaunch(ledger, work, nowNs, out);
+  const run = ledger.openRun(work.job, work.runStamp);
+  if (run === undefined || !ledger.hasRules(release06Level) || !hasStarted(ledger, run)) return false;
+  const leftOut = leaveOutNodes(ledger, run, disabledDuringRunReason, out);
+  ledger.putOpenRun({ ...run, pending: run.pending - leftOut, failed: run.failed + leftOut });
+  settleRun(ledger, work, nowNs, out);
   return true;
 }
 
 /** Cancels the start of a run on all nodes on which it hasn't started, and records the reason. Returns their number. */
 function leaveOutNodes(
   ledger: Ledger,
-  { job: name, group, scheduledAtMs }: OpenLaunch,
+  { job: name, runStamp, scheduledAtMs }: OpenRun,
   reasonOf: (leftOut: number) => string,
   out: Change[],
 ): number {
   const remaining: UnplacedWork[] = [];
   ledger.visitWork(name, (work) => {
-    if (work.group === group && isFirstAttempt(work.reason)) remaining.push(work);
+    if (work.runStamp === runStamp && isFirstAttempt(work.reason)) remaining.push(work);
     return true;
   });
   for (const work of remaining) ledger.deleteWork(work);
   const job = ledger.job(name);
   if (job !== undefined && remaining.length > 0) {
     const reason = reasonOf(remaining.length);
-    const note: LaunchNote = {
+    const note: RunNote = {
       job: name,
       kind: 'skipped',
       fromMs: scheduledAtMs,
       toMs: scheduledAtMs,
       count: 1,
       reason,
-      ...(ledger.hasRules(release06Level) ? { group } : {}),
+      ...(ledger.hasRules(release06Level) ? { runStamp } : {}),
     };
-    ledger.putJob(addLaunchNote(ledger, job, note, out));
+    ledger.putJob(addRunNote(ledger, job, note, out));
   }
   return remaining.length;
 }

@@ -22,8 +22,8 @@ import { skipIfPaused, skipWaitingIfPaused, skipWaitingRuns } from '../pauses/pa
 import { beginSeries, continueSeries } from '../reruns/run-series.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
 import { currentSchedule } from '../schedules/past-schedules.ts';
-import { admitLaunch, dropUnplacedWork, endDisabledRun, settleLaunch } from './apply-finish.ts';
-import { beginLaunch, openUnplacedLaunch, openUnplacedWork, type PlannedLaunch } from './begin-launch.ts';
+import { admitRun, dropUnplacedWork, endDisabledRun, settleRun } from './apply-finish.ts';
+import { beginRun, type NewRun, openUnplacedRun, openUnplacedWork } from './begin-launch.ts';
 import { queueFull, waitOf } from './capacity.ts';
 import type {
   Assign,
@@ -34,40 +34,31 @@ import type {
   MissedItem,
   Reassign,
   ReassignItem,
-  Run,
+  RunRequest,
 } from './command-fields.ts';
 import { recordDroppedWork } from './dropped-runs.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
 import type { DueTimes, LateStartCause } from './history/outcome-ranges.ts';
 import { dropSurplus, hasSurplusExecutions } from './history/retention.ts';
 import {
-  addLaunchNote,
+  addRunNote,
   defaultInput,
   disabledReason,
   findRunObstacle,
-  hasTooManyLaunches,
+  hasTooManyRuns,
   isCapacityWait,
   isExclusive,
   isFirstAttempt,
   isLimited,
   isWorkDisabled,
-  recordSkippedLaunch,
+  recordSkippedRun,
   retryPauses,
   rolledBackReason,
-  tooManyLaunches,
+  tooManyRuns,
 } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { cordonedReason, manualRunWords, noTargets } from './note-reasons.ts';
-import type {
-  ExecutionRecord,
-  LaunchNote,
-  LaunchRef,
-  OpenLaunch,
-  RunInput,
-  Target,
-  UnplacedWork,
-  WorkWait,
-} from './records.ts';
+import type { ExecutionRecord, OpenRun, RunInput, RunNote, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
 import { findRunOfKey, storeRunKey } from './run-keys.ts';
 import { earlyLaunchMs } from './start-delay.ts';
 
@@ -95,7 +86,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const stored = plannedJob(ledger, item, item.scheduledAtMs);
   if (stored === null || item.scheduledAtMs <= (ledger.rollback?.untilMs ?? 0)) return;
   // Whether this launch can start is only known when it is due. Its leader will then propose it again.
-  if (isExclusive(stored) && stored.openLaunches > 0 && item.scheduledAtMs > wallMsOf(nowNs)) return;
+  if (isExclusive(stored) && stored.openRuns > 0 && item.scheduledAtMs > wallMsOf(nowNs)) return;
   const job = changedJob(stored, {
     highWaterMs: raiseHighWater(stored, item.scheduledAtMs),
     next: item.next ?? ZERO_INSTANT,
@@ -110,15 +101,15 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const filled = ledger.withVariables(job);
   const reason = findRunObstacle(filled, scheduledAtMs) ?? (hasNode ? null : noTargets(name));
   if (reason !== null) {
-    recordSkippedLaunch(ledger, name, scheduledAtMs, reason, out);
+    recordSkippedRun(ledger, name, scheduledAtMs, reason, out);
     return;
   }
   // The job runs now, so it doesn't have to run again because of a pause that has just ended.
   for (const pause of ledger.pauses.endedFor(name, scheduledAtMs))
-    for (const launch of skipWaitingRuns(ledger, job, pause, nowNs, out)) settleLaunch(ledger, launch, nowNs, out);
+    for (const run of skipWaitingRuns(ledger, job, pause, nowNs, out)) settleRun(ledger, run, nowNs, out);
   ledger.pauses.forget(name, scheduledAtMs);
   const stampAtNs = wallNsOf(scheduledAtMs);
-  const planned: PlannedLaunch = {
+  const planned: NewRun = {
     job: name,
     cause: 'schedule',
     scheduledAtMs,
@@ -127,24 +118,24 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     ...defaultInput(filled),
   };
   noteLateLaunch(ledger, planned, 'launch');
-  const admission = admitLaunch(ledger, planned, out);
+  const admission = admitRun(ledger, planned, out);
   if ('reason' in admission) {
-    recordSkippedLaunch(ledger, name, scheduledAtMs, admission.reason, out);
+    recordSkippedRun(ledger, name, scheduledAtMs, admission.reason, out);
     return;
   }
   if (admission.waitsFor !== null || targets.length + absent.length === 0) {
-    openUnplacedLaunch(ledger, planned, admission.waitsFor, out);
+    openUnplacedRun(ledger, planned, admission.waitsFor, out);
     return;
   }
   const full = queueFull(ledger, ledger.job(name) ?? job, targets);
-  if (full === null) openLaunch(ledger, planned, targets, out, absent);
-  else recordSkippedLaunch(ledger, name, scheduledAtMs, full, out);
+  if (full === null) openRun(ledger, planned, targets, out, absent);
+  else recordSkippedRun(ledger, name, scheduledAtMs, full, out);
 }
 
 /** Records what a scheduled run had to wait for, if it starts late. */
 function noteLateLaunch(
   { outcomes }: Ledger,
-  { job, cause, scheduledAtMs, nowNs }: Pick<PlannedLaunch, 'job' | 'cause' | 'scheduledAtMs' | 'nowNs'>,
+  { job, cause, scheduledAtMs, nowNs }: Pick<NewRun, 'job' | 'cause' | 'scheduledAtMs' | 'nowNs'>,
   waitedFor: LateStartCause,
 ): void {
   const nowMs = wallMsOf(nowNs);
@@ -152,21 +143,21 @@ function noteLateLaunch(
   outcomes.waited(job, scheduledAtMs, waitedFor, nowMs);
 }
 
-function openLaunch(
+function openRun(
   ledger: Ledger,
-  planned: PlannedLaunch,
+  planned: NewRun,
   targets: readonly Target[],
   out: Change[],
   absent: readonly NodeName[] = [],
 ): Stamp {
   const { job: name, cause, scheduledAtMs, stampAtNs, nowNs, input, series } = planned;
   const job = ledger.job(name);
-  const group = ledger.allotStamp(stampAtNs);
-  if (job === undefined) return group;
+  const runStamp = ledger.allotStamp(stampAtNs);
+  if (job === undefined) return runStamp;
   const pending = targets.length + absent.length;
-  const launch: OpenLaunch = {
+  const run: OpenRun = {
     job: name,
-    group,
+    runStamp,
     scheduledAtMs,
     cause,
     pending,
@@ -175,27 +166,27 @@ function openLaunch(
     ...(input === undefined ? {} : { input }),
     ...ledger.startedBy(planned.startedBy),
   };
-  beginLaunch(ledger, job, launch);
-  if (series !== undefined) continueSeries(ledger.overlay, name, group, series);
-  out.push({ type: 'launchBegan', job: name, group, cause, scheduledAtMs });
-  const opening: Opening = { stamp: group, group, job: name, attempt: 1, scheduledAtMs, cause };
-  for (const target of targets) openOrQueue(ledger, opening, launch, target, nowNs, out);
+  beginRun(ledger, job, run);
+  if (series !== undefined) continueSeries(ledger.overlay, name, runStamp, series);
+  out.push({ type: 'launchBegan', job: name, runStamp, cause, scheduledAtMs });
+  const opening: Opening = { stamp: runStamp, runStamp, job: name, attempt: 1, scheduledAtMs, cause };
+  for (const target of targets) openOrQueue(ledger, opening, run, target, nowNs, out);
   for (const node of absent) {
     const work = { ...opening, stamp: ledger.allotStamp(nowNs), reason: 'start', dueAtMs: wallMsOf(nowNs) } as const;
     openUnplacedWork(ledger, { ...work, node, waits: null }, job, out);
   }
-  return group;
+  return runStamp;
 }
 
 /** The details of a run that are stored in each of its executions. */
-type RunDetails = Pick<OpenLaunch, 'input' | 'startedBy'>;
-type Opening = Pick<ExecutionRecord, 'stamp' | 'group' | 'job' | 'attempt' | 'scheduledAtMs' | 'cause'>;
+type RunDetails = Pick<OpenRun, 'input' | 'startedBy'>;
+type Opening = Pick<ExecutionRecord, 'stamp' | 'runStamp' | 'job' | 'attempt' | 'scheduledAtMs' | 'cause'>;
 
 /** Starts the first attempt on one node, or queues it. */
 function openOrQueue(
   ledger: Ledger,
   opening: Opening,
-  launch: RunDetails,
+  run: RunDetails,
   target: Target,
   nowNs: WallNs,
   out: Change[],
@@ -203,7 +194,7 @@ function openOrQueue(
   const job = ledger.job(opening.job);
   const waitsFor = job === undefined ? null : waitOf(ledger, job, target, { reason: 'start', waits: null });
   if (job === undefined || waitsFor === null) {
-    openExecution(ledger, opening, launch, target, nowNs, out);
+    openExecution(ledger, opening, run, target, nowNs, out);
     return;
   }
   const sinceMs = wallMsOf(nowNs);
@@ -220,7 +211,7 @@ function openOrQueue(
 function openExecution(
   ledger: Ledger,
   opening: Opening,
-  launch: RunDetails,
+  run: RunDetails,
   target: Target,
   nowNs: WallNs,
   out: Change[],
@@ -230,7 +221,7 @@ function openExecution(
   // Lists all fields, because object spread took 5 % of the time for applying commands.
   const plain: ExecutionRecord = {
     stamp: opening.stamp,
-    group: opening.group,
+    runStamp: opening.runStamp,
     job: opening.job,
     attempt: opening.attempt,
     scheduledAtMs: opening.scheduledAtMs,
@@ -246,7 +237,7 @@ function openExecution(
     late: null,
     stop: null,
   };
-  const { input, startedBy } = launch;
+  const { input, startedBy } = run;
   const isPlain = (input ?? startedBy) === undefined;
   const details = { ...(input === undefined ? {} : { input }), ...(startedBy === undefined ? {} : { startedBy }) };
   const record = isPlain ? plain : { ...plain, ...details };
@@ -296,7 +287,7 @@ export function executionStart(
     stamp: record.stamp,
     node: record.node,
     epoch: record.epoch,
-    group: record.group,
+    runStamp: record.runStamp,
     attempt: record.attempt,
     scheduledAtMs: record.scheduledAtMs,
     cause: record.cause,
@@ -328,35 +319,35 @@ function withInput(start: ExecutionStart, { params, command, env }: RunInput): E
  * Starts a manual run. As in Dkron, the checks for scheduled runs don't apply. Only disabled jobs are rejected, unless
  * they are triggered by other jobs.
  */
-export function applyRun(ledger: Ledger, command: Run, out: Change[]): CommandResult {
+export function applyRun(ledger: Ledger, command: RunRequest, out: Change[]): CommandResult {
   const { name, key, input, nowNs } = command;
   if (key === undefined) return launchManually(ledger, command, out);
   const known = findRunOfKey(ledger.overlay, name, key, input, wallMsOf(nowNs));
   if (known === 'reused') return refused('run_invalid', 'this Idempotency-Key belongs to a run with other parameters');
-  if (known !== null) return { type: 'launched', group: known };
+  if (known !== null) return { type: 'launched', runStamp: known };
   const result = launchManually(ledger, command, out);
   if (result.type === 'launched')
-    storeRunKey(ledger.overlay, name, key, { group: result.group, input, nowMs: wallMsOf(nowNs) });
+    storeRunKey(ledger.overlay, name, key, { runStamp: result.runStamp, input, nowMs: wallMsOf(nowNs) });
   return result;
 }
 
-function launchManually(ledger: Ledger, command: Run, out: Change[]): CommandResult {
+function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): CommandResult {
   const checked = checkRun(ledger, command.name, command.input);
   if (!checked.ok) return checked.refusal;
   const { job, input } = checked;
   if (command.targets.length === 0) {
     const reason = `${manualRunWords}: ${missingNodeReason(job.name, command)}`;
     if (command.notesRefusal === true)
-      recordSkippedLaunch(ledger, job.name, wallMsOf(command.nowNs), reason, out, 'manual');
+      recordSkippedRun(ledger, job.name, wallMsOf(command.nowNs), reason, out, 'manual');
     return refused('no_targets', noTargets(job.name));
   }
-  if (hasTooManyLaunches(job)) return refused('limit_reached', tooManyLaunches);
+  if (hasTooManyRuns(job)) return refused('limit_reached', tooManyRuns);
   const full = queueFull(ledger, job, command.targets);
   if (full !== null) return refused('limit_reached', full);
   const { name, nowNs, targets, series } = command;
   const isRerun = series !== undefined && ledger.hasRules(release06Level);
   const scheduledAtMs = earlyLaunchDueMs(job, nowNs) ?? wallMsOf(nowNs);
-  const planned: PlannedLaunch = {
+  const planned: NewRun = {
     job: name,
     cause: 'manual',
     scheduledAtMs,
@@ -366,20 +357,20 @@ function launchManually(ledger: Ledger, command: Run, out: Change[]): CommandRes
     ...(series === undefined ? {} : { series }),
     startedBy: { how: isRerun ? 'failed_nodes' : 'request', who: ledger.requester },
   };
-  const group = openLaunch(ledger, planned, targets, out);
-  if (isRerun) listAsRerun(ledger, { job: name, group }, nowNs);
-  return { type: 'launched', group };
+  const runStamp = openRun(ledger, planned, targets, out);
+  if (isRerun) listAsRerun(ledger, { job: name, runStamp }, nowNs);
+  return { type: 'launched', runStamp };
 }
 
 /** Lists a run on failed nodes as a rerun with one step, so that users can see its progress and stop it. */
-function listAsRerun(ledger: Ledger, { job, group }: LaunchRef, nowNs: WallNs): void {
-  const launch = ledger.launch(job, group);
-  if (launch === undefined) return;
-  const { scheduledAtMs, input } = launch;
+function listAsRerun(ledger: Ledger, { job, runStamp }: RunRef, nowNs: WallNs): void {
+  const run = ledger.openRun(job, runStamp);
+  if (run === undefined) return;
+  const { scheduledAtMs, input } = run;
   const step = { job, scheduledAtMs, cause: null, after: [], ...(input === undefined ? {} : { input }) };
   const given = { kind: 'failed_nodes', who: ledger.requester, atOnce: 1 } as const;
-  const { id } = ledger.reruns.begin(given, [step], nowNs, [group]);
-  ledger.putLaunch({ ...launch, rerun: { rerun: id, step: 0 } });
+  const { id } = ledger.reruns.begin(given, [step], nowNs, [runStamp]);
+  ledger.putOpenRun({ ...run, rerun: { rerun: id, step: 0 } });
 }
 
 export type CheckedRun =
@@ -410,7 +401,7 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
  */
 export function earlyLaunchDueMs(job: JobRecord, nowNs: WallNs): WallMs | null {
   const aheadMs = job.highWaterMs - wallMsOf(nowNs);
-  const isEarly = isExclusive(job) && job.openLaunches > 0 && aheadMs > 0 && aheadMs <= earlyLaunchMs;
+  const isEarly = isExclusive(job) && job.openRuns > 0 && aheadMs > 0 && aheadMs <= earlyLaunchMs;
   return isEarly ? job.highWaterMs : null;
 }
 
@@ -430,8 +421,8 @@ export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): Com
       skipIfPaused(ledger, stored, dueTimes, out);
       continue;
     }
-    const note: LaunchNote = { job: name, kind: 'missed', fromMs, toMs, count, reason };
-    ledger.putJob(addLaunchNote(ledger, job, note, out, 'schedule', dueTimes));
+    const note: RunNote = { job: name, kind: 'missed', fromMs, toMs, count, reason };
+    ledger.putJob(addRunNote(ledger, job, note, out, 'schedule', dueTimes));
   }
   return DONE;
 }
@@ -470,7 +461,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
   return DONE;
 }
 
-const missingNodeReason = (job: JobName, { cordonedNode }: Pick<AssignItem | Run, 'cordonedNode'>): string =>
+const missingNodeReason = (job: JobName, { cordonedNode }: Pick<AssignItem | RunRequest, 'cordonedNode'>): string =>
   cordonedNode === undefined ? noTargets(job) : cordonedReason(cordonedNode);
 
 /** Drops a waiting attempt and records the reason. If `reason` is null, nothing is recorded. */
@@ -489,8 +480,8 @@ function place(
   nowNs: WallNs,
   out: Change[],
 ): void {
-  const launch = ledger.launch(work.job, work.group);
-  if (launch === undefined) {
+  const run = ledger.openRun(work.job, work.runStamp);
+  if (run === undefined) {
     ledger.deleteWork(work);
     return;
   }
@@ -499,8 +490,8 @@ function place(
     openUnplacedWork(ledger, work, job, out);
     return;
   }
-  if (skipWaitingIfPaused(ledger, job, launch, work, nowNs, out)) {
-    settleLaunch(ledger, work, nowNs, out);
+  if (skipWaitingIfPaused(ledger, job, run, work, nowNs, out)) {
+    settleRun(ledger, work, nowNs, out);
     return;
   }
   // A rollout that has begun isn't limited by the queue, so work for one of its nodes always finds space.
@@ -511,19 +502,19 @@ function place(
     return;
   }
   ledger.deleteWork(work);
-  ledger.putLaunch({ ...launch, pending: launch.pending + targets.length - 1 });
+  ledger.putOpenRun({ ...run, pending: run.pending + targets.length - 1 });
   const { reason, dueAtMs, node, waits: waited, ...opening } = work;
   if (isFirstAttempt(reason)) noteLateLaunch(ledger, { ...opening, nowNs }, waited?.for ?? 'nodes');
   const [only, ...others] = targets;
-  if (only !== undefined && others.length === 0) placeOne(ledger, work, launch, only, nowNs, out);
-  else for (const target of targets) openOrQueue(ledger, opening, launch, target, nowNs, out);
+  if (only !== undefined && others.length === 0) placeOne(ledger, work, run, only, nowNs, out);
+  else for (const target of targets) openOrQueue(ledger, opening, run, target, nowNs, out);
 }
 
 /** Assigns the attempt to one node. If it still has to wait, it keeps its position in the queue. */
 function placeOne(
   ledger: Ledger,
   work: UnplacedWork,
-  launch: RunDetails,
+  run: RunDetails,
   target: Target,
   nowNs: WallNs,
   out: Change[],
@@ -533,7 +524,7 @@ function placeOne(
   const { reason, dueAtMs, node, waits, ...opening } = work;
   const waitsFor = waitOf(ledger, job, target, work);
   if (waitsFor === null) {
-    openExecution(ledger, opening, launch, target, nowNs, out);
+    openExecution(ledger, opening, run, target, nowNs, out);
     return;
   }
   const sinceMs = waits?.sinceMs ?? wallMsOf(nowNs);
@@ -546,7 +537,7 @@ function placeOne(
  */
 function isItsTurn(job: JobRecord, waits: WorkWait): boolean {
   if (isCapacityWait(waits.for)) return true;
-  return job.concurrency === 'allow' || job.concurrency === '' || job.openLaunches === job.launchesWaiting;
+  return job.concurrency === 'allow' || job.concurrency === '' || job.openRuns === job.runsWaiting;
 }
 
 /** If a node was restarted before it began an execution, the execution is assigned to the node's new epoch. */

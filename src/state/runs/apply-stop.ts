@@ -4,7 +4,7 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting, waitingWorkOf } from '../pauses/pause-rules.ts';
-import { dropUnplacedWork, settleLaunch } from './apply-finish.ts';
+import { dropUnplacedWork, settleRun } from './apply-finish.ts';
 import type { Stop, StopRun } from './command-fields.ts';
 import { recordDroppedWork } from './dropped-runs.ts';
 import { runStoppedReason } from './note-reasons.ts';
@@ -28,7 +28,7 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
   if (next === null) return refused('execution_ended', `execution ${id} has ended, and nothing follows it`);
   ledger.putExecution({ ...record, stop: 'request', ...stopRequester(ledger) }, record);
   // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.
-  out.push({ type: 'executionStopping', id, job, group: record.group, reason: 'request' });
+  out.push({ type: 'executionStopping', id, job, runStamp: record.runStamp, reason: 'request' });
   ledger.deleteWork(next);
   dropUnplacedWork(ledger, next, command.nowNs, out);
   return DONE;
@@ -38,18 +38,18 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
  * Stops a run on all nodes, at a client's request. On nodes where it hasn't started, it won't start. If it hasn't
  * started on any node, it is recorded as skipped.
  */
-export function applyStopRun(ledger: Ledger, { job, group, nowNs }: StopRun, out: Change[]): CommandResult {
+export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, out: Change[]): CommandResult {
   if (ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
-  const launch = ledger.launch(job, group);
-  if (launch === undefined) return refused('execution_ended', 'the run has already ended');
-  const executions = ledger.executionsOf(launch);
-  const waiting = waitingWorkOf(ledger, job, group);
+  const run = ledger.openRun(job, runStamp);
+  if (run === undefined) return refused('execution_ended', 'the run has already ended');
+  const executions = ledger.executionsOf(run);
+  const waiting = waitingWorkOf(ledger, job, runStamp);
   const [first] = waiting;
   if (first !== undefined) {
-    if (dropIfWaiting(ledger, launch, waiting))
+    if (dropIfWaiting(ledger, run, waiting))
       recordDroppedWork(ledger, first, runStoppedReason(ledger.requester), nowNs, out);
-    else dropWaiting(ledger, launch, waiting);
-    settleLaunch(ledger, launch, nowNs, out);
+    else dropWaiting(ledger, run, waiting);
+    settleRun(ledger, run, nowNs, out);
   }
   // Those that have ended and are not retried are refused, which has no effect.
   for (const { stamp, node } of executions) applyStop(ledger, { job, stamp, node, nowNs }, out);
@@ -63,7 +63,7 @@ export function applyStopRun(ledger: Ledger, { job, group, nowNs }: StopRun, out
 function nextAttemptOf(ledger: Ledger, ended: ExecutionRecord): UnplacedWork | null {
   let next: UnplacedWork | null = null;
   ledger.visitWork(ended.job, (work) => {
-    const follows = work.group === ended.group && work.attempt === ended.attempt + 1;
+    const follows = work.runStamp === ended.runStamp && work.attempt === ended.attempt + 1;
     if (follows && (work.node === null || work.node === ended.node)) next = work;
     return next === null;
   });

@@ -10,7 +10,7 @@ import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
 import type {
   Cause,
-  OpenLaunch,
+  OpenRun,
   ParentEnd,
   RerunRef,
   RunInput,
@@ -22,13 +22,13 @@ import type {
 
 /** What has become of a run that should start now. */
 export type Begun =
-  | { readonly type: 'started'; readonly group: Stamp }
+  | { readonly type: 'started'; readonly runStamp: Stamp }
   /** Another run of the job has to end first. */
   | { readonly type: 'blocked' }
   | { readonly type: 'refused'; readonly reason: string };
 
 /** A run that is about to begin. */
-export interface PlannedLaunch {
+export interface NewRun {
   readonly job: JobName;
   readonly cause: Cause;
   readonly scheduledAtMs: WallMs;
@@ -39,7 +39,7 @@ export interface PlannedLaunch {
   readonly series?: SeriesSoFar;
   /** The parent runs that triggered this run. */
   readonly follows?: readonly ParentEnd[];
-  /** See `OpenLaunch`. */
+  /** See `OpenRun`. */
   readonly ignoresPauses?: boolean;
   /** The step of a rerun that starts this run. */
   readonly rerun?: RerunRef;
@@ -52,25 +52,25 @@ export interface PlannedLaunch {
 export const startedByParents = (parents: readonly ParentEnd[]): StartedBy => ({
   how: 'parents',
   who: '',
-  parents: parents.map(({ job, group, status }) => ({ job, group, status })),
+  parents: parents.map(({ job, runStamp, status }) => ({ job, runStamp, status })),
 });
 
 /** Begins a run whose first attempt has no node yet. */
-export function openUnplacedLaunch(
+export function openUnplacedRun(
   ledger: Ledger,
-  planned: PlannedLaunch,
+  planned: NewRun,
   waitsFor: WaitCause | null,
   out: Change[],
 ): Stamp | null {
   const { job: name, cause, scheduledAtMs, stampAtNs, nowNs, input, ignoresPauses, follows = [], rerun } = planned;
   const job = ledger.job(name);
   if (job === undefined) return null;
-  const group = ledger.allotStamp(stampAtNs);
+  const runStamp = ledger.allotStamp(stampAtNs);
   const sinceMs = wallMsOf(nowNs);
   const work: UnplacedWork = {
-    stamp: group,
+    stamp: runStamp,
     job: name,
-    group,
+    runStamp,
     attempt: 1,
     scheduledAtMs,
     cause,
@@ -81,10 +81,10 @@ export function openUnplacedLaunch(
     node: input?.node ?? null,
     waits: waitsFor === null ? null : { for: waitsFor, sinceMs },
   };
-  const origins = follows.length === 0 ? undefined : originsAfter(ledger, job, follows, { job: name, group });
-  const launch: OpenLaunch = { job: name, group, scheduledAtMs, cause, pending: 1, succeeded: 0, failed: 0 };
-  beginLaunch(ledger, job, {
-    ...launch,
+  const origins = follows.length === 0 ? undefined : originsAfter(ledger, job, follows, { job: name, runStamp });
+  const run: OpenRun = { job: name, runStamp, scheduledAtMs, cause, pending: 1, succeeded: 0, failed: 0 };
+  beginRun(ledger, job, {
+    ...run,
     ...(input === undefined ? {} : { input }),
     ...(origins === undefined ? {} : { origins }),
     ...(ignoresPauses === undefined ? {} : { ignoresPauses }),
@@ -92,17 +92,17 @@ export function openUnplacedLaunch(
     ...(planned.plan === undefined ? {} : { plan: planned.plan }),
     ...ledger.startedBy(planned.startedBy),
   });
-  if (follows.length > 0) ledger.putLaunchParents(launch, follows);
-  out.push({ type: 'launchBegan', job: name, group, cause, scheduledAtMs });
+  if (follows.length > 0) ledger.putRunParents(run, follows);
+  out.push({ type: 'launchBegan', job: name, runStamp, cause, scheduledAtMs });
   openUnplacedWork(ledger, work, job, out);
-  return group;
+  return runStamp;
 }
 
 /** Stores a new run and updates the job's number of unfinished runs. */
-export function beginLaunch(ledger: Ledger, job: JobRecord, launch: OpenLaunch): void {
-  ledger.putLaunch(launch);
-  ledger.putJob(changedJob(job, { openLaunches: job.openLaunches + 1 }));
-  dropEarlierEnds(ledger, job, launch);
+export function beginRun(ledger: Ledger, job: JobRecord, run: OpenRun): void {
+  ledger.putOpenRun(run);
+  ledger.putJob(changedJob(job, { openRuns: job.openRuns + 1 }));
+  dropEarlierEnds(ledger, job, run);
 }
 
 /** Stores an attempt that has no node yet, and notifies the dispatcher. */
@@ -115,7 +115,7 @@ export function openUnplacedWork(ledger: Ledger, work: UnplacedWork, job: JobRec
     retry: retryPauses(job.retry),
     ...placementOf(job),
     ...poolOf(job),
-    ...boundToNode(job, work, ledger.launch(work.job, work.group)),
+    ...boundToNode(job, work, ledger.openRun(work.job, work.runStamp)),
     late: lateLaunches(job.catchup),
   });
 }

@@ -62,7 +62,7 @@ export const runFields = record({
   series: later(seriesSoFar),
   cordonedNode,
 });
-export type Run = Static<typeof runFields>;
+export type RunRequest = Static<typeof runFields>;
 
 export const missedItem = record({
   name: job,
@@ -140,8 +140,8 @@ export type Prune = Static<typeof pruneFields>;
 export const stopFields = record({ nowNs: wallNs, job, stamp: long<Stamp>(), node: text<NodeName>() });
 export type Stop = Static<typeof stopFields>;
 
-export const stopRunFields = record({ nowNs: wallNs, job, group: long<Stamp>() });
+export const stopRunFields = record({ nowNs: wallNs, job, runStamp: long<Stamp>() });
 export type StopRun = Static<typeof stopRunFields>;
 
-export const cordonLevel = (items: readonly Pick<AssignItem | Run, 'cordonedNode'>[]): number =>
+export const cordonLevel = (items: readonly Pick<AssignItem | RunRequest, 'cordonedNode'>[]): number =>
   items.some(({ cordonedNode }) => cordonedNode !== undefined) ? release06Level : oldestLevel;

@@ -3,7 +3,7 @@ import { formatInstant } from '../../encoding/json-time.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isOfEarlierBackfill, listIfPlanned } from '../reruns/earlier-requested-runs.ts';
-import { recordSkippedLaunch } from './launch-rules.ts';
+import { recordSkippedRun } from './launch-rules.ts';
 import { manualRunWords } from './note-reasons.ts';
 import type { UnplacedWork } from './records.ts';
 
@@ -20,11 +20,11 @@ export function recordDroppedWork(
 ): void {
   const { job, scheduledAtMs, cause } = work;
   listIfPlanned(ledger, work, reason);
-  const launch = ledger.launch(job, work.group);
-  const isStep = ledger.reruns.setReason(launch, reason);
+  const run = ledger.openRun(job, work.runStamp);
+  const isStep = ledger.reruns.setReason(run, reason);
   if (isStep || (cause === 'manual' && isOfEarlierBackfill(ledger, work)))
     recordNotRepeated(ledger, job, scheduledAtMs, reason, nowNs, out);
-  else recordSkippedLaunch(ledger, job, scheduledAtMs, reason, out, cause, launch?.startedBy);
+  else recordSkippedRun(ledger, job, scheduledAtMs, reason, out, cause, run?.startedBy);
 }
 
 /** Records why a due time could not be repeated. */
@@ -37,5 +37,5 @@ export function recordNotRepeated(
   out: Change[],
 ): void {
   const text = `${manualRunWords} for ${formatInstant(instantOfMs(dueMs))}: ${reason}`;
-  recordSkippedLaunch(ledger, job, wallMsOf(nowNs), text, out, 'manual');
+  recordSkippedRun(ledger, job, wallMsOf(nowNs), text, out, 'manual');
 }

@@ -11,7 +11,7 @@ import type { PoolRecord } from '../pools/records.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
 import { runLimits } from './limits.ts';
 import { pausedReason } from './note-reasons.ts';
-import type { Cause, LaunchNote, OpenLaunch, RunInput, StartedBy, UnplacedWork, WaitCause } from './records.ts';
+import type { Cause, OpenRun, RunInput, RunNote, StartedBy, UnplacedWork, WaitCause } from './records.ts';
 
 export const disabledReason = 'job is disabled';
 export const notStartedReason = 'job is not due to start yet';
@@ -31,10 +31,10 @@ export function findRunObstacle(job: JobRecord, scheduledAtMs: WallMs): string |
   if (isPausedByFailures(job)) return pausedReason({ reason: `${job.failuresInRow} failures in a row` });
   if (job.startsAt !== null && compareInstants(at, job.startsAt) < 0) return notStartedReason;
   if (job.expiresAt !== null && compareInstants(at, job.expiresAt) > 0) return expiredReason;
-  if (job.concurrency === 'forbid' && job.openLaunches > 0) return overlapReason;
+  if (job.concurrency === 'forbid' && job.openRuns > 0) return overlapReason;
   const needed = job.params === null ? null : unattendedError(job.params);
   if (needed !== null) return needed;
-  return hasTooManyLaunches(job) ? tooManyLaunches : null;
+  return hasTooManyRuns(job) ? tooManyRuns : null;
 }
 
 /**
@@ -57,9 +57,9 @@ export const isExclusive = (job: Pick<JobRecord, 'concurrency'>): boolean =>
 export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<PoolRecord, 'size'> | null): boolean =>
   job.maxExecutions !== null || (pool !== null && pool.size !== null);
 
-export const tooManyLaunches = `${runLimits.openLaunchesPerJob} launches of the job have not ended: it takes no more`;
+export const tooManyRuns = `${runLimits.openRunsPerJob} launches of the job have not ended: it takes no more`;
 
-export const hasTooManyLaunches = (job: JobRecord): boolean => job.openLaunches >= runLimits.openLaunchesPerJob;
+export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLimits.openRunsPerJob;
 
 /**
  * Whether a waiting attempt is dropped because its job is disabled. As in Dkron, retries are not dropped if the job is
@@ -79,7 +79,7 @@ export const isCapacityWait = (cause: WaitCause | null | undefined): boolean =>
  * Records a run that was skipped. For a scheduled run, this is also stored as the outcome of its due time. `startedBy`: what
  * would have started any other run.
  */
-export function recordSkippedLaunch(
+export function recordSkippedRun(
   ledger: Ledger,
   name: JobName,
   atMs: WallMs,
@@ -90,19 +90,19 @@ export function recordSkippedLaunch(
 ): void {
   const job = ledger.job(name);
   if (job === undefined) return;
-  const skipped: LaunchNote = { job: name, kind: 'skipped', fromMs: atMs, toMs: atMs, count: 1, reason };
+  const skipped: RunNote = { job: name, kind: 'skipped', fromMs: atMs, toMs: atMs, count: 1, reason };
   const note = { ...skipped, ...ledger.startedBy(startedBy, release06Level) };
-  ledger.putJob(addLaunchNote(ledger, job, note, out, cause));
+  ledger.putJob(addRunNote(ledger, job, note, out, cause));
 }
 
 /**
  * Stores a note about missed or skipped runs, and returns the job with its updated counter. `dueTimes` contains details
  * of the due times that are only stored with their outcome.
  */
-export function addLaunchNote(
+export function addRunNote(
   ledger: Ledger,
   job: JobRecord,
-  note: LaunchNote,
+  note: RunNote,
   out: Change[],
   cause: Cause = 'schedule',
   dueTimes: DueTimes = note,
@@ -129,20 +129,20 @@ export const placementOf = (job: Pick<JobRecord, 'placement' | 'priority'> | und
 export function boundToNode(
   job: Pick<JobRecord, 'rollout' | 'tags' | 'executor' | 'executorConfig'> | undefined,
   { node, reason }: Pick<UnplacedWork, 'node' | 'reason'>,
-  launch: Pick<OpenLaunch, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed'> | undefined,
+  run: Pick<OpenRun, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed'> | undefined,
 ): { readonly needsItsNode?: true } {
   if (job === undefined || node === null) return {};
   // A manual run may only repeat the job on the nodes on which it has failed, even if this is a single one.
-  const isForEachNode = hasSeveralNodes(launch) || (launch?.cause === 'manual' && job.tags !== null);
+  const isForEachNode = hasSeveralNodes(run) || (run?.cause === 'manual' && job.tags !== null);
   const isBound =
     job.rollout !== null ||
-    launch?.input?.node === node ||
+    run?.input?.node === node ||
     (isFirstAttempt(reason) && isForEachNode && parseTags(neededTags(job)).cardinality === UNLIMITED);
   return isBound ? { needsItsNode: true } : {};
 }
 
-const hasSeveralNodes = (launch: Pick<OpenLaunch, 'pending' | 'succeeded' | 'failed'> | undefined): boolean =>
-  launch !== undefined && launch.pending + launch.succeeded + launch.failed > 1;
+const hasSeveralNodes = (run: Pick<OpenRun, 'pending' | 'succeeded' | 'failed'> | undefined): boolean =>
+  run !== undefined && run.pending + run.succeeded + run.failed > 1;
 
 /** Returns the job's pool as an object to spread into a message. It is empty if there is no pool. */
 export const poolOf = (job: Pick<JobRecord, 'pool'> | undefined): { readonly pool?: string } =>

@@ -15,14 +15,14 @@ export const runLimits = {
   /** Number of minutes for which cluster-wide statistics are stored: one week. */
   statMinutes: 10_080,
   /** Maximum number of unfinished runs of one job, the same as `executionsPerWorker`. */
-  openLaunchesPerJob: 16_384,
+  openRunsPerJob: 16_384,
   /**
    * Default limit for executions of a job that wait for capacity. It is reached after 17 minutes if the job is due
    * every second.
    */
   queuedExecutionsPerJob: 1_000,
   /** Maximum number of attempts per run, including reruns of lost executions. */
-  attemptsPerLaunch: 1_000,
+  attemptsPerRun: 1_000,
   /**
    * Maximum size of the values that an execution passes to the jobs that follow it, in bytes. They are stored in its
    * record.

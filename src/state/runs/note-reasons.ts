@@ -1,6 +1,6 @@
 import type { JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
 import type { SchedulePause } from '../pauses/records.ts';
-import type { LaunchNote } from './records.ts';
+import type { RunNote } from './records.ts';
 
 /** Dkron's message if no node matches the job's tags. */
 export const noTargets = (name: JobName): string => `no target nodes found to run job ${name}`;
@@ -92,16 +92,16 @@ const sentences: Readonly<Record<string, (details: string) => string>> = {
 };
 
 interface Run {
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   readonly dueMs: WallMs;
 }
 
 /** Whether the note says that this run was not started on all of its nodes. */
-export const leavesOutNodesOf = ({ reason, fromMs, group }: LaunchNote, run: Run): boolean =>
-  leavesOutNodes(reason) && (group === undefined ? fromMs === run.dueMs : group === run.group);
+export const leavesOutNodesOf = ({ reason, fromMs, runStamp }: RunNote, run: Run): boolean =>
+  leavesOutNodes(reason) && (runStamp === undefined ? fromMs === run.dueMs : runStamp === run.runStamp);
 
 /** Says on how many nodes a run was not started, and why. Empty if it was started on all of them. */
-export function describeLeftOutNodes(notes: readonly LaunchNote[], run: Run): string {
+export function describeLeftOutNodes(notes: readonly RunNote[], run: Run): string {
   const note = notes.find((one) => leavesOutNodesOf(one, run));
   return note === undefined ? '' : describeNoteReason(note.reason);
 }

@@ -36,7 +36,7 @@ export function storeFailedPlan(reruns: RerunLedger, run: PlannedRun, nowNs: Wal
   const [given, steps] = rerunOfPlan(run);
   const rerun = reruns.begin({ ...given, next: 1, cancelled: 1, endedAtMs }, steps, nowNs);
   for (const planned of steps)
-    reruns.putStep(rerun, 0, { planned, state: 'cancelled', group: null, endedAtMs, reason: run.failure });
+    reruns.putStep(rerun, 0, { planned, state: 'cancelled', runStamp: null, endedAtMs, reason: run.failure });
 }
 
 export const jobDeletedReason = 'the job was deleted';

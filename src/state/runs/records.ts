@@ -24,14 +24,14 @@ import {
 } from '../../encoding/shapes.ts';
 import type { ResultDetails } from './execution-result.ts';
 
-export const launchRef = record({ job: text<JobName>(), group: long<Stamp>() });
-export type LaunchRef = Static<typeof launchRef>;
+export const runRef = record({ job: text<JobName>(), runStamp: long<Stamp>() });
+export type RunRef = Static<typeof runRef>;
 
 export const endedStatuses = ['success', 'failed', 'partially_failed'] as const;
 
 /** A finished run that triggered another one. */
-export const launchParent = record({ job: text<JobName>(), group: long<Stamp>(), status: oneOf(...endedStatuses) });
-export type LaunchParent = Static<typeof launchParent>;
+export const runParent = record({ job: text<JobName>(), runStamp: long<Stamp>(), status: oneOf(...endedStatuses) });
+export type RunParent = Static<typeof runParent>;
 
 /** A step of a rerun: the number of the rerun, and the position of the step in it. */
 export const rerunRef = record({ rerun: count(), step: count() });
@@ -44,12 +44,12 @@ export type RunPlan = Static<typeof runPlan>;
 /** The end of a parent's run. */
 export const parentEnd = record({
   job: text<JobName>(),
-  group: long<Stamp>(),
+  runStamp: long<Stamp>(),
   status: oneOf(...endedStatuses),
   /** When the run ended, by the clock of the server that proposed the command. */
   endedAtMs: amount<WallMs>(),
-  /** The runs at the start of the chain of jobs that led to this run. See `OpenLaunch`. */
-  origins: listOf(launchRef),
+  /** The runs at the start of the chain of jobs that led to this run. See `OpenRun`. */
+  origins: listOf(runRef),
 });
 export type ParentEnd = Static<typeof parentEnd>;
 
@@ -103,7 +103,7 @@ export const startedBy = record({
   /** The name of the user or token. Empty if it is unknown. */
   who: text(),
   /** The runs of other jobs that have triggered the run. */
-  parents: later(listOf(launchParent)),
+  parents: later(listOf(runParent)),
 });
 export type StartedBy = Static<typeof startedBy>;
 
@@ -111,7 +111,7 @@ export const causes = ['schedule', 'manual', 'parent'] as const;
 export type Cause = (typeof causes)[number];
 /** Why an execution is stopped: a client requested it, or a newer run replaces it. */
 export type StopReason = 'request' | 'replaced';
-export type Outcome = 'running' | 'success' | 'failed' | 'lost';
+export type ExecutionState = 'running' | 'success' | 'failed' | 'lost';
 
 /** One attempt of a run on one node. Its id is `<stamp>-<node>`. The output is stored separately. */
 export interface ExecutionRecord extends ResultDetails {
@@ -120,7 +120,7 @@ export interface ExecutionRecord extends ResultDetails {
   readonly node: NodeName;
   readonly epoch: Epoch;
   /** Stamp of the run that this execution belongs to. Dkron calls this `group`. */
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   readonly attempt: number;
   readonly scheduledAtMs: WallMs;
   readonly cause: Cause;
@@ -131,7 +131,7 @@ export interface ExecutionRecord extends ResultDetails {
   readonly startedAtNs: WallNs;
   /** When the execution finished. 0 while it is running. */
   readonly finishedAtNs: WallNs;
-  readonly outcome: Outcome;
+  readonly outcome: ExecutionState;
   /** Number of output bytes that are stored, and number of earlier bytes that were dropped. */
   readonly outputBytes: number;
   readonly droppedBytes: number;
@@ -167,12 +167,11 @@ export const nodeCounts = record({ succeeded: count(), failed: count() });
 export type NodeCounts = Static<typeof nodeCounts>;
 
 /**
- * A run of a job that hasn't finished: an execution is running, or waits for a retry or for a node. In the code, a run
- * is called a launch.
+ * A run of a job that hasn't finished: an execution is running, or waits for a retry or for a node.
  */
-export const openLaunch = record({
+export const openRun = record({
   job: text<JobName>(),
-  group: long<Stamp>(),
+  runStamp: long<Stamp>(),
   scheduledAtMs: amount<WallMs>(),
   cause: oneOf(...causes),
   /** Number of executions that are running or waiting. */
@@ -188,7 +187,7 @@ export const openLaunch = record({
    * determine which parent runs belong together. Undefined if the run itself started the chain, or if no job used
    * `after` at the time.
    */
-  origins: later(listOf(launchRef)),
+  origins: later(listOf(runRef)),
   /**
    * Whether jobs that follow this run start even if their schedules are paused. If undefined, they do so only after a
    * manual run.
@@ -203,7 +202,7 @@ export const openLaunch = record({
   plan: later(runPlan),
   startedBy: later(startedBy),
 });
-export type OpenLaunch = Static<typeof openLaunch>;
+export type OpenRun = Static<typeof openRun>;
 
 /**
  * What the work waits for. `queue`, `replace`: other runs of the job. `job`: the job's `maxExecutions`. `pool`:
@@ -221,7 +220,7 @@ export interface WorkWait {
 export interface UnplacedWork {
   readonly stamp: Stamp;
   readonly job: JobName;
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   readonly attempt: number;
   readonly scheduledAtMs: WallMs;
   readonly cause: Cause;
@@ -238,7 +237,7 @@ export interface UnplacedWork {
 }
 
 /** A due time, or a range of them, that was missed or skipped, with the reason. */
-export const launchNote = record({
+export const runNote = record({
   job: text<JobName>(),
   kind: oneOf('missed', 'skipped'),
   fromMs: amount<WallMs>(),
@@ -248,13 +247,13 @@ export const launchNote = record({
   /** What would have started the run. Undefined for due times. */
   startedBy: later(startedBy),
   /** The run, if it has started, but not on all of its nodes. Releases up to 0.5.0 don't store this. */
-  group: later(long<Stamp>()),
+  runStamp: later(long<Stamp>()),
 });
-export type LaunchNote = Static<typeof launchNote>;
+export type RunNote = Static<typeof runNote>;
 
 /** Keys of records that belong to a job: its name, NUL, and a unique suffix. */
 export const executionKey = (job: JobName, at: Stamp, node: NodeName): string => `${job}\0${executionId(at, node)}`;
-export const launchKey = (job: JobName, group: Stamp): string => `${job}\0${group}`;
+export const keyOfRun = (job: JobName, runStamp: Stamp): string => `${job}\0${runStamp}`;
 /** Key of an execution's output. */
 export const outputKey = ({ job, startedAs = job, stamp, node }: ExecutionRecord): string =>
   executionKey(startedAs, stamp, node);
@@ -289,7 +288,7 @@ export type PlannedRun = Static<typeof plannedRun>;
  * request with the same key, and gets this run instead of starting another one.
  */
 export const runKeyRecord = record({
-  group: long<Stamp>(),
+  runStamp: long<Stamp>(),
   atMs: amount<WallMs>(),
   /** Position in `runKeyOrder`. */
   ordinal: count(),

@@ -7,12 +7,12 @@ import type { Ledger } from '../machine/ledger.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { startByRules } from './apply-finish.ts';
 import { type CheckedRun, checkRun, earlyLaunchDueMs, type RunReads } from './apply-launch.ts';
-import { type Begun, openUnplacedLaunch, type PlannedLaunch, startedByParents } from './begin-launch.ts';
-import { hasTooManyLaunches, isExclusive, rolledBackReason, tooManyLaunches } from './launch-rules.ts';
+import { type Begun, type NewRun, openUnplacedRun, startedByParents } from './begin-launch.ts';
+import { hasTooManyRuns, isExclusive, rolledBackReason, tooManyRuns } from './launch-rules.ts';
 import type { RerunRef, RunInput } from './records.ts';
 
 /** A run that a user has requested in advance or together with others. `rerun` and `plan`: the request. */
-interface RequestedRun extends Pick<PlannedLaunch, 'rerun' | 'plan' | 'startedBy'> {
+interface RequestedRun extends Pick<NewRun, 'rerun' | 'plan' | 'startedBy'> {
   readonly job: JobName;
   readonly scheduledAtMs: WallMs;
   readonly input: RunInput | undefined;
@@ -33,11 +33,11 @@ export function startRequestedRun(
   if (!checked.ok) return { type: 'refused', reason: checked.refusal.message };
   const { job } = checked;
   if (waitsForOthers && isExclusive(job) && isBusy(ledger, job, nowNs)) return { type: 'blocked' };
-  if (hasTooManyLaunches(job)) return { type: 'refused', reason: tooManyLaunches };
+  if (hasTooManyRuns(job)) return { type: 'refused', reason: tooManyRuns };
   const times = { scheduledAtMs: earlyLaunchDueMs(job, nowNs) ?? scheduledAtMs, stampAtNs: nowNs, nowNs };
-  const planned: PlannedLaunch = { job: name, cause: 'manual', ...times, ...checked.input, ...request };
-  const group = openUnplacedLaunch(ledger, planned, null, out);
-  return group === null ? { type: 'blocked' } : { type: 'started', group };
+  const planned: NewRun = { job: name, cause: 'manual', ...times, ...checked.input, ...request };
+  const runStamp = openUnplacedRun(ledger, planned, null, out);
+  return runStamp === null ? { type: 'blocked' } : { type: 'started', runStamp };
 }
 
 /**
@@ -60,8 +60,8 @@ export function startAfterPause(
 }
 
 /** Whether another run of the job is unfinished, or is about to start because a pause has ended. */
-const isBusy = (ledger: Ledger, { name, openLaunches }: JobRecord, nowNs: WallNs): boolean =>
-  openLaunches > 0 || (ledger.hasRules(release06Level) && ledger.pauses.endedFor(name, wallMsOf(nowNs)).length > 0);
+const isBusy = (ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs): boolean =>
+  openRuns > 0 || (ledger.hasRules(release06Level) && ledger.pauses.endedFor(name, wallMsOf(nowNs)).length > 0);
 
 /**
  * Like `checkRun`, but always refuses disabled jobs, even if they are triggered by other jobs. The run doesn't have a

@@ -37,7 +37,7 @@ export function findRunOfKey(
 ): Stamp | 'reused' | null {
   const known = overlay.table('runKeys').get(keyOf(job, key));
   if (known === undefined || isExpired(known.atMs, nowMs)) return null;
-  return known.input === inputChecksum(input) ? known.group : 'reused';
+  return known.input === inputChecksum(input) ? known.runStamp : 'reused';
 }
 
 const isExpired = (atMs: WallMs, nowMs: WallMs): boolean => nowMs - atMs >= runLimits.runKeyMs;
@@ -47,13 +47,13 @@ export function storeRunKey(
   overlay: Overlay,
   job: JobName,
   key: string,
-  run: { readonly group: Stamp; readonly input: RunInput | undefined; readonly nowMs: WallMs },
+  run: { readonly runStamp: Stamp; readonly input: RunInput | undefined; readonly nowMs: WallMs },
 ): void {
   const keys = overlay.table('runKeys');
   const order = overlay.table('runKeyOrder');
   const atMs = wallMs(Math.trunc(run.nowMs));
   let { first, next } = overlay.single('runKeys') ?? { first: 0, next: 0 };
-  keys.put(keyOf(job, key), { group: run.group, atMs, ordinal: next, input: inputChecksum(run.input) });
+  keys.put(keyOf(job, key), { runStamp: run.runStamp, atMs, ordinal: next, input: inputChecksum(run.input) });
   order.put(orderKey(next), { key: keyOf(job, key), atMs });
   next += 1;
   for (let removed = 0; removed < EXPIRED_PER_KEY; removed += 1) {

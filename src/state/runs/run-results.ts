@@ -1,6 +1,6 @@
 import type { DueOutcome } from './history/outcome-ranges.ts';
 import { isObstacle } from './note-reasons.ts';
-import type { ExecutionRecord, endedStatuses, LaunchNote, NodeCounts } from './records.ts';
+import type { ExecutionRecord, endedStatuses, NodeCounts, RunNote } from './records.ts';
 
 /** How a run ended. */
 export type RunResult = Exclude<DueOutcome, 'skipped' | 'missed'>;
@@ -102,5 +102,5 @@ export function lastAttempts<One extends Attempt>(executions: readonly One[]): r
  * Whether runs were missed, because no node or no server could start them, or were skipped on purpose. If no node could
  * start a run, its stored kind is `skipped`, because earlier releases didn't distinguish these cases.
  */
-export const resultOfNote = ({ kind, reason }: Pick<LaunchNote, 'kind' | 'reason'>): LaunchNote['kind'] =>
+export const resultOfNote = ({ kind, reason }: Pick<RunNote, 'kind' | 'reason'>): RunNote['kind'] =>
   kind === 'missed' || isObstacle(reason) ? 'missed' : 'skipped';

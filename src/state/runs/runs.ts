@@ -16,7 +16,7 @@ import { hasSucceeded, type RunResult, resultOf } from './run-results.ts';
 /** A run whose executions are stored. */
 export interface StoredRun {
   readonly job: JobName;
-  readonly group: Stamp;
+  readonly runStamp: Stamp;
   /** When the run was due, or when a user or another job started it. */
   readonly dueMs: WallMs;
   readonly cause: Cause;
@@ -34,22 +34,23 @@ export const runId = idOfStamp;
  * Returns the stamp of the run with this ID. Also accepts the stamp itself, which has 19 digits. Null if the text is
  * neither.
  */
-export const groupOfRun = (id: string): Stamp | null => (/^[0-9]{19}$/.test(id) ? stamp(BigInt(id)) : stampOfText(id));
+export const stampOfRunId = (id: string): Stamp | null =>
+  /^[0-9]{19}$/.test(id) ? stamp(BigInt(id)) : stampOfText(id);
 
 /** Groups the executions of a job by run. The earliest run comes first. */
 export function groupRuns(executions: readonly ExecutionRecord[]): readonly StoredRun[] {
   const runs = new Map<Stamp, ExecutionRecord[]>();
   for (const execution of executions) {
-    const run = runs.get(execution.group);
-    if (run === undefined) runs.set(execution.group, [execution]);
+    const run = runs.get(execution.runStamp);
+    if (run === undefined) runs.set(execution.runStamp, [execution]);
     else run.push(execution);
   }
-  return [...runs].map(([group, own]) => runOf(group, own)).sort((a, b) => (a.group < b.group ? -1 : 1));
+  return [...runs].map(([runStamp, own]) => runOf(runStamp, own)).sort((a, b) => (a.runStamp < b.runStamp ? -1 : 1));
 }
 
-function runOf(group: Stamp, executions: readonly ExecutionRecord[]): StoredRun {
+function runOf(runStamp: Stamp, executions: readonly ExecutionRecord[]): StoredRun {
   const [{ job, scheduledAtMs: dueMs, cause, startedBy }] = executions as readonly [ExecutionRecord];
-  return { job, group, dueMs, cause, startedBy, executions, result: resultOf(executions) };
+  return { job, runStamp, dueMs, cause, startedBy, executions, result: resultOf(executions) };
 }
 
 /**
@@ -104,10 +105,10 @@ export function describeStart(trigger: string): string {
 const MAX_MANUAL_DELAY_MS = 1_000;
 
 /** Whether a run has repeated an earlier one for the same due time. */
-export function isRepetition({ cause, startedBy, group, dueMs }: Omit<StoredRun, 'executions' | 'result'>): boolean {
+export function isRepetition({ cause, startedBy, runStamp, dueMs }: Omit<StoredRun, 'executions' | 'result'>): boolean {
   if (cause !== 'manual') return false;
   if (startedBy !== undefined) return ['rerun', 'backfill', 'pause'].includes(startedBy.how);
-  return wallMsOf(wallNs(group)) - dueMs > MAX_MANUAL_DELAY_MS;
+  return wallMsOf(wallNs(runStamp)) - dueMs > MAX_MANUAL_DELAY_MS;
 }
 
 /** Whether a run had a different command or environment than the job. */
@@ -143,7 +144,7 @@ export function findExecution(
   let left = SEARCHED_EXECUTIONS;
   const visit = (_: string, record: ExecutionRecord): boolean => {
     const isWanted = hasSucceeded(record) !== hasFailed && record.outcome !== 'running' && !record.wiped;
-    const isSameRun = found === undefined || found.group === record.group;
+    const isSameRun = found === undefined || found.runStamp === record.runStamp;
     left -= 1;
     if (record.scheduledAtMs === dueMs && isWanted && isSameRun) {
       found = record;

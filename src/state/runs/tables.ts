@@ -3,26 +3,26 @@ import { field, fields, keyOnly, table, unhashed } from '../machine/table-row.ts
 import { decodeOutcomes, encodeOutcomes, outcomeCleanup } from './history/outcome-records.ts';
 import { decodeJobMinute, decodeMinute, encodeJobMinute, encodeMinute } from './history/stats-records.ts';
 import {
-  launchNote,
-  launchParent,
-  openLaunch,
+  openRun,
   parentCycle,
   plannedRun,
   runKeyEntry,
   runKeyRange,
   runKeyRecord,
+  runNote,
+  runParent,
 } from './records.ts';
 import { decodeExecution, decodeWork, encodeExecution, encodeWork } from './run-codec.ts';
 
 export const runTables = {
   executions: table(3, { encode: encodeExecution, decode: decodeExecution }),
-  launches: table(5, fields(openLaunch)),
+  launches: table(5, fields(openRun)),
   work: table(6, { encode: encodeWork, decode: decodeWork }),
-  notes: table(7, fields(launchNote)),
+  notes: table(7, fields(runNote)),
   minutes: table(10, { encode: encodeMinute, decode: decodeMinute }),
   jobMinutes: table(11, { encode: encodeJobMinute, decode: decodeJobMinute }),
   /** The parent runs that triggered a run, for its environment variables. Older releases don't store them. */
-  launchParents: unhashed(17, field(listOf(launchParent))),
+  launchParents: unhashed(17, field(listOf(runParent))),
   /** Runs that were requested with an `Idempotency-Key`. Keys: job and key. */
   runKeys: table(44, fields(runKeyRecord)),
   /** The keys of the runs in `runKeys`, in the order in which they were stored. */

@@ -5,7 +5,7 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { runLimits } from '../runs/limits.ts';
-import type { LaunchNote, OpenLaunch } from '../runs/records.ts';
+import type { OpenRun, RunNote } from '../runs/records.ts';
 import type { RewindClock } from './command-fields.ts';
 import { scheduleLimits } from './limits.ts';
 import type { TimeRange } from './time-range.ts';
@@ -57,10 +57,10 @@ export const isSeenAhead = ({ effectiveFromMs, highWaterMs }: Followed, nowMs: W
   Math.max(effectiveFromMs, highWaterMs) > nowMs + scheduleLimits.clockAheadMs;
 
 /** Whether `applyRewind` may have to change the job. */
-export const mayBeDueAgain = (job: JobRecord, notes: readonly LaunchNote[], nowMs: WallMs): boolean =>
+export const mayBeDueAgain = (job: JobRecord, notes: readonly RunNote[], nowMs: WallMs): boolean =>
   job.effectiveFromMs > nowMs || lacksNotes(job) || notes.some((note) => isMissedAhead(note, nowMs));
 
-const isMissedAhead = ({ kind, toMs }: LaunchNote, nowMs: WallMs): boolean => kind === 'missed' && toMs > nowMs;
+const isMissedAhead = ({ kind, toMs }: RunNote, nowMs: WallMs): boolean => kind === 'missed' && toMs > nowMs;
 
 /**
  * Whether the job's list of notes (missed and skipped runs) is full. In this case, older notes may have been deleted,
@@ -77,7 +77,7 @@ interface Ahead {
   readonly isCut: boolean;
 }
 
-type Looked = Pick<OpenLaunch, 'cause' | 'scheduledAtMs' | 'group' | 'input'>;
+type Looked = Pick<OpenRun, 'cause' | 'scheduledAtMs' | 'runStamp' | 'input'>;
 
 function aheadOf(ledger: Ledger, job: JobRecord, nowMs: WallMs): Ahead {
   const missed: TimeRange[] = [];
@@ -89,15 +89,15 @@ function aheadOf(ledger: Ledger, job: JobRecord, nowMs: WallMs): Ahead {
     else if (toMs > nowMs) firstMs = Math.min(firstMs, fromMs);
     return true;
   });
-  const look = ({ cause, scheduledAtMs, group, input }: Looked): boolean => {
+  const look = ({ cause, scheduledAtMs, runStamp, input }: Looked): boolean => {
     // A backfill run may be for a due time in the past. Its stamp shows when it really began.
     const isPast = cause === 'manual' && input !== undefined;
-    if (isPast ? group / 1_000_000n <= nowMs : scheduledAtMs <= nowMs) reachesBack = true;
+    if (isPast ? runStamp / 1_000_000n <= nowMs : scheduledAtMs <= nowMs) reachesBack = true;
     else if (cause === 'schedule') firstMs = Math.min(firstMs, scheduledAtMs);
     return true;
   };
   ledger.visitExecutions(job.name, look);
-  ledger.visitLaunches(job.name, look);
+  ledger.visitOpenRuns(job.name, look);
   const dropsSome =
     job.executionsKept >= (job.retention?.count ?? runLimits.executionsPerJob) || job.retention?.age != null;
   return { missed, firstMs, isCut: !reachesBack && dropsSome };

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { type ExecutionRecord, type LaunchNote, launchKey, type OpenLaunch } from '../../../src/state/runs/records.ts';
+import { type ExecutionRecord, keyOfRun, type OpenRun, type RunNote } from '../../../src/state/runs/records.ts';
 import type { JobHistory } from './mirror.ts';
 import type { Tally } from './tally.ts';
 
@@ -49,7 +49,7 @@ export class Followers {
     for (const name of touched) {
       const history = historyOf(name);
       if (history === undefined) continue;
-      for (const launch of openLaunches(reader, history.job)) this.#remember(reader, launch);
+      for (const launch of openRuns(reader, history.job)) this.#remember(reader, launch);
       if (history.job.dependentJobs !== null) this.#noteEnds(reader, history);
       for (const one of [name, ...(history.job.dependentJobs ?? [])]) {
         const follower = historyOf(one);
@@ -59,16 +59,16 @@ export class Followers {
     for (const follower of followers) this.#judge(reader, follower, historyOf);
   }
 
-  #remember(reader: StateReader, { job, group, cause }: OpenLaunch): void {
-    if (cause !== 'parent' || this.#parentsOf.has(group)) return;
-    const parents = reader.get('launchParents', launchKey(job, group)) ?? [];
-    this.#parentsOf.set(group, new Map(parents.map((parent) => [parent.job, parent.group])));
+  #remember(reader: StateReader, { job, runStamp, cause }: OpenRun): void {
+    if (cause !== 'parent' || this.#parentsOf.has(runStamp)) return;
+    const parents = reader.get('launchParents', keyOfRun(job, runStamp)) ?? [];
+    this.#parentsOf.set(runStamp, new Map(parents.map((parent) => [parent.job, parent.runStamp])));
   }
 
   #noteEnds(reader: StateReader, history: JobHistory): void {
     const { lastStamp } = reader.meta();
-    for (const group of endedLaunches(reader, history))
-      if (!this.#overBy.has(group)) this.#overBy.set(group, lastStamp);
+    for (const runStamp of endedLaunches(reader, history))
+      if (!this.#overBy.has(runStamp)) this.#overBy.set(runStamp, lastStamp);
   }
 
   #judge(reader: StateReader, history: JobHistory, historyOf: HistoryOf): void {
@@ -82,27 +82,27 @@ export class Followers {
       known.map((parent) => notesOf(parent, /^no target|disabled/)),
     ]);
     let watched = this.#watched.get(job.name);
-    const begun = openLaunches(reader, job).filter(
-      ({ cause, group }) => cause === 'parent' && !watched?.seen.has(group),
+    const begun = openRuns(reader, job).filter(
+      ({ cause, runStamp }) => cause === 'parent' && !watched?.seen.has(runStamp),
     );
-    const groups = new Set(begun.map(({ group }) => group as bigint));
+    const groups = new Set(begun.map(({ runStamp }) => runStamp as bigint));
     const hasUnseen = executions.some(
-      ({ cause, group }) => cause === 'parent' && !groups.has(group) && watched?.seen.has(group) !== true,
+      ({ cause, runStamp }) => cause === 'parent' && !groups.has(runStamp) && watched?.seen.has(runStamp) !== true,
     );
     if (watched === undefined || watched.rule !== rule || watched.notes !== notes || hasUnseen) {
       const ended = known.flatMap((parent) => endedLaunches(reader, parent));
       const isNew = watched?.rule !== rule;
       // A starting node applies many entries at once, so launches may have started and ended without being seen here.
-      const seen = new Set([...(watched?.seen ?? []), ...executions.map(({ group }) => group), ...groups]);
+      const seen = new Set([...(watched?.seen ?? []), ...executions.map(({ runStamp }) => runStamp), ...groups]);
       const over = new Set([...(watched?.over ?? []), ...(isNew ? ended : [])]);
-      for (const group of groups) for (const end of this.#parentsOf.get(group)?.values() ?? []) over.add(end);
+      for (const runStamp of groups) for (const end of this.#parentsOf.get(runStamp)?.values() ?? []) over.add(end);
       watched = { rule, seen, over, inDoubt: new Set(ended), notes };
       this.#watched.set(job.name, watched);
       return;
     }
-    for (const { group } of begun) {
-      this.#judgeLaunch(reader, job, group, watched, known);
-      watched.seen.add(group);
+    for (const { runStamp } of begun) {
+      this.#judgeLaunch(reader, job, runStamp, watched, known);
+      watched.seen.add(runStamp);
     }
     this.#judgeWaiting(reader, job, watched, known);
   }
@@ -110,11 +110,11 @@ export class Followers {
   #judgeLaunch(
     reader: StateReader,
     job: JobRecord,
-    group: bigint,
+    runStamp: bigint,
     { over }: Watched,
     parents: readonly JobHistory[],
   ): void {
-    const used = this.#parentsOf.get(group) ?? new Map<string, bigint>();
+    const used = this.#parentsOf.get(runStamp) ?? new Map<string, bigint>();
     const wanted = job.after?.when === 'any' ? 1 : parents.length;
     if (used.size !== wanted) expect.fail(`${job.name}: a launch after ${used.size} results, not ${wanted}`);
     for (const parent of parents) {
@@ -126,8 +126,8 @@ export class Followers {
       const ofAncestor = parents.find(({ job: other }) => this.#parentsOf.get(end)?.has(other.name) === true);
       const ancestor = ofAncestor?.job.name ?? '';
       if (ofAncestor === undefined && wanted > 1 && !parents.some((other) => other.job.parentJob === parent.job.name)) {
-        const overBy = this.#overBy.get(end) ?? group;
-        const newer = parent.executions.find((one) => one.group > overBy && one.group < group);
+        const overBy = this.#overBy.get(end) ?? runStamp;
+        const newer = parent.executions.find((one) => one.runStamp > overBy && one.runStamp < runStamp);
         // A result is kept if another parent hasn't finished its run of the same cycle. Runs belong to the same cycle if
         // they are about as far apart as those that triggered the job first.
         const isNeeded = parents.some((other) => {
@@ -139,7 +139,7 @@ export class Followers {
           return otherMs <= newer.scheduledAtMs || isCloser;
         });
         if (newer !== undefined && !isNeeded)
-          expect.fail(`${about}, although its parent had started again with ${newer.group}`);
+          expect.fail(`${about}, although its parent had started again with ${newer.runStamp}`);
         this.#tally.count('after: launch after several jobs');
       } else if (ofAncestor !== undefined) {
         if (this.#parentsOf.get(end)?.get(ancestor) !== used.get(ancestor))
@@ -153,10 +153,11 @@ export class Followers {
   #judgeWaiting(reader: StateReader, job: JobRecord, { over, inDoubt }: Watched, parents: readonly JobHistory[]): void {
     const latest = parents.map((parent) => {
       const [last] = parent.executions.toReversed();
-      const open = openLaunches(reader, parent.job).map(({ group }) => group as bigint);
-      if (last === undefined || open.some((group) => group >= last.group) || over.has(last.group)) return null;
-      if (inDoubt.has(last.group)) return null;
-      const outcomes = outcomesOf(parent, last.group);
+      const open = openRuns(reader, parent.job).map(({ runStamp }) => runStamp as bigint);
+      if (last === undefined || open.some((runStamp) => runStamp >= last.runStamp) || over.has(last.runStamp))
+        return null;
+      if (inDoubt.has(last.runStamp)) return null;
+      const outcomes = outcomesOf(parent, last.runStamp);
       return isMatching(job, outcomes)
         ? Math.max(...outcomes.map((one) => Number(one.finishedAtNs / 1_000_000n)))
         : null;
@@ -171,7 +172,7 @@ export class Followers {
 }
 
 const dueMsOf = ({ executions }: JobHistory, launch: bigint | undefined): number =>
-  executions.find(({ group }) => group === launch)?.scheduledAtMs ?? Number.POSITIVE_INFINITY;
+  executions.find(({ runStamp }) => runStamp === launch)?.scheduledAtMs ?? Number.POSITIVE_INFINITY;
 
 /**
  * Returns how long after the first parent the other one was due when they triggered the job first. NaN if this isn't
@@ -202,23 +203,23 @@ function isSameCycle(reader: StateReader, { name }: JobRecord, parents: readonly
 }
 
 /** Returns the latest note about a skipped run whose reason matches. */
-const notesOf = ({ notes }: JobHistory, reason: RegExp): LaunchNote | undefined =>
+const notesOf = ({ notes }: JobHistory, reason: RegExp): RunNote | undefined =>
   notes.findLast((note) => note.kind === 'skipped' && reason.test(note.reason));
 
-function openLaunches(reader: StateReader, { name }: JobRecord): OpenLaunch[] {
-  const launches: OpenLaunch[] = [];
+function openRuns(reader: StateReader, { name }: JobRecord): OpenRun[] {
+  const launches: OpenRun[] = [];
   reader.scan('launches', `${name}\0`, (_, launch) => launches.push(launch) > 0);
   return launches;
 }
 
 const endedLaunches = (reader: StateReader, { job, executions }: JobHistory): readonly bigint[] => {
-  const open = new Set(openLaunches(reader, job).map(({ group }) => group));
-  return executions.map(({ group }) => group).filter((group) => !open.has(group));
+  const open = new Set(openRuns(reader, job).map(({ runStamp }) => runStamp));
+  return executions.map(({ runStamp }) => runStamp).filter((runStamp) => !open.has(runStamp));
 };
 
 /** Returns the last attempts of a launch. */
-const outcomesOf = ({ executions }: JobHistory, group: bigint): readonly ExecutionRecord[] => {
-  const own = executions.filter((one) => one.group === group);
+const outcomesOf = ({ executions }: JobHistory, runStamp: bigint): readonly ExecutionRecord[] => {
+  const own = executions.filter((one) => one.runStamp === runStamp);
   return own.filter(({ attempt }) => !own.some((one) => one.attempt === attempt + 1));
 };
 

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { JobName, Stamp } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import type { ExecutionRecord, LaunchNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import type { DueTimes } from './due-times.ts';
 import { forgetful, lasting, windowMsOfHurried } from './jobs.ts';
 import type { JobHistory } from './mirror.ts';
@@ -74,7 +74,7 @@ const launchesAt = (executions: readonly ExecutionRecord[]): Map<number, Set<big
   for (const execution of executions) {
     if (execution.cause !== 'schedule') continue;
     const groups = launches.get(execution.scheduledAtMs) ?? new Set<bigint>();
-    launches.set(execution.scheduledAtMs, groups.add(execution.group));
+    launches.set(execution.scheduledAtMs, groups.add(execution.runStamp));
   }
   return launches;
 };
@@ -87,10 +87,10 @@ const launchesAt = (executions: readonly ExecutionRecord[]): Map<number, Set<big
  * was set back in the meantime, the new job is due at the same time again.
  */
 function checkOneLaunchPerDueTime({ job, executions: all, notes }: JobHistory, deletedUntil?: Stamp): void {
-  const executions = deletedUntil === undefined ? all : all.filter(({ group }) => group > deletedUntil);
+  const executions = deletedUntil === undefined ? all : all.filter(({ runStamp }) => runStamp > deletedUntil);
   for (const [dueMs, groups] of launchesAt(executions)) {
     if (groups.size > 1) expect.fail(`${groups.size} launches of ${job.name} at ${dueMs}`);
-    const isOfDueTime = ({ fromMs, toMs, reason }: LaunchNote): boolean =>
+    const isOfDueTime = ({ fromMs, toMs, reason }: RunNote): boolean =>
       fromMs <= dueMs && dueMs <= toMs && !reason.startsWith('run by hand');
     const beside = notes.filter(isOfDueTime);
     if (beside.length === 0) continue;
@@ -103,7 +103,7 @@ function checkOneLaunchPerDueTime({ job, executions: all, notes }: JobHistory, d
   }
 }
 
-const textOf = (note: LaunchNote): string => `${note.kind} ${note.fromMs} to ${note.toMs}: ${note.reason}`;
+const textOf = (note: RunNote): string => `${note.kind} ${note.fromMs} to ${note.toMs}: ${note.reason}`;
 
 /** P1, "at least one record", and P8: all due times since the schedule took effect are recorded, and no others. */
 function checkEveryDueTime(history: JobHistory, options: CheckOptions): void {
@@ -150,18 +150,18 @@ function checkEveryDueTime(history: JobHistory, options: CheckOptions): void {
 /** P2: an execution is started at most once, and the attempts of a launch are numbered consecutively. */
 function checkStarts({ job, executions }: JobHistory, { machine, tally }: CheckOptions): void {
   const attempts = new Map<bigint, number[]>();
-  for (const { stamp, node, group, attempt, outcome } of executions) {
+  for (const { stamp, node, runStamp, attempt, outcome } of executions) {
     const id = `${stamp}-${node}`;
     const count = machine.startsOf(id);
     if (count > 1) expect.fail(`${count} starts of ${id}`);
-    attempts.set(group, [...(attempts.get(group) ?? []), attempt]);
+    attempts.set(runStamp, [...(attempts.get(runStamp) ?? []), attempt]);
     tally.count('P2: execution started', count);
     if (outcome === 'lost') tally.count('P2: execution lost');
     if (attempt > 1) tally.count(job.onLost === 'rerun' ? 'P2: lost execution repeated' : 'P4: execution retried');
   }
-  for (const [group, numbers] of attempts) {
+  for (const [runStamp, numbers] of attempts) {
     const countsUp = numbers.every((number, index) => number === index + 1);
-    if (!countsUp) expect.fail(`attempts of ${group}: ${numbers}`);
+    if (!countsUp) expect.fail(`attempts of ${runStamp}: ${numbers}`);
   }
   checkAttempts(job, executions);
 }
@@ -169,17 +169,17 @@ function checkStarts({ job, executions }: JobHistory, { machine, tally }: CheckO
 /** P4: a failed attempt is retried as often as the job requires. A lost one is only repeated if the job allows this. */
 function checkAttempts(job: JobRecord, executions: readonly ExecutionRecord[]): void {
   if (!lastingNames.has(job.name)) return;
-  for (const { group, attempt } of executions) {
+  for (const { runStamp, attempt } of executions) {
     if (attempt === 1) continue;
-    const before = executions.find((one) => one.group === group && one.attempt === attempt - 1);
+    const before = executions.find((one) => one.runStamp === runStamp && one.attempt === attempt - 1);
     const mayFollow = before?.outcome === 'lost' ? job.onLost === 'rerun' : before?.outcome === 'failed';
-    const isAskedFor = mayFollow && attempt <= job.retries + 1 + lostBefore(executions, group);
-    if (!isAskedFor) expect.fail(`${job.name}: attempt ${attempt} of ${group}`);
+    const isAskedFor = mayFollow && attempt <= job.retries + 1 + lostBefore(executions, runStamp);
+    if (!isAskedFor) expect.fail(`${job.name}: attempt ${attempt} of ${runStamp}`);
   }
 }
 
-const lostBefore = (executions: readonly ExecutionRecord[], group: bigint): number =>
-  executions.filter((one) => one.group === group && one.outcome === 'lost').length;
+const lostBefore = (executions: readonly ExecutionRecord[], runStamp: bigint): number =>
+  executions.filter((one) => one.runStamp === runStamp && one.outcome === 'lost').length;
 
 /**
  * P3: if the launches of a job must not overlap, no launch by its schedule or its parent starts while another one runs
@@ -196,7 +196,7 @@ function checkOverlaps(history: JobHistory, { machine, tally }: CheckOptions): v
     expect.fail(`${openOrForNode} executions of ${job.name} run or wait for a node, not ${maxExecutions}`);
   if (!isExclusive) return;
   const open = executions.filter(({ cause, outcome }) => cause !== 'manual' && outcome === 'running');
-  const launches = new Set(open.map(({ group }) => group));
+  const launches = new Set(open.map(({ runStamp }) => runStamp));
   // The state must ensure this, although the worker wouldn't start the second launch either.
   if (launches.size > 1) expect.fail(`P3: ${launches.size} open launches of ${job.name}, none of them manual`);
   const exclusive = new Set(
@@ -226,7 +226,7 @@ function checkTurns({ job, executions, work }: JobHistory, tally: Tally): void {
   );
   if (first === undefined) return;
   // If a launch didn't have to wait, it has the same stamp as its first execution.
-  const overtaking = executions.find(({ stamp, group }) => stamp === group && stamp > first.stamp);
+  const overtaking = executions.find(({ stamp, runStamp }) => stamp === runStamp && stamp > first.stamp);
   if (overtaking !== undefined)
     expect.fail(`P3: ${overtaking.stamp} of ${job.name} did not wait behind ${first.stamp}`);
   tally.count('P3: waiting execution not overtaken');
@@ -260,7 +260,7 @@ const becauseOfOthers = /^concurrent execution|^as many launches wait/u;
 function checkWaiting({ job, executions, work, notes }: JobHistory, tally: Tally): void {
   const count = (...causes: WaitCause[]): number =>
     work.filter(({ waits }) => waits !== null && causes.includes(waits.for)).length;
-  checkCount(job, 'launches that wait', job.launchesWaiting, count('queue', 'replace'));
+  checkCount(job, 'launches that wait', job.runsWaiting, count('queue', 'replace'));
   checkCount(job, 'executions that wait', job.executionsWaiting, count('job'));
   checkCount(job, 'executions that wait for a node', job.executionsWaitingForNode, count('node'));
   if (count('replace') > 1) expect.fail(`${count('replace')} launches of ${job.name} wait to replace others`);
@@ -298,7 +298,7 @@ function checkCount(job: JobRecord, what: string, counted: number, found: number
 
 /** A child has at most one launch per success of its parent. */
 function checkChains({ job, executions }: JobHistory, parent: JobRecord, tally: Tally): void {
-  const launches = new Set(executions.map((execution) => execution.group)).size;
+  const launches = new Set(executions.map((execution) => execution.runStamp)).size;
   if (launches > parent.successCount)
     expect.fail(
       `${launches} launches of ${job.name}, child of ${parent.name}, which succeeded ${parent.successCount} times`,

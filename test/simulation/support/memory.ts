@@ -113,7 +113,8 @@ export class Memory {
   /** P1: no run is launched after its job was disabled, even if the launch was already in progress. */
   #checkOff({ job, executions, work }: JobHistory): void {
     let latest = stamp(0n);
-    for (const { cause, group } of [...executions, ...work]) if (cause === 'schedule' && group > latest) latest = group;
+    for (const { cause, runStamp } of [...executions, ...work])
+      if (cause === 'schedule' && runStamp > latest) latest = runStamp;
     const before = this.#latestLaunches.get(job.name);
     if (!job.disabled) {
       this.#latestLaunches.delete(job.name);

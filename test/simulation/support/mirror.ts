@@ -2,7 +2,7 @@ import { type Stamp, stamp } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { keyText } from '../../../src/state/machine/keys.ts';
 import { type Table, tables } from '../../../src/state/machine/tables.ts';
-import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { StoreWrite } from '../../../src/store/port.ts';
 import type { SimulatedDisk } from '../host/store.ts';
 import { KeptSum } from './kept-sum.ts';
@@ -11,7 +11,7 @@ import { KeptSum } from './kept-sum.ts';
 export interface JobHistory {
   readonly job: JobRecord;
   readonly executions: readonly ExecutionRecord[];
-  readonly notes: readonly LaunchNote[];
+  readonly notes: readonly RunNote[];
   /** Attempts that can't start yet, because they aren't due or wait for capacity. */
   readonly work: readonly UnplacedWork[];
 }

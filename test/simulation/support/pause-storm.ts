@@ -107,7 +107,7 @@ class PausedCluster {
     );
     const skipped = paused[0]?.count ?? 0;
     assert(skipped + launched.length === due.length, `${job}: ${due.length} due times, but ${skipped} were skipped`);
-    const resumed = new Set(executions.filter(({ cause }) => cause === 'manual').map(({ group }) => group)).size;
+    const resumed = new Set(executions.filter(({ cause }) => cause === 'manual').map(({ runStamp }) => runStamp)).size;
     // A job that is due again at the end of the pause doesn't run a second time.
     const isExpected = job === 'often' ? resumed <= Number(runsOnce) : resumed === (runsOnce ? skipped : 0);
     assert(isExpected, `${job} ran ${resumed} times after the pause, in which it was skipped ${skipped} times`);

@@ -22,14 +22,14 @@ function hasSucceeded(run: readonly ExecutionRecord[]): boolean {
  * Checks that the stored result of each due time agrees with the executions of its runs. Reruns, problems and all views of
  * past runs use these results.
  */
-export function checkResults(reader: StateReader, { name, openLaunches }: JobRecord, tally: Tally): void {
-  if (openLaunches > 0) return;
+export function checkResults(reader: StateReader, { name, openRuns }: JobRecord, tally: Tally): void {
+  if (openRuns > 0) return;
   const ranges = reader.list('outcomes', `${name}\0`).flatMap((record) => record.ranges.toReversed());
   const runs = new Map<WallMs, Map<bigint, ExecutionRecord[]>>();
   for (const execution of reader.executions(name).filter(({ wiped }) => !wiped)) {
-    const { scheduledAtMs, group } = execution;
+    const { scheduledAtMs, runStamp } = execution;
     const ofTime = runs.get(scheduledAtMs) ?? new Map<bigint, ExecutionRecord[]>();
-    runs.set(scheduledAtMs, ofTime.set(group, [...(ofTime.get(group) ?? []), execution]));
+    runs.set(scheduledAtMs, ofTime.set(runStamp, [...(ofTime.get(runStamp) ?? []), execution]));
   }
   const incomplete = reader
     .notes(name)

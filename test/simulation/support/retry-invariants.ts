@@ -31,10 +31,10 @@ function checkJob(
   tally: Tally,
 ): void {
   const begunAtMs = new Map(machine.begun.map(({ executionId, atMs }) => [executionId, atMs]));
-  for (const { attempt, group, stamp, node } of records) {
+  for (const { attempt, runStamp, stamp, node } of records) {
     const id = `${stamp}-${node}`;
-    expect(attempt, `attempts of ${group}`).toBeLessThanOrEqual(job.retries + 1);
-    const before = records.find((other) => other.group === group && other.attempt === attempt - 1);
+    expect(attempt, `attempts of ${runStamp}`).toBeLessThanOrEqual(job.retries + 1);
+    const before = records.find((other) => other.runStamp === runStamp && other.attempt === attempt - 1);
     const fromMs = before === undefined ? undefined : machine.endedAtMs.get(`${before.stamp}-${before.node}`);
     const toMs = begunAtMs.get(id);
     if (before?.outcome !== 'failed' || fromMs === undefined || toMs === undefined) continue;

@@ -4,7 +4,7 @@ import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { disabledReason } from '../../../src/state/runs/launch-rules.ts';
-import type { ExecutionRecord, LaunchNote } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { runByHand } from './jobs.ts';
 import { historyOf, workOf } from './launch-invariants.ts';
@@ -136,7 +136,7 @@ export class Runs {
       cause === 'manual' && attempt === 1;
     const manual = executions.filter(isRun).length + work.filter(isRun).length;
     // A waiting run is skipped, with a note, if its job is disabled or its node is missing for too long.
-    const isDropped = ({ reason }: LaunchNote): boolean =>
+    const isDropped = ({ reason }: RunNote): boolean =>
       reason === disabledReason || reason.startsWith('no target nodes');
     const dropped = notes.filter(isDropped).length;
     const acknowledged = count.acknowledged + (planned === null ? 0 : later.acknowledged - planned);
@@ -154,7 +154,7 @@ export class Runs {
     assert(launch !== undefined, 'the response to a manual run must contain its launch');
     const reader = this.#under.read();
     if (reader === null) return;
-    const isOwn = ({ group }: Pick<ExecutionRecord, 'group'>): boolean => String(group) === launch;
+    const isOwn = ({ runStamp }: Pick<ExecutionRecord, 'runStamp'>): boolean => String(runStamp) === launch;
     for (const name of runByHand) {
       const own = reader.executions(jobName(name)).filter(isOwn);
       assert(

@@ -55,11 +55,11 @@ export function withoutReason(reader: StateReader, mostOnNode: number): string[]
   for (const { job: name, stamp, waits } of first.values()) {
     const job = reader.job(name);
     if (waits === null || job === undefined) continue;
-    const { openLaunches, launchesWaiting, executionsRunning, executionsWaitingForNode, maxExecutions } = job;
+    const { openRuns, runsWaiting, executionsRunning, executionsWaitingForNode, maxExecutions } = job;
     const pool = reader.get('pools', job.pool ?? '');
     const hasRoom = {
-      queue: openLaunches === launchesWaiting,
-      replace: openLaunches === launchesWaiting,
+      queue: openRuns === runsWaiting,
+      replace: openRuns === runsWaiting,
       job: executionsRunning + executionsWaitingForNode < (maxExecutions ?? Number.POSITIVE_INFINITY),
       pool: pool === undefined || getFreeCapacity(pool) > 0,
       node: mostOnNode === 0 || openOnNode < mostOnNode,
@@ -94,14 +94,14 @@ export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): 
     const executions = reader.executions(name);
     // There was no node for these runs for a long time.
     const withoutNode = reader.notes(name).filter(({ reason }) => reason.startsWith('no target nodes'));
-    for (const { group, attempt, outcome, finishedAtNs, stop, scheduledAtMs } of executions) {
+    for (const { runStamp, attempt, outcome, finishedAtNs, stop, scheduledAtMs } of executions) {
       const isDue = outcome === 'lost' ? onLost === 'rerun' : outcome === 'failed' && attempt <= retries;
       if (!isDue || stop !== null) continue;
       if (Number(finishedAtNs / 1_000_000n) > nowMs - retriedWithinMs) continue;
-      const hasNext = executions.some((one) => one.group === group && one.attempt === attempt + 1);
+      const hasNext = executions.some((one) => one.runStamp === runStamp && one.attempt === attempt + 1);
       if (withoutNode.some(({ fromMs, toMs }) => fromMs <= scheduledAtMs && scheduledAtMs <= toMs)) continue;
       // The retry may be waiting for capacity.
-      const waits = workOf(reader, name).some((work) => work.group === group && work.attempt === attempt + 1);
+      const waits = workOf(reader, name).some((work) => work.runStamp === runStamp && work.attempt === attempt + 1);
       expect(hasNext || waits, `P4: attempt ${attempt} of ${name}, ${outcome}, must be retried`).toBe(true);
       tally.count('P4: as many attempts as configured');
     }
@@ -121,13 +121,13 @@ export function checkSettled(reader: StateReader, begun: readonly Begun[]): void
   expect(open, 'open work at the end').toEqual([]);
   checkNoneForgotten(reader, begun);
   reader.eachJob((job) => {
-    expect(job.openLaunches, `open launches of ${job.name}`).toBe(0);
+    expect(job.openRuns, `open launches of ${job.name}`).toBe(0);
     expect(job.executionsRunning, `running executions of ${job.name}`).toBe(0);
     const parent = job.parentJob === '' ? undefined : reader.job(job.parentJob);
     if (parent === undefined || job.after !== null) return;
     const records = reader.executions(job.name);
     const skipped = reader.notes(job.name).reduce((sum, note) => sum + note.count, 0);
-    const launches = new Set(records.map((execution) => execution.group)).size;
+    const launches = new Set(records.map((execution) => execution.runStamp)).size;
     expect(launches + skipped, `runs of ${job.name}`).toBe(parent.successCount);
   });
 }

@@ -114,10 +114,10 @@ export class Stops {
       );
       if (record.outcome === 'failed') this.#tally.count('P5: stopped execution ended as failed');
     }
-    for (const { stop, group, attempt } of executions) {
+    for (const { stop, runStamp, attempt } of executions) {
       if (stop === null) continue;
-      const later = executions.filter((other) => other.group === group && other.attempt > attempt);
-      assert(later.length === 0, `${name}: ${group} was retried after an attempt was stopped`);
+      const later = executions.filter((other) => other.runStamp === runStamp && other.attempt > attempt);
+      assert(later.length === 0, `${name}: ${runStamp} was retried after an attempt was stopped`);
     }
   }
 

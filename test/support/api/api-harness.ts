@@ -15,7 +15,7 @@ import { TokenRateLimiter } from '../../../actors/api/server/authentication.ts';
 import { isApiErrorCode } from '../../../actors/api/server/errors.ts';
 import { EventHub } from '../../../actors/api/server/events/event-hub.ts';
 import type { HttpAnswer, RequestHeaders, WebSocketPort } from '../../../actors/api/server/http.ts';
-import type { Done, Outcome } from '../../../actors/api/server/outcomes.ts';
+import type { Done, Result } from '../../../actors/api/server/outcomes.ts';
 import type { Services, WebFile } from '../../../actors/api/server/services.ts';
 import { PacedReads } from '../../../actors/api/server/shared-reads.ts';
 import { OutputFollowers, storedOutput } from '../../../actors/api/server/subscriptions.ts';
@@ -162,7 +162,7 @@ export class ApiHarness {
   serversWithoutKey: readonly NodeName[] = [];
   /** Requests that wait for the end of an execution that was stopped. Each function completes one of them. */
   readonly stopping = new Set<() => void>();
-  readonly waiting = new Map<Stamp, (outcome: Outcome<Stamp>) => void>();
+  readonly waiting = new Map<Stamp, (outcome: Result<Stamp>) => void>();
 
   constructor(ui = true) {
     this.state.nowMs = wallMs(Date.UTC(2026, 10, 21, 7, 5));
@@ -386,7 +386,7 @@ export class ApiHarness {
 
   /** Completes all requests that wait for the end of a launch. */
   endWaits(): void {
-    for (const [group, ended] of this.waiting) ended({ ok: true, value: group });
+    for (const [runStamp, ended] of this.waiting) ended({ ok: true, value: runStamp });
     this.waiting.clear();
   }
 
@@ -541,9 +541,9 @@ export class ApiHarness {
     if (failure !== null) done(failure);
     else if (result?.type !== 'launched') done(refusal(result));
     else if (awaitEnd) {
-      this.waiting.set(result.group, done);
+      this.waiting.set(result.runStamp, done);
       if (this.endsRuns) this.runToEnd();
-    } else done({ ok: true, value: result.group });
+    } else done({ ok: true, value: result.runStamp });
     return () => this.waiting.clear();
   }
 
@@ -560,7 +560,7 @@ export class ApiHarness {
     return () => this.stopping.delete(end);
   }
 
-  #takeFailure(): Extract<Outcome<never>, { ok: false }> | null {
+  #takeFailure(): Extract<Result<never>, { ok: false }> | null {
     const code = this.failNext;
     this.failNext = null;
     return code === null || !isApiErrorCode(code) ? null : { ok: false, failure: { code, message: '' } };
@@ -575,7 +575,7 @@ export class ApiHarness {
         id: executionId(record.stamp, record.node),
         job: record.job,
         node: record.node,
-        group: record.group,
+        runStamp: record.runStamp,
         attempt: record.attempt,
         startedAtNs: record.startedAtNs,
         latestOutput: new TextEncoder().encode('one\n'),
@@ -583,7 +583,7 @@ export class ApiHarness {
   }
 }
 
-function refusal(result: CommandResult | null): Extract<Outcome<never>, { ok: false }> {
+function refusal(result: CommandResult | null): Extract<Result<never>, { ok: false }> {
   if (result?.type !== 'refused') throw new Error(`unexpected result ${JSON.stringify(result)}`);
   return { ok: false, failure: { code: result.code, message: result.message } };
 }

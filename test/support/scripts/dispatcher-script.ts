@@ -423,7 +423,7 @@ export class DispatcherScript implements NodeSurroundings {
     // Work without a node is usually assigned immediately. Then it isn't shown that it waits.
     const begun = change.type === 'workOpened' ? change.work : change.type === 'executionOpened' ? change.start : null;
     if (begun !== null)
-      this.#events = this.#events.filter(({ atMs, unplaced }) => unplaced !== begun.group || atMs < this.nowMs);
+      this.#events = this.#events.filter(({ atMs, unplaced }) => unplaced !== begun.runStamp || atMs < this.nowMs);
     if (change.type === 'launchNoted') {
       const { job, kind, reason, count } = change.note;
       this.show(job, `is ${kind}`, '', `${count === 1 ? '' : ` ${count} times`}: ${describeNoteReason(reason)}`);
@@ -431,7 +431,7 @@ export class DispatcherScript implements NodeSurroundings {
   }
 
   /** Each assignment repeats why the work waits, which is only shown once. */
-  #showWait({ job, stamp, group, node, waits, reason, dueAtMs }: UnplacedWork): void {
+  #showWait({ job, stamp, runStamp, node, waits, reason, dueAtMs }: UnplacedWork): void {
     const key = `${stamp} ${waits?.for} ${node}`;
     if (this.#shownWaits.has(key)) return;
     this.#shownWaits.add(key);
@@ -441,7 +441,7 @@ export class DispatcherScript implements NodeSurroundings {
     else if (node !== null) this.show(job, 'waits for', node);
     else {
       const what = `${job} waits for a node`;
-      this.#events.push({ atMs: this.nowMs, what, nodes: [], details: '', unplaced: group });
+      this.#events.push({ atMs: this.nowMs, what, nodes: [], details: '', unplaced: runStamp });
     }
   }
 

@@ -312,10 +312,10 @@ export class JobScript {
 
   stopRun(name: string): void {
     const unfinished = [...this.harness.running(name), ...this.waiting()].filter(({ job }) => job === name);
-    const groups = unfinished.map(({ group }) => group).sort((a, b) => (a < b ? -1 : 1));
-    const group = groups.at(-1) ?? this.harness.executions(name).at(-1)?.group;
-    if (group === undefined) throw new Error(`${name} has not run`);
-    this.apply({ type: 'stopRun', nowNs: this.nowNs, job: jobName(name), group });
+    const groups = unfinished.map(({ runStamp }) => runStamp).sort((a, b) => (a < b ? -1 : 1));
+    const runStamp = groups.at(-1) ?? this.harness.executions(name).at(-1)?.runStamp;
+    if (runStamp === undefined) throw new Error(`${name} has not run`);
+    this.apply({ type: 'stopRun', nowNs: this.nowNs, job: jobName(name), runStamp });
   }
 
   waiting(): readonly UnplacedWork[] {
@@ -364,11 +364,11 @@ export class JobScript {
   showJobs(): void {
     const lines: string[] = [];
     this.harness.reader.eachJob((job) => {
-      const { successCount, errorCount, openLaunches, dependentJobs } = job;
+      const { successCount, errorCount, openRuns, dependentJobs } = job;
       const awaited = awaitedParents(job);
       const words = [
         `${job.name}: ${job.disabled ? 'disabled' : 'enabled'}, status '${job.status}'`,
-        `${successCount} ok, ${errorCount} not ok, ${openLaunches} open, seen to ${seenText(job.highWaterMs)}`,
+        `${successCount} ok, ${errorCount} not ok, ${openRuns} open, seen to ${seenText(job.highWaterMs)}`,
         ...(dependentJobs === null ? [] : [`then ${dependentJobs.join(' and ')}`]),
         ...(awaited === null ? [] : [`waits for ${awaited.jobs.join(' and ')} until ${timeText(awaited.untilMs)}`]),
       ];
@@ -389,16 +389,16 @@ export class JobScript {
     const lines = this.harness.executions(name).map((record) => {
       const late = record.late === null ? '' : `, late: ${record.late}`;
       const stop = record.stop === null ? '' : `, stop: ${record.stop}`;
-      return `${idText(record)} of ${stampText(record.group)}: attempt ${record.attempt}, epoch ${record.epoch}, ${record.cause}, ${record.outcome}${late}${stop}`;
+      return `${idText(record)} of ${stampText(record.runStamp)}: attempt ${record.attempt}, epoch ${record.epoch}, ${record.cause}, ${record.outcome}${late}${stop}`;
     });
     this.say(...lines);
   }
 
   runFailed(name: string, targets: readonly Target[]): void {
     const executions = this.harness.executions(name);
-    const first = executions.at(-1)?.group;
+    const first = executions.at(-1)?.runStamp;
     if (first === undefined) throw new Error(`${name} has not run`);
-    const ended = executions.filter(({ group, outcome }) => group === first && outcome === 'success');
+    const ended = executions.filter(({ runStamp, outcome }) => runStamp === first && outcome === 'success');
     const series = { first, succeeded: ended.map(({ node }) => node) };
     this.apply({ type: 'run', nowNs: this.nowNs, name: jobName(name), targets, series });
   }
@@ -590,7 +590,7 @@ function changeText(change: Change): string | null {
       return `${idText({ stamp: BigInt(stamp), node })} is nobody's any more`;
     }
     case 'launchEnded':
-      return `${change.job}: launch ${stampText(change.group)} ended, status '${change.status}'${change.isCorrection === true ? ', corrected' : ''}`;
+      return `${change.job}: launch ${stampText(change.runStamp)} ended, status '${change.status}'${change.isCorrection === true ? ', corrected' : ''}`;
     case 'audited':
       return `${change.record.who}: ${change.record.action} ${change.record.about}`;
     case 'bulkChangeBegan':
@@ -616,9 +616,9 @@ function changeText(change: Change): string | null {
   }
 }
 
-function workText({ reason, attempt, dueAtMs, node, group, waits }: UnplacedWork): string {
+function workText({ reason, attempt, dueAtMs, node, runStamp, waits }: UnplacedWork): string {
   const where = node === null ? 'any node' : node;
-  return `${reason} of ${stampText(group)}, attempt ${attempt}, due ${timeText(dueAtMs)}, for ${where}${waits === null ? '' : `, waits since ${timeText(waits.sinceMs)}: ${waits.for}`}`;
+  return `${reason} of ${stampText(runStamp)}, attempt ${attempt}, due ${timeText(dueAtMs)}, for ${where}${waits === null ? '' : `, waits since ${timeText(waits.sinceMs)}: ${waits.for}`}`;
 }
 
 function noteText({ kind, fromMs, toMs, count, reason }: Extract<Change, { type: 'launchNoted' }>['note']): string {

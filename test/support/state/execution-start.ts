@@ -2,7 +2,7 @@ import { epoch, executionId, jobName, nodeName, stamp, wallMs, wallNs } from '..
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 
 /**
- * The start of an execution, as reported by the state: `job1` was due and runs on `n0`. Its launch has the same stamp.
+ * The start of an execution, as reported by the state: `job1` was due and runs on `n0`. Its run has the same stamp.
  */
 export function executionStart(at: bigint, fields: Partial<ExecutionStart> = {}): ExecutionStart {
   const { node = nodeName('n0') } = fields;
@@ -12,7 +12,7 @@ export function executionStart(at: bigint, fields: Partial<ExecutionStart> = {})
     stamp: stamp(at),
     node,
     epoch: epoch(3),
-    group: stamp(at),
+    runStamp: stamp(at),
     attempt: 1,
     scheduledAtMs: wallMs(0),
     cause: 'schedule',

@@ -10,13 +10,13 @@ export interface Period {
   readonly toMs: WallMs;
 }
 
-export type RunResult = (typeof runResults)[number];
+export type ReportedOutcome = (typeof runResults)[number];
 
 /**
  * Returns how the runs for a range of due times ended. Returns null if the range is only additional information: that
  * the runs had to wait, or that they were repeated.
  */
-export function resultOf({ kind, reason }: OutcomeRange): RunResult | null {
+export function reportedOutcomeOf({ kind, reason }: OutcomeRange): ReportedOutcome | null {
   switch (kind) {
     case 'skipped':
       return resultOfNote({ kind, reason });
@@ -32,13 +32,14 @@ export function resultOf({ kind, reason }: OutcomeRange): RunResult | null {
 
 type Failure = 'failed' | 'partially_failed' | 'lost';
 
-export const isFailure = (result: RunResult): result is Failure =>
+export const isFailure = (result: ReportedOutcome): result is Failure =>
   result === 'failed' || result === 'partially_failed' || result === 'lost';
 
 /**
  * Whether the result is a problem that somebody has to fix. Runs that were stopped or skipped on purpose don't count.
  */
-export const isProblem = (result: RunResult): result is Failure | 'missed' => isFailure(result) || result === 'missed';
+export const isProblem = (result: ReportedOutcome): result is Failure | 'missed' =>
+  isFailure(result) || result === 'missed';
 
 /** Returns why the runs in a range were stopped, missed or skipped. Empty for other results. */
 export function reasonOf({ kind, reason }: OutcomeRange): string {

@@ -91,7 +91,7 @@ export function* readJobStates(
     if (index > 0 && index % STATES_PER_SLICE === 0) yield;
     const job = state.job(name);
     if (job === undefined || job.disabled) disabled.add(name);
-    if (job !== undefined && job.openLaunches > 0) running.add(name);
+    if (job !== undefined && job.openRuns > 0) running.add(name);
   }
   return { running, disabled };
 }

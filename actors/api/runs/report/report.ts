@@ -15,9 +15,9 @@ import {
   isFailure,
   isProblem,
   type Period,
-  type RunResult,
+  type ReportedOutcome,
   reasonOf,
-  resultOf,
+  reportedOutcomeOf,
   timesIn,
 } from './due-times.ts';
 
@@ -35,7 +35,7 @@ export interface ReportedRun {
   readonly owner: string;
   /** When the run was due, or when a user or another job started it. */
   readonly atMs: WallMs;
-  readonly result: RunResult;
+  readonly result: ReportedOutcome;
   readonly status: RunStatus;
   /** Why the run was stopped, missed or skipped. */
   readonly reason: string;
@@ -47,7 +47,7 @@ export interface TroubledJob {
   readonly owner: string;
   readonly status: 'failed' | 'missed' | 'recovered';
   /** The result of the last failed or missed run, and the reason for this result. */
-  readonly result: RunResult;
+  readonly result: ReportedOutcome;
   readonly reason: string;
   readonly firstMs: WallMs;
   readonly lastMs: WallMs;
@@ -223,7 +223,7 @@ class ReportBuilder {
     const troubles: { failed?: Trouble; missed?: Trouble } = {};
     let isActive = false;
     for (const range of ranges) {
-      const result = resultOf(range);
+      const result = reportedOutcomeOf(range);
       if (result === null) continue;
       const before = countIn(range, this.#weekBefore);
       if (result === 'succeeded') this.#before.succeeded += before;
@@ -278,7 +278,7 @@ class ReportBuilder {
     add('failed', { fromMs: recoveredMs, toMs });
   }
 
-  #countSteps(range: OutcomeRange, result: RunResult): void {
+  #countSteps(range: OutcomeRange, result: ReportedOutcome): void {
     const { fromMs, toMs } = this.#query;
     const kind = isFailure(result) ? 'failed' : result;
     const first = Math.max(0, Math.floor((range.firstMs - fromMs) / this.#stepMs));
@@ -302,7 +302,7 @@ class Trouble {
   #lastMs = 0;
   #runs = 0;
 
-  add(range: OutcomeRange, result: RunResult, period: Period): void {
+  add(range: OutcomeRange, result: ReportedOutcome, period: Period): void {
     const [latestMs = 0] = timesIn(range, period);
     this.#runs += countIn(range, period);
     this.#firstMs = Math.min(this.#firstMs, firstAfter(range, wallMs(period.fromMs - 1)) ?? latestMs);

@@ -25,7 +25,7 @@ import { findRepetition } from '../../../../src/state/runs/explanations/repetiti
 import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { StoredOutcomes } from '../../../../src/state/runs/history/outcomes.ts';
 import { describeLeftOutNodes } from '../../../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, LaunchNote } from '../../../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunNote } from '../../../../src/state/runs/records.ts';
 import { groupRuns } from '../../../../src/state/runs/runs.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
@@ -76,7 +76,7 @@ export class JobTimes {
   readonly #versions: readonly Version[];
   readonly #outcomes: StoredOutcomes;
   readonly #executions: readonly ExecutionRecord[];
-  readonly #notes: readonly LaunchNote[];
+  readonly #notes: readonly RunNote[];
   readonly #nowMs: WallMs;
   readonly #jobZone: Zone;
   /** The time zone in which times are shown. */
@@ -194,11 +194,13 @@ export class JobTimes {
       outcome: this.#outcomes.of(atMs) ?? this.#noteAt(atMs),
       waitedFor: this.#outcomes.waitOf(atMs),
       runs,
-      leftOutNodes: this.#leftOutNodesOf(runs[0]?.group, atMs),
+      leftOutNodes: this.#leftOutNodesOf(runs[0]?.runStamp, atMs),
       repetition: findRepetition(groupRuns(this.#executions), atMs, null),
       waiting: state
         .waitingWork(this.#name)
-        .filter(({ scheduledAtMs, group }) => scheduledAtMs === atMs && (runs[0]?.group ?? group) === group),
+        .filter(
+          ({ scheduledAtMs, runStamp }) => scheduledAtMs === atMs && (runs[0]?.runStamp ?? runStamp) === runStamp,
+        ),
       others: this.#activeAt(atMs).filter((run) => !runs.includes(run)),
       usualMs: usualMs(this.#executions.toReversed()),
       pauses: definition === null ? [] : this.#pausesAt(atMs, definition.job),
@@ -216,10 +218,10 @@ export class JobTimes {
   }
 
   /** Returns everything that is known about one run. Null if neither an execution nor an attempt that waits is stored. */
-  ofRun(group: Stamp): Situation | null {
+  ofRun(runStamp: Stamp): Situation | null {
     const runs = groupRuns(this.#executions);
-    const run = runs.find((one) => one.group === group);
-    const waiting = this.#sources.state.waitingWork(this.#name).filter((work) => work.group === group);
+    const run = runs.find((one) => one.runStamp === runStamp);
+    const waiting = this.#sources.state.waitingWork(this.#name).filter((work) => work.runStamp === runStamp);
     const dueMs = run?.dueMs ?? waiting[0]?.scheduledAtMs;
     if (dueMs === undefined) return null;
     const { executions = [] } = run ?? {};
@@ -228,18 +230,18 @@ export class JobTimes {
       ...situation,
       runs: executions,
       waiting,
-      leftOutNodes: this.#leftOutNodesOf(group, dueMs),
+      leftOutNodes: this.#leftOutNodesOf(runStamp, dueMs),
       // The stored outcome may be that of another run for the same due time.
       outcome: null,
       // Only scheduled runs have a record of what they waited for.
       waitedFor: (run ?? waiting[0])?.cause === 'schedule' ? situation.waitedFor : null,
-      repetition: findRepetition(runs, dueMs, group),
-      others: this.#activeAt(dueMs).filter((one) => one.group !== group),
+      repetition: findRepetition(runs, dueMs, runStamp),
+      others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),
     };
   }
 
-  readonly #leftOutNodesOf = (group: Stamp | undefined, dueMs: WallMs): string =>
-    group === undefined ? '' : describeLeftOutNodes(this.#notes, { group, dueMs });
+  readonly #leftOutNodesOf = (runStamp: Stamp | undefined, dueMs: WallMs): string =>
+    runStamp === undefined ? '' : describeLeftOutNodes(this.#notes, { runStamp, dueMs });
 
   /** Returns the definition that was in force at the given time. Null if the job didn't exist yet. */
   #definitionAt(atMs: number): DefinitionInForce | null {
@@ -355,7 +357,7 @@ export class JobTimes {
   #runsOf(atMs: WallMs): readonly ExecutionRecord[] {
     const runs = this.#executions.filter(({ scheduledAtMs }) => scheduledAtMs === atMs);
     const main = runs.find(({ cause }) => cause === 'schedule') ?? runs[0];
-    return runs.filter(({ group }) => group === main?.group).sort((a, b) => a.attempt - b.attempt);
+    return runs.filter(({ runStamp }) => runStamp === main?.runStamp).sort((a, b) => a.attempt - b.attempt);
   }
 
   /**

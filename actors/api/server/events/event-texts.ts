@@ -22,7 +22,7 @@ import {
   parseId,
 } from '../../../../src/state/machine/change-messages.ts';
 import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
-import type { Cause, LaunchNote } from '../../../../src/state/runs/records.ts';
+import type { Cause, RunNote } from '../../../../src/state/runs/records.ts';
 import { resultOfNote } from '../../../../src/state/runs/run-results.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { pauseJson } from '../../pauses/pause-json.ts';
@@ -179,17 +179,17 @@ function launchEvent(
   switch (change[0]) {
     case 'launchBegan': {
       const [, job, group, cause, scheduledAtMs] = change;
-      return { topic, type: 'began', job, members: ofLaunch(job, group) + ofCause(cause, scheduledAtMs) };
+      return { topic, type: 'began', job, members: ofRun(job, group) + ofCause(cause, scheduledAtMs) };
     }
     case 'workOpened': {
       const [, job, group, attempt, reason, dueAtMs, waitsFor] = change;
       const waited = waitsFor === null ? '' : `,"waits_for":"${waitsFor}"`;
-      const members = `${ofLaunch(job, group)},"attempt":${attempt},"reason":"${reason}","due":"${timeOfMs(dueAtMs)}"${waited}`;
+      const members = `${ofRun(job, group)},"attempt":${attempt},"reason":"${reason}","due":"${timeOfMs(dueAtMs)}"${waited}`;
       return { topic, type: 'waits', job, members };
     }
     case 'launchEnded': {
       const [, job, group, status, result, isCorrection] = change;
-      const members = `${ofLaunch(job, group)},"status":"${status}"${result === null ? '' : `,"result":"${result}"`}`;
+      const members = `${ofRun(job, group)},"status":"${status}"${result === null ? '' : `,"result":"${result}"`}`;
       return { topic, type: isCorrection ? 'corrected' : 'ended', job, members };
     }
     case 'launchNoted': {
@@ -224,7 +224,7 @@ function executionEvent(
     }
     case 'executionStopping': {
       const [, job, id, group, reason] = change;
-      const members = `${ofLaunch(job, group)},"execution":${jsonString(id)},"reason":"${reason}"`;
+      const members = `${ofRun(job, group)},"execution":${jsonString(id)},"reason":"${reason}"`;
       return { topic, type: 'stopping', job, members };
     }
     case 'executionDropped': {
@@ -289,14 +289,14 @@ export const outputEvent = ({ id, job, node, offset, chunk }: OutputPiece): Even
 
 const ofJob = (job: JobName): string => `,"job":${jsonString(job)}`;
 
-const ofLaunch = (job: JobName, group: Digits): string => `${ofJob(job)},"launch":"${group}"`;
+const ofRun = (job: JobName, group: Digits): string => `${ofJob(job)},"launch":"${group}"`;
 
 const ofExecution = (job: JobName, group: Digits, id: string, node: NodeName, attempt: number): string =>
-  `${ofLaunch(job, group)},"execution":${jsonString(id)},"node":${jsonString(node)},"attempt":${attempt}`;
+  `${ofRun(job, group)},"execution":${jsonString(id)},"node":${jsonString(node)},"attempt":${attempt}`;
 
 const ofCause = (cause: Cause, dueAtMs: WallMs): string => `,"cause":"${cause}","due":"${timeOfMs(dueAtMs)}"`;
 
-const ofNote = ({ job, fromMs, toMs, count, reason }: LaunchNote): string =>
+const ofNote = ({ job, fromMs, toMs, count, reason }: RunNote): string =>
   `${ofJob(job)},"from":"${timeOfMs(fromMs)}","to":"${timeOfMs(toMs)}","count":${count},"reason":${jsonString(describeNoteReason(reason))}`;
 
 export const timeOfMs = (at: WallMs): string => formatInstant(instantOfMs(at));

@@ -31,7 +31,7 @@ export interface EndedExecution {
   /** The execution's id in the form `<stamp>-<node>`. */
   readonly id: string;
   /** Identifies the launch. The first attempt and its retries have the same value. */
-  readonly group: bigint;
+  readonly runStamp: bigint;
   readonly node: string;
   readonly attempt: number;
   readonly finishedAtMs: number;

@@ -130,7 +130,7 @@ function executionOf(job: string, ended: EndedExecution): GobValue {
     Success: ended.success,
     Output: ended.output,
     NodeName: ended.node,
-    Group: ended.group,
+    Group: ended.runStamp,
     Attempt: BigInt(ended.attempt),
     StartedAt: timestampOf(stamp),
     FinishedAt: timestampOf(BigInt(ended.finishedAtMs) * 1_000_000n),

@@ -149,7 +149,7 @@ function callOf({ message }: PluginCall): Pick<DkronCall, 'job' | 'config' | 'ex
   if (told.success === undefined) return { job, config, execution: null };
   const execution: EndedExecution = {
     id: told.execution,
-    group: BigInt(told.group ?? 0),
+    runStamp: BigInt(told.group ?? 0),
     node: told.node ?? '',
     attempt: told.attempt,
     finishedAtMs: Date.parse(told.finished_at ?? ''),

@@ -4,7 +4,7 @@ import { goDurationMs } from '../../../encoding/go-text.ts';
 import { jobLimits } from '../../jobs/limits.ts';
 import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
 import { runLimits } from '../limits.ts';
-import type { LaunchParent, ParentEnd } from '../records.ts';
+import type { ParentEnd, RunParent } from '../records.ts';
 
 const limits = {
   /** How many lines of each parent's output are passed to a job in its environment. */
@@ -24,7 +24,7 @@ export const awaitsAll = ({ after }: Follower): boolean =>
   after !== null && after.when === 'all' && after.jobs.length > 1;
 
 /** Whether a parent's run with this result triggers the job, or counts as one of the results for which it waits. */
-export const followsStatus = ({ after }: Follower, status: LaunchParent['status']): boolean =>
+export const followsStatus = ({ after }: Follower, status: RunParent['status']): boolean =>
   after?.on === 'end' || (after?.on !== 'failure') === (status === 'success');
 
 /**
@@ -84,12 +84,12 @@ export function awaitedParents({ after, parentEnds }: Pick<JobRecord, 'after' | 
  * ancestor.
  */
 export const hasCompatibleOrigins = ({ origins }: ParentEnd, other: ParentEnd): boolean =>
-  origins.every(({ job, group }) => other.origins.every((one) => one.job !== job || one.group === group));
+  origins.every(({ job, runStamp }) => other.origins.every((one) => one.job !== job || one.runStamp === runStamp));
 
 /** Information about a parent's run that is passed to the job that follows it. */
 export interface ParentRun {
   readonly job: string;
-  readonly status: LaunchParent['status'];
+  readonly status: RunParent['status'];
   /** ID of the run's last execution on each node. */
   readonly executions: readonly string[];
   /** The last lines of the run's output. */

@@ -6,7 +6,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { PlannedStep, Rerun } from '../../reruns/records.ts';
 import { stepsPrefix } from '../../reruns/reruns.ts';
 import { runLimits } from '../limits.ts';
-import type { LaunchRef, OpenLaunch, ParentEnd } from '../records.ts';
+import type { OpenRun, ParentEnd, RunRef } from '../records.ts';
 import { awaitsAll, followsStatus, getParentWaitMs, hasCompatibleOrigins, parentsOf } from './after.ts';
 import { originsOf, ParentCycles } from './parent-cycles.ts';
 
@@ -23,13 +23,13 @@ export function originsAfter(
   ledger: Ledger,
   { after }: JobRecord,
   ends: readonly ParentEnd[],
-  launch: LaunchRef,
-): readonly LaunchRef[] | undefined {
+  run: RunRef,
+): readonly RunRef[] | undefined {
   if (ledger.followers === 0) return undefined;
   const origins = new Map(ends.flatMap((end) => end.origins.map((origin) => [origin.job, origin])));
   // This job may run once for each of its parents, even if the same run of an ancestor has triggered them all. Adding
   // the new run to its origins makes it possible to distinguish these runs.
-  if (after?.when === 'any' && after.jobs.length > 1) origins.set(launch.job, launch);
+  if (after?.when === 'any' && after.jobs.length > 1) origins.set(run.job, run);
   return [...origins.values()];
 }
 
@@ -66,7 +66,7 @@ class Ancestry {
   belongTogether(one: ParentEnd, other: ParentEnd): boolean {
     const [shared, sharedByOther] = [this.#shared(one, other.job), this.#shared(other, one.job)];
     if (shared.length === 0 || sharedByOther.length === 0) return this.cycles.belongTogether(one, other);
-    const hasCommon = shared.some(({ group }) => sharedByOther.some((origin) => origin.group === group));
+    const hasCommon = shared.some(({ runStamp }) => sharedByOther.some((origin) => origin.runStamp === runStamp));
     return hasCommon && hasCompatibleOrigins({ ...one, origins: shared }, { ...other, origins: sharedByOther });
   }
 
@@ -75,7 +75,7 @@ class Ancestry {
     return jobs.some((other) => other !== end.job && this.#shared(end, other).length > 0);
   }
 
-  #shared({ origins }: Pick<ParentEnd, 'origins'>, other: string): readonly LaunchRef[] {
+  #shared({ origins }: Pick<ParentEnd, 'origins'>, other: string): readonly RunRef[] {
     return origins.filter(({ job }) => this.of(other).has(job));
   }
 }
@@ -127,12 +127,12 @@ interface Repetition {
 }
 
 /** Returns null if no rerun has started the run with these origins. */
-function findRepetition({ reruns }: Ledger, origins: readonly LaunchRef[]): Repetition | null {
-  for (const { group } of origins) {
-    const startedAtMs = wallMsOf(wallNs(group));
+function findRepetition({ reruns }: Ledger, origins: readonly RunRef[]): Repetition | null {
+  for (const { runStamp } of origins) {
+    const startedAtMs = wallMsOf(wallNs(runStamp));
     for (const rerun of reruns.all('rerun')) {
       if (startedAtMs < rerun.startedAtMs || (rerun.endedAtMs !== null && startedAtMs > rerun.endedAtMs)) continue;
-      const step = reruns.stepOfRun(rerun, group);
+      const step = reruns.stepOfRun(rerun, runStamp);
       if (step !== undefined) return { rerun, step: step.planned, startedAtMs };
     }
   }
@@ -148,11 +148,11 @@ const isOfRepeatedNight = (ledger: Ledger, after: AfterRule, end: ParentEnd, atM
 
 /** The time at which the run that led to this result was originally due. */
 function originallyDueMs(ledger: Ledger, { origins }: ParentEnd): WallMs {
-  const dueMs = origins.map(({ job, group }) => {
-    let foundMs = wallMsOf(wallNs(group));
+  const dueMs = origins.map(({ job, runStamp }) => {
+    let foundMs = wallMsOf(wallNs(runStamp));
     ledger.visitExecutions(job, (record) => {
-      if (record.group === group) foundMs = record.scheduledAtMs;
-      return record.group !== group;
+      if (record.runStamp === runStamp) foundMs = record.scheduledAtMs;
+      return record.runStamp !== runStamp;
     });
     return foundMs;
   });
@@ -208,7 +208,7 @@ function takeCurrentEnds(ledger: Ledger, child: JobRecord, end: ParentEnd, out: 
   if (set !== null) {
     // An earlier result of the same parent may have waited for a run that was lost.
     const isOver = (one: ParentEnd): boolean =>
-      set.some((used) => used.job === one.job && used.group > one.group && isReplaced(one, used));
+      set.some((used) => used.job === one.job && used.runStamp > one.runStamp && isReplaced(one, used));
     const hasRules = ledger.hasRules(release06Level);
     const parentEnds = waiting.filter((one) => !set.includes(one) && !(hasRules && isOver(one)));
     ancestry.cycles.triggered(set);
@@ -217,7 +217,7 @@ function takeCurrentEnds(ledger: Ledger, child: JobRecord, end: ParentEnd, out: 
   }
   const parentEnds = [...waiting.filter((one) => !isReplaced(one, end)), end].slice(-limits.parentEndsPerJob);
   ledger.putJob({ ...child, parentEnds });
-  out.push({ type: 'parentEnded', job: child.name, parent: end.job, group: end.group, status: end.status });
+  out.push({ type: 'parentEnded', job: child.name, parent: end.job, runStamp: end.runStamp, status: end.status });
   return null;
 }
 
@@ -249,9 +249,9 @@ function completeSet(
  * processing that run. A rerun of an earlier night doesn't affect the results of later nights, and regular runs don't
  * affect the results of a rerun.
  */
-export function dropEarlierEnds(ledger: Ledger, { name, dependentJobs }: JobRecord, launch: OpenLaunch): void {
+export function dropEarlierEnds(ledger: Ledger, { name, dependentJobs }: JobRecord, run: OpenRun): void {
   if (dependentJobs === null || ledger.followers === 0) return;
-  const begun = { job: name, origins: originsOf(launch) };
+  const begun = { job: name, origins: originsOf(run) };
   for (const childName of new Set(dependentJobs)) {
     const child = ledger.job(childName);
     if (child === undefined || child.after === null || !child.parentEnds.some(({ job }) => job === name)) continue;
@@ -259,11 +259,11 @@ export function dropEarlierEnds(ledger: Ledger, { name, dependentJobs }: JobReco
     const ancestry = new Ancestry(ledger, child);
     const isApart = ancestry.isShared(after, begun);
     // When a rerun starts a run, its step doesn't refer to this run yet. Release 0.4 doesn't store `startedBy`.
-    const isStep = launch.rerun !== undefined && (launch.startedBy?.how ?? 'rerun') === 'rerun';
-    const repeated = isStep ? launch : findRepetition(ledger, begun.origins)?.step;
+    const isStep = run.rerun !== undefined && (run.startedBy?.how ?? 'rerun') === 'rerun';
+    const repeated = isStep ? run : findRepetition(ledger, begun.origins)?.step;
     const isOfOtherNight = (end: ParentEnd): boolean =>
       repeated === undefined
-        ? isOfRepeatedNight(ledger, after, end, launch.scheduledAtMs)
+        ? isOfRepeatedNight(ledger, after, end, run.scheduledAtMs)
         : originallyDueMs(ledger, end) > repeated.scheduledAtMs ||
           isOfRepeatedNight(ledger, after, end, repeated.scheduledAtMs);
     const isKept = (end: ParentEnd): boolean =>

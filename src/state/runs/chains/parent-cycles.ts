@@ -2,7 +2,7 @@ import { jobName, stamp, type WallMs, wallMs, wallMsOfInstant, wallNsOf } from '
 import type { JobRecord } from '../../jobs/records.ts';
 import { release05Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import type { ExecutionRecord, LaunchRef, OpenLaunch, ParentCycle, ParentEnd } from '../records.ts';
+import type { ExecutionRecord, OpenRun, ParentCycle, ParentEnd, RunRef } from '../records.ts';
 import { parentsOf } from './after.ts';
 
 /** The run of a parent. */
@@ -19,9 +19,9 @@ type OtherRun = Pick<ParentRun, 'job'> & Partial<ParentRun>;
 /** The runs at the start of the chain that led to a run. If it wasn't triggered by other jobs, that is the run itself. */
 export const originsOf = ({
   job,
-  group,
+  runStamp,
   origins,
-}: LaunchRef & { readonly origins?: readonly LaunchRef[] }): readonly LaunchRef[] => origins ?? [{ job, group }];
+}: RunRef & { readonly origins?: readonly RunRef[] }): readonly RunRef[] => origins ?? [{ job, runStamp }];
 
 /**
  * Determines which runs of a job's parents belong to the same cycle if the parents have separate schedules.
@@ -161,8 +161,8 @@ export class ParentCycles {
     const active: WallMs[] = [];
     this.#activeRuns.set(parent, active);
     for (const name of this.#scheduledAncestor(parent) === null ? [parent] : this.#ancestorsOf(parent)) {
-      this.#ledger.visitLaunches(jobName(name), (launch) => {
-        const dueMs = this.#dueMs(originsOf(launch));
+      this.#ledger.visitOpenRuns(jobName(name), (run) => {
+        const dueMs = this.#dueMs(originsOf(run));
         return dueMs === null || active.push(dueMs) > 0;
       });
     }
@@ -207,26 +207,26 @@ export class ParentCycles {
   }
 
   /** Returns when the chain that led to a run was due. Null if it was started manually, or if this isn't stored. */
-  #dueMs(origins: readonly LaunchRef[]): WallMs | null {
+  #dueMs(origins: readonly RunRef[]): WallMs | null {
     if (!this.#hasRules) return null;
     let firstMs: number = Number.POSITIVE_INFINITY;
     for (const origin of origins) {
-      const dueMs = this.#dueTimes.get(origin.group) ?? this.#originDueMs(origin);
-      this.#dueTimes.set(origin.group, dueMs);
+      const dueMs = this.#dueTimes.get(origin.runStamp) ?? this.#originDueMs(origin);
+      this.#dueTimes.set(origin.runStamp, dueMs);
       if (dueMs === null) return null;
       firstMs = Math.min(firstMs, dueMs);
     }
     return Number.isFinite(firstMs) ? wallMs(firstMs) : null;
   }
 
-  #originDueMs({ job, group }: LaunchRef): WallMs | null {
-    let run: Pick<OpenLaunch, 'cause' | 'scheduledAtMs'> | undefined = this.#ledger.launch(job, group);
+  #originDueMs({ job, runStamp }: RunRef): WallMs | null {
+    let run: Pick<OpenRun, 'cause' | 'scheduledAtMs'> | undefined = this.#ledger.openRun(job, runStamp);
     if (run === undefined) {
       const visit = (record: ExecutionRecord): boolean => {
-        if (record.group === group) run = record;
+        if (record.runStamp === runStamp) run = record;
         return run === undefined;
       };
-      this.#ledger.visitExecutions(job, visit, group);
+      this.#ledger.visitExecutions(job, visit, runStamp);
     }
     return run?.cause === 'schedule' ? run.scheduledAtMs : null;
   }

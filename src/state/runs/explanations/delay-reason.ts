@@ -4,7 +4,7 @@ import type { LocalTimes } from '../../schedules/local-time.ts';
 import { parentsOf } from '../chains/after.ts';
 import { runLimits } from '../limits.ts';
 import { isPausedReason } from '../note-reasons.ts';
-import type { ExecutionRecord, LaunchNote, UnplacedWork } from '../records.ts';
+import type { ExecutionRecord, RunNote, UnplacedWork } from '../records.ts';
 import { isFailedResult, lastAttempts, type RunResult, resultOfNote } from '../run-results.ts';
 import { groupRuns } from '../runs.ts';
 import { describeNextAttempt, nextAttemptOf } from './next-attempt.ts';
@@ -41,7 +41,8 @@ export function findLastRun(reads: RunReads, job: string, atMs: WallMs): LastRun
   if (last === undefined || run === undefined) return { ...open, atMs: null, run: null };
   const { result, executions } = last;
   const endMs = wallMs(Math.max(...executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs))));
-  const retry = result === 'succeeded' ? undefined : reads.waitingWork(name).find(({ group }) => group === last.group);
+  const retry =
+    result === 'succeeded' ? undefined : reads.waitingWork(name).find(({ runStamp }) => runStamp === last.runStamp);
   if (result === null || retry !== undefined || endMs > atMs + runLimits.lateStartThresholdMs)
     return { ...open, atMs: wallMsOf(run.startedAtNs), run, retry: retry ?? null };
   const isCorrected = result === 'succeeded' && lastAttempts(executions).some(({ late }) => late !== null);
@@ -61,7 +62,7 @@ export function startsAfter(on: AfterRule['on'], result: RunResult): boolean {
 export interface DelayReads extends RunReads {
   job(name: JobName): JobRecord | undefined;
   /** Returns the missed and skipped runs of a job, oldest first. */
-  notes(name: JobName): readonly LaunchNote[];
+  notes(name: JobName): readonly RunNote[];
 }
 
 interface DelayPeriod {
@@ -107,7 +108,7 @@ function delayOf(reads: DelayReads, delayed: DelayedJob, period: DelayPeriod, ma
   if (run !== null && result === null) return `${subject} ${is} still running`;
   const endMs = atMs ?? 0;
   const notes = reads.notes(name).filter(({ fromMs, toMs }) => toMs >= sinceMs && fromMs <= nowMs && toMs > endMs);
-  const describeNote = (note: LaunchNote): string => {
+  const describeNote = (note: RunNote): string => {
     const { text } = describeSkip(note.reason, { times, nowMs, pauses: [] });
     return `${subject} was ${resultOfNote(note)} at ${times.at(Math.min(note.toMs, nowMs))}: ${text}`;
   };

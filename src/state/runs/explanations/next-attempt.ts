@@ -22,11 +22,11 @@ export function nextAttemptOf(
 
 /** Whether this work is the next attempt of the execution. */
 export const isNextAttempt = (
-  { group, attempt, node }: UnplacedWork,
-  execution: Pick<ExecutionRecord, 'group' | 'attempt' | 'node' | 'outcome'>,
+  { runStamp, attempt, node }: UnplacedWork,
+  execution: Pick<ExecutionRecord, 'runStamp' | 'attempt' | 'node' | 'outcome'>,
 ): boolean =>
   execution.outcome === 'failed' &&
-  group === execution.group &&
+  runStamp === execution.runStamp &&
   attempt === execution.attempt + 1 &&
   (node === null || node === execution.node);
 

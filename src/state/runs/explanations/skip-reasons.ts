@@ -7,7 +7,7 @@ import {
   overlapReason,
   replacedReason,
   rolledBackReason,
-  tooManyLaunches,
+  tooManyRuns,
 } from '../launch-rules.ts';
 import { runLimits } from '../limits.ts';
 import { describeNoteReason, isCordonedReason, manualPrefix, reasonOfPause } from '../note-reasons.ts';
@@ -33,8 +33,8 @@ const fixedTexts: ReadonlyMap<string, SkipText> = new Map([
     },
   ],
   [
-    tooManyLaunches,
-    { text: `the job had reached the maximum of ${runLimits.openLaunchesPerJob} unfinished runs`, kind: 'limit' },
+    tooManyRuns,
+    { text: `the job had reached the maximum of ${runLimits.openRunsPerJob} unfinished runs`, kind: 'limit' },
   ],
 ]);
 

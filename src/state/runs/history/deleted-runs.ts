@@ -4,18 +4,18 @@ import { release06Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { FinishItem } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
-import type { ExecutionRecord, OpenLaunch } from '../records.ts';
+import type { ExecutionRecord, OpenRun } from '../records.ts';
 import { lastAttempts, resultOf, statusOfResult } from '../run-results.ts';
 import { groupRuns } from '../runs.ts';
 import { countNodes, recordPastRun } from './past-results.ts';
 
 /** Deletes the record of an execution whose job was deleted. `end` is undefined if the execution was never started. */
 export function forgetExecution(ledger: Ledger, record: ExecutionRecord, out: Change[], end?: DroppedEnd): void {
-  const { job, stamp, node, group } = record;
+  const { job, stamp, node, runStamp } = record;
   ledger.deleteExecution(record);
-  const launch = ledger.launch(job, group);
-  if (launch !== undefined && launch.pending > 1) ledger.putLaunch({ ...launch, pending: launch.pending - 1 });
-  else if (launch !== undefined) ledger.deleteLaunch(launch);
+  const run = ledger.openRun(job, runStamp);
+  if (run !== undefined && run.pending > 1) ledger.putOpenRun({ ...run, pending: run.pending - 1 });
+  else if (run !== undefined) ledger.deleteOpenRun(run);
   out.push({ type: 'executionDropped', id: executionId(stamp, node), job, ...(end === undefined ? {} : { end }) });
 }
 
@@ -30,22 +30,22 @@ export function finishDeleted(
   nowNs: WallNs,
   out: Change[],
 ): void {
-  const open = ledger.launch(execution.job, execution.group);
-  const launch = open === undefined ? undefined : countEnd(open, execution);
+  const open = ledger.openRun(execution.job, execution.runStamp);
+  const begun = open === undefined ? undefined : countEnd(open, execution);
   // Executions that ended earlier are no longer stored, but were counted.
-  const result = launch === undefined || launch.pending > 1 ? null : resultOf([execution], launch);
+  const result = begun === undefined || begun.pending > 1 ? null : resultOf([execution], begun);
   const [run] = groupRuns([execution]);
   if (run !== undefined && result !== null) recordPastRun(ledger, { ...run, result }, wallMsOf(nowNs));
   keepLost(ledger, [execution]);
-  if (launch !== undefined) {
-    ledger.putLaunch(launch);
-    if (result !== null && launch.failed > 0) countNodes(ledger, launch, launch);
+  if (begun !== undefined) {
+    ledger.putOpenRun(begun);
+    if (result !== null && begun.failed > 0) countNodes(ledger, begun, begun);
   }
   forgetExecution(ledger, execution, out, { execution, output, result });
 }
 
-const countEnd = (launch: OpenLaunch, { outcome }: ExecutionRecord): OpenLaunch =>
-  outcome === 'success' ? { ...launch, succeeded: launch.succeeded + 1 } : { ...launch, failed: launch.failed + 1 };
+const countEnd = (run: OpenRun, { outcome }: ExecutionRecord): OpenRun =>
+  outcome === 'success' ? { ...run, succeeded: run.succeeded + 1 } : { ...run, failed: run.failed + 1 };
 
 const RETENTION_NS = BigInt(runLimits.outcomeDays * 86_400) * 1_000_000_000n;
 
@@ -84,11 +84,11 @@ export function correctDeletedRun(ledger: Ledger, item: FinishItem, nowNs: WallN
   // A new job with the same name is independent of the deleted one. The ID of a job is the stamp of its creation.
   const createdAt = stampOfText(ledger.overlay.table('jobIds').get(job) ?? '');
   if (createdAt !== null && createdAt > stored.stamp) return;
-  const launch = ledger.launch(job, stored.group);
-  const { succeeded, failed } = launch ?? stored.nodeCounts ?? { succeeded: 0, failed: 1 };
+  const open = ledger.openRun(job, stored.runStamp);
+  const { succeeded, failed } = open ?? stored.nodeCounts ?? { succeeded: 0, failed: 1 };
   const nodeCounts = { succeeded: succeeded + 1, failed: Math.max(0, failed - 1) };
-  if (launch !== undefined) {
-    ledger.putLaunch({ ...launch, ...nodeCounts });
+  if (open !== undefined) {
+    ledger.putOpenRun({ ...open, ...nodeCounts });
     return;
   }
   countNodes(ledger, stored, nodeCounts);
@@ -97,7 +97,7 @@ export function correctDeletedRun(ledger: Ledger, item: FinishItem, nowNs: WallN
   if (run === undefined || run.result === null) return;
   recordPastRun(ledger, run, wallMsOf(nowNs));
   const { result } = run;
-  const { group } = dropped;
+  const { runStamp } = dropped;
   const status = statusOfResult(result);
-  out.push({ type: 'launchEnded', job, group, status, before: 'failed', result, isCorrection: true, dropped });
+  out.push({ type: 'launchEnded', job, runStamp, status, before: 'failed', result, isCorrection: true, dropped });
 }

@@ -2,7 +2,7 @@ import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../../commo
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { latenessNs } from '../../machine/reads.ts';
 import { runLimits } from '../limits.ts';
-import type { ExecutionRecord, LaunchNote } from '../records.ts';
+import type { ExecutionRecord, RunNote } from '../records.ts';
 import { type JobMinute, type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';
 
 export const limits = {
@@ -52,11 +52,11 @@ export class StatsLedger {
     this.#jobMinutes = overlay.table('jobMinutes');
   }
 
-  launchEnded(job: JobName, nowNs: WallNs): void {
+  runEnded(job: JobName, nowNs: WallNs): void {
     this.#add(job, { ...emptyMinute(minuteOf(wallMsOf(nowNs))), launches: 1 });
   }
 
-  noted({ job, kind, toMs, count }: LaunchNote): void {
+  noted({ job, kind, toMs, count }: RunNote): void {
     this.#add(job, { ...emptyMinute(minuteOf(toMs)), [kind]: count });
   }
 

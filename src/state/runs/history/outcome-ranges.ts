@@ -120,7 +120,7 @@ function extendLast(
     if (range.kind !== kind || range.reason !== reason || !range.isEven || range.count === 1) continue;
     const { firstMs, lastMs, count } = range;
     if ((atMs - lastMs) * (count - 1) !== lastMs - firstMs) continue;
-    // Lists all fields, because object spread is slower and this runs for each launch.
+    // Lists all fields, because object spread is slower and this runs for each run.
     const longer: OutcomeRange = { kind, reason, firstMs, lastMs: atMs, count: count + 1, isEven: true };
     extended = ranges.length === 1 ? [longer] : ranges.with(at, longer);
   }

@@ -7,7 +7,7 @@ import type { StateReads } from '../../machine/reads.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
 import { runLimits } from '../limits.ts';
-import type { ExecutionRecord, LaunchNote } from '../records.ts';
+import type { ExecutionRecord, RunNote } from '../records.ts';
 import { isStoppedResult, type RunResult, resultOfNote } from '../run-results.ts';
 import {
   addOutcome,
@@ -120,7 +120,7 @@ export class OutcomeLedger {
   }
 
   /** Records due times that were skipped or missed. */
-  noted({ job, kind, reason, ...times }: LaunchNote & DueTimes): void {
+  noted({ job, kind, reason, ...times }: RunNote & DueTimes): void {
     const result = resultOfNote({ kind, reason });
     const outcome = { kind: result, reason: reason.slice(0, limits.outcomeReasonCharacters) };
     this.#change(job, (ranges) => addOutcomes(ranges, outcome, times));

@@ -3,7 +3,7 @@ import { release06Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isManualRunReason, leavesOutNodesOf } from '../note-reasons.ts';
-import type { ExecutionRecord, LaunchRef, NodeCounts } from '../records.ts';
+import type { ExecutionRecord, NodeCounts, RunRef } from '../records.ts';
 import { lastAttempts } from '../run-results.ts';
 import { groupRuns, isRepetition, isTrialRun, type StoredRun } from '../runs.ts';
 
@@ -26,7 +26,7 @@ export function recordPastRun(ledger: Ledger, run: StoredRun | undefined, nowMs:
  * run can then be corrected even if its other executions were deleted. If the run has fewer executions than nodes, each of
  * them contains these results.
  */
-export function countNodes(ledger: Ledger, run: LaunchRef, { succeeded, failed }: NodeCounts): void {
+export function countNodes(ledger: Ledger, run: RunRef, { succeeded, failed }: NodeCounts): void {
   const nodeCounts = { succeeded, failed };
   const last = lastAttempts(ledger.executionsOf(run));
   const isIncomplete = last.length < succeeded + failed;
@@ -34,15 +34,15 @@ export function countNodes(ledger: Ledger, run: LaunchRef, { succeeded, failed }
     if (isIncomplete || execution.outcome === 'lost') ledger.putExecution({ ...execution, nodeCounts }, execution);
   const lost = ledger.overlay.table('lostExecutions');
   const update = (id: string, execution: ExecutionRecord): boolean => {
-    if (execution.group === run.group) lost.put(id, { ...execution, nodeCounts });
+    if (execution.runStamp === run.runStamp) lost.put(id, { ...execution, nodeCounts });
     return true;
   };
   // The keys begin with the stamp of the execution, which is at least that of its run.
-  lost.visit('', update, String(run.group));
+  lost.visit('', update, String(run.runStamp));
 }
 
 /** Whether the job didn't start on all nodes, because its rollout was stopped or the job was disabled. */
-export function wasStoppedEarly(ledger: Ledger, run: Pick<StoredRun, 'job' | 'group' | 'dueMs'>): boolean {
+export function wasStoppedEarly(ledger: Ledger, run: Pick<StoredRun, 'job' | 'runStamp' | 'dueMs'>): boolean {
   let wasStopped = false;
   ledger.visitNotes(run.job, (note) => {
     wasStopped = leavesOutNodesOf(note, run);
@@ -88,7 +88,7 @@ function recordPastResults(ledger: Ledger, job: JobName, nowMs: WallMs): void {
     return true;
   });
   for (const run of groupRuns(executions)) {
-    const isOpen = ledger.launch(job, run.group) !== undefined;
+    const isOpen = ledger.openRun(job, run.runStamp) !== undefined;
     if (!isOpen && (!isKnown(run.dueMs) || isRepetition(run))) recordPastRun(ledger, run, nowMs);
   }
 }

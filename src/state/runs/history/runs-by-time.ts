@@ -4,7 +4,7 @@ import { type KeyRange, keysIn, keyText, singleKey, tableKey, tableRange } from 
 import type { RecordChange } from '../../machine/overlay.ts';
 import { type EntryQuery, isLateExecution, type RunEntry, type RunList } from '../../machine/reads.ts';
 import { rowOf, tables } from '../../machine/tables.ts';
-import type { ExecutionRecord, LaunchNote } from '../records.ts';
+import type { ExecutionRecord, RunNote } from '../records.ts';
 import { endStateOf, resultOfNote } from '../run-results.ts';
 
 /*
@@ -51,12 +51,12 @@ function placeOfEnd(execution: ExecutionRecord): string | null {
   return result === null ? null : place(result, execution.finishedAtNs);
 }
 
-const placeOfStart = ({ group }: ExecutionRecord): string => place('started', group);
+const placeOfStart = ({ runStamp }: ExecutionRecord): string => place('started', runStamp);
 
 const placeOfLate = (execution: ExecutionRecord): string | null =>
   isLateExecution(execution) ? place('late', execution.stamp) : null;
 
-const placeOfNote = (note: LaunchNote): string => place(resultOfNote(note), wallNsOf(note.toMs));
+const placeOfNote = (note: RunNote): string => place(resultOfNote(note), wallNsOf(note.toMs));
 
 /** Moves a changed record to its new place. */
 function pushMove<Value>(
@@ -79,7 +79,7 @@ export function pushExecutionEntries(writes: StoreWrite[], change: RecordChange<
 }
 
 /** Updates the index after a note has changed. */
-export const pushNoteEntry = (writes: StoreWrite[], change: RecordChange<LaunchNote>): void =>
+export const pushNoteEntry = (writes: StoreWrite[], change: RecordChange<RunNote>): void =>
   pushMove(writes, change, placeOfNote);
 
 function rangeOf(list: RunList, { from = null, to = null, before }: EntryQuery): KeyRange {
@@ -110,8 +110,8 @@ export function latestEntries(store: Pick<StoreReads, 'range'>, list: RunList, q
 }
 
 /** Returns the job of a run. Undefined if no execution of the run is stored. */
-export function jobOfStoredRun(store: Pick<StoreReads, 'range'>, group: Stamp): JobName | undefined {
-  return latestEntries(store, 'started', { from: group, to: group + 1n, limit: 1 })[0]?.job;
+export function jobOfStoredRun(store: Pick<StoreReads, 'range'>, runStamp: Stamp): JobName | undefined {
+  return latestEntries(store, 'started', { from: runStamp, to: runStamp + 1n, limit: 1 })[0]?.job;
 }
 
 /** The key under which the index is marked as complete. */

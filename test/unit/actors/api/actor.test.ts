@@ -282,11 +282,11 @@ beforeEach(() => {
 });
 
 const job = '{"name":"a","schedule":"@manually","executor":"shell"}';
-const group = stamp(1_705_314_030_000_000_001n);
+const runStamp = stamp(1_705_314_030_000_000_001n);
 const ended: Change = {
   type: 'launchEnded',
   job: jobName('a'),
-  group,
+  runStamp,
   status: 'success',
   before: '',
   result: 'succeeded',
@@ -733,7 +733,7 @@ describe('the API for running jobs', () => {
   it('forwards a request for a run to the leader, and responds when the local state contains the launch', () => {
     const client = api.change('POST', '/v1/jobs/a');
     expect(api.run()).toMatchObject({ name: 'a', tags: null, origin: { node: 'n0', actor: 'api' } });
-    api.ran({ type: 'launched', group });
+    api.ran({ type: 'launched', runStamp });
     expect(client.answer?.status).toBe(200);
   });
 
@@ -751,7 +751,7 @@ describe('the API for running jobs', () => {
     api.actor.takeMessages();
     api.actor.advance(100);
     expect(api.run()).toEqual(first);
-    api.ran({ type: 'launched', group });
+    api.ran({ type: 'launched', runStamp });
     expect(client.answer?.status).toBe(200);
   });
 
@@ -798,7 +798,7 @@ describe('the API for running jobs', () => {
     const result = api.state.run('a');
     if (result.type !== 'launched') throw new Error('nothing was launched');
     api.ran(result);
-    return result.group;
+    return result.runStamp;
   }
   const endAll = (): void => {
     for (const record of api.state.running('a')) api.state.finish(record, 'success');
@@ -807,9 +807,9 @@ describe('the API for running jobs', () => {
   it('waits for the end of a run, even if the end is reported before the launch', () => {
     const late = api.change('POST', '/v1/jobs/a?wait');
     const awaited = launch();
-    api.changed([{ ...ended, group: stamp(2n) }]);
+    api.changed([{ ...ended, runStamp: stamp(2n) }]);
     expect(late.answer).toBeNull();
-    api.changed([{ ...ended, group: awaited }]);
+    api.changed([{ ...ended, runStamp: awaited }]);
     expect(late.answer?.status).toBe(200);
 
     const early = api.change('POST', '/v1/jobs/a?wait');
@@ -876,7 +876,7 @@ describe('the API for running jobs', () => {
         type: 'executionEnded',
         id,
         job: running.job,
-        group: running.group,
+        runStamp: running.runStamp,
         outcome: 'failed',
         hasSurplus: false,
         hasRetentionAge: false,
@@ -922,7 +922,7 @@ describe('the API for running jobs', () => {
       id: `${at}-n0`,
       job: 'a',
       node: 'n0',
-      group: stamp(at),
+      runStamp: stamp(at),
       attempt: 1,
       startedAtNs: at,
       latestOutput: new Uint8Array(),

@@ -128,15 +128,15 @@ describe('the dispatcher', () => {
   });
 
   /** The change that the state reports when the end of the execution was committed. */
-  const endOf = ({ id, job, group, node }: ExecutionStart, outcome: 'success' | 'lost' = 'success'): Change => {
+  const endOf = ({ id, job, runStamp, node }: ExecutionStart, outcome: 'success' | 'lost' = 'success'): Change => {
     const times = { startedAtNs: wallNs(0n), finishedAtNs: wallNs(0n) };
     const details = { attempt: 1, outputBytes: 0, isRetried: false, hasSurplus: false, hasRetentionAge: false };
-    return { type: 'executionEnded', id, job, group, node, outcome, ...times, ...details, ephemeral: null };
+    return { type: 'executionEnded', id, job, runStamp, node, outcome, ...times, ...details, ephemeral: null };
   };
 
   /** The change that the state reports when a stop of the execution was committed. */
   const stopping = (one: ExecutionStart): Change[] => [
-    { type: 'executionStopping', id: one.id, job: one.job, group: one.group, reason: 'request' },
+    { type: 'executionStopping', id: one.id, job: one.job, runStamp: one.runStamp, reason: 'request' },
   ];
 
   it('repeats the stop request until the end of the execution is committed', () => {
@@ -185,7 +185,7 @@ describe('the dispatcher', () => {
     const work: UnplacedWork = {
       stamp: stamp(1n),
       job: jobName('job1'),
-      group: stamp(1n),
+      runStamp: stamp(1n),
       attempt: 1,
       scheduledAtMs: wallMs(WALL_MS),
       cause: 'schedule',
@@ -204,7 +204,7 @@ describe('the dispatcher', () => {
     core.changed(at(1), [{ type: 'workOpened', ...input }], out);
     core.changed(
       at(2),
-      [{ type: 'launchEnded', job: work.job, group: stamp(9n), status: 'success', before: '', result: 'succeeded' }],
+      [{ type: 'launchEnded', job: work.job, runStamp: stamp(9n), status: 'success', before: '', result: 'succeeded' }],
       out,
     );
     core.tick(at(2), out);
@@ -280,7 +280,7 @@ describe('the dispatcher', () => {
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
     expect([run(0), run(1), run(2)]).toEqual([1, 0, 0]);
-    core.proposalEnded(at(3), 1, { type: 'launched', group: stamp(9n) }, out);
+    core.proposalEnded(at(3), 1, { type: 'launched', runStamp: stamp(9n) }, out);
     core.tick(at(3), out);
     expect(effects('propose')).toMatchObject([{ command: { type: 'run' } }, { command: { type: 'run' } }]);
     expect(run(4)).toBe(0);
@@ -409,8 +409,8 @@ describe('the dispatcher', () => {
     const [proposal] = effects('propose');
     core.begin(at(1), term(5), [], [], out);
     core.run(at(1), { request: 2, name: jobName('job1'), tags: null }, out);
-    core.proposalEnded(at(2), proposal?.proposal ?? 0, { type: 'launched', group: stamp(9n) }, out);
-    expect(effects('runLaunched')).toMatchObject([{ request: 1, group: 9n }]);
+    core.proposalEnded(at(2), proposal?.proposal ?? 0, { type: 'launched', runStamp: stamp(9n) }, out);
+    expect(effects('runLaunched')).toMatchObject([{ request: 1, runStamp: 9n }]);
     core.end(out);
     expect(effects('runRefused')).toMatchObject([{ request: 2, reason: 'not_leader' }]);
     core.check();

@@ -123,7 +123,7 @@ const startOf = (number: number, ofEpoch: Epoch, config: Record<string, string>)
   stamp: stamp(1_700_000_000_000_000_000n + BigInt(number)),
   node,
   epoch: ofEpoch,
-  group: stamp(1n),
+  runStamp: stamp(1n),
   attempt: 1,
   scheduledAtMs: wallMs(0),
   cause: 'manual',

@@ -40,7 +40,7 @@ const bytes = (content: string): Uint8Array => new TextEncoder().encode(content)
 const startOf = (number: number, changes: Partial<ExecutionStart> = {}): ExecutionStart =>
   executionStart(1_000_000_000_000_000_000n + BigInt(number), {
     epoch: thisLife,
-    group: stamp(1n),
+    runStamp: stamp(1n),
     executorConfig: { command: 'true' },
     ...changes,
   });

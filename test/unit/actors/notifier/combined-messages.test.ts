@@ -3,7 +3,7 @@ import { findAcknowledgements } from '../../../../actors/notifier/acknowledgemen
 import { CombinedMessages } from '../../../../actors/notifier/combined-messages.ts';
 import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
 import { mailTexts } from '../../../../src/notifications/message-texts.ts';
-import type { Notification, Run } from '../../../../src/notifications/notification.ts';
+import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import {
   failureNotification,
   lateNotification,
@@ -34,9 +34,9 @@ beforeEach(() => {
   });
 });
 
-function runOf(name: string, outcome: 'failed' | 'success', output = ''): Run {
+function runOf(name: string, outcome: 'failed' | 'success', output = ''): NotifiedExecution {
   const ended = { startedAtNs: wallNs(1n), finishedAtNs: wallNs(2n), outcome, node };
-  return { ...ended, id: '1-n1', job: jobName(name), group: stamp(1n), attempt: 1, output, launch: [ended] };
+  return { ...ended, id: '1-n1', job: jobName(name), runStamp: stamp(1n), attempt: 1, output, executions: [ended] };
 }
 
 const failed = (name: string, line = 'database is down'): Notification =>

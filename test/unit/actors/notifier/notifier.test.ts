@@ -453,7 +453,7 @@ describe('the notifier', () => {
   });
 
   it('reports a slow run and a job without a recent success only once', () => {
-    const run = (record: ExecutionRecord) => ({ ...record, id: 'x', output: '', launch: [] });
+    const run = (record: ExecutionRecord) => ({ ...record, id: 'x', output: '', executions: [] });
     const { reader } = state;
     const alarms = new Alarms({
       run,

@@ -18,8 +18,8 @@ beforeEach(() => {
 
 function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
   const { reader } = state;
-  const launch: Options['reads']['launch'] = (job, group) =>
-    reader.executions(job).filter((record) => record.group === group);
+  const executions: Options['reads']['executions'] = (job, runStamp) =>
+    reader.executions(job).filter((record) => record.runStamp === runStamp);
   const senders: Options['senders'] = {
     http: async ({ url, body }) => void sent.push(`${url} ${body}`),
     mail: async (_, { to, subject }) => void sent.push(`${to}: ${subject}`),
@@ -141,7 +141,7 @@ it('a run that a user stops before it has started is reported as stopped, and no
   const [waiting] = state.reader.waitingWork(jobName('sync'));
   if (waiting === undefined) throw new Error('no run is waiting');
   const by = { who: 'ann', from: '', atMs: state.nowMs };
-  state.apply({ type: 'stopRun', nowNs: wallNsOf(state.nowMs), job: waiting.job, group: waiting.group, by });
+  state.apply({ type: 'stopRun', nowNs: wallNsOf(state.nowMs), job: waiting.job, runStamp: waiting.runStamp, by });
   expect(messagesOf(notifier)).toEqual(['a@b.c: sync did not run: stopped by ann before it had started']);
 });
 
@@ -228,7 +228,7 @@ const numbers = Array.from({ length: 1_100 }, (_, at) => at);
 it('with `repeat: once`, each job is reported once, however many jobs fail', () => {
   const { changes, record } = failedRun('once');
   const job = state.job('job');
-  const notifier = createNotifier({ job: () => job, launch: (name) => [{ ...record, job: name }] });
+  const notifier = createNotifier({ job: () => job, executions: (name) => [{ ...record, job: name }] });
   const [ended] = changes.filter((change) => change.type === 'launchEnded');
   if (ended === undefined) throw new Error('the run has not ended');
   const failAll = (): number => {

@@ -20,7 +20,7 @@ const execution = (changes: Partial<ProcessedExecution> = {}): ProcessedExecutio
   success: true,
   output: bytes('hi\n'),
   nodeName: 'n0',
-  group: 1n,
+  runStamp: 1n,
   attempt: 1,
   scheduledAtMs: 0,
   startedAtNs: 1n,
@@ -195,6 +195,8 @@ it('a processor plugin gets an ID of the launch that is the same for all attempt
     log: harness.context.log,
     load: async () => runner,
   });
-  expect(await run(processor, {}, { executionId: '1795244849999999999-n0', group: 1795244843641123576n })).toBe('hi\n');
+  expect(await run(processor, {}, { executionId: '1795244849999999999-n0', runStamp: 1795244843641123576n })).toBe(
+    'hi\n',
+  );
   expect(messages).toMatchObject([{ execution: '1795244849999999999-n0', group: '1795244843641123576' }]);
 });

@@ -13,7 +13,7 @@ const failed: ProcessedExecution = {
   success: false,
   output: Buffer.from('exit status 1\n<no>\n'),
   nodeName: 'n0',
-  group: 1_795_244_843_641_123_576n,
+  runStamp: 1_795_244_843_641_123_576n,
   attempt: 1,
   scheduledAtMs: 1_795_244_843_641,
   startedAtNs: 1_795_244_843_641_123_576n,

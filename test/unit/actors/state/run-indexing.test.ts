@@ -80,10 +80,10 @@ it('creates the index again if a server of an earlier release has copied it from
 it('finds the job of a run by the ID of the run, even if its execution had to wait for another one', () => {
   const state = new StateHarness();
   state.setJob('a', { maxExecutions: 1 });
-  const runs = [state.run('a'), state.run('a')].map((result) => (result.type === 'launched' ? result.group : 0n));
+  const runs = [state.run('a'), state.run('a')].map((result) => (result.type === 'launched' ? result.runStamp : 0n));
   state.finish(state.running('a')[0] as ExecutionRecord, 'success');
   state.assignAll();
   state.finish(state.running('a')[0] as ExecutionRecord, 'success');
-  expect(state.executions('a').map(({ group }) => group)).toEqual(runs);
+  expect(state.executions('a').map(({ runStamp }) => runStamp)).toEqual(runs);
   expect(runs.map((group) => state.reader.jobOfRun(stamp(group)))).toEqual(['a', 'a']);
 });

@@ -34,7 +34,7 @@ it('job changes by clients are sent to the API immediately, and other changes in
   const began: Change = {
     type: 'launchBegan',
     job,
-    group: stamp(1n),
+    runStamp: stamp(1n),
     cause: 'schedule',
     scheduledAtMs: wallMs(0),
   };

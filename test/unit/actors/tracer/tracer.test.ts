@@ -13,7 +13,7 @@ const ended = (at: number): Change => ({
   type: 'executionEnded',
   id: executionId(stamp(BigInt(at)), node),
   job: jobName('backup'),
-  group: stamp(BigInt(at)),
+  runStamp: stamp(BigInt(at)),
   outcome: 'success',
   hasSurplus: false,
   hasRetentionAge: false,

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
 import { failureReasonOf } from '../../../../src/notifications/failure-reason.ts';
-import type { Notification, Run } from '../../../../src/notifications/notification.ts';
+import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import { createMessages, failureNotification, runNotification } from '../../../../src/notifications/notifications.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import type { NotificationSettings } from '../../../../src/notifications/settings.ts';
 import { readRecipient } from '../../../../src/state/notifications/recipients.ts';
 
-const run: Run = {
+const run: NotifiedExecution = {
   job: jobName('backup'),
   node: nodeName('n0'),
   attempt: 1,
@@ -15,9 +15,9 @@ const run: Run = {
   finishedAtNs: wallNs(2n),
   outcome: 'failed',
   id: '1-n0',
-  group: stamp(1n),
+  runStamp: stamp(1n),
   output: '',
-  launch: [],
+  executions: [],
 };
 
 it.each([

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import { chatText, mailTexts, titleOf } from '../../../../src/notifications/message-texts.ts';
-import type { Notification, Run } from '../../../../src/notifications/notification.ts';
+import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import {
   createChatMessage,
   deadlineNotification,
@@ -23,21 +23,21 @@ const zone = { name: 'Europe/Berlin', offsetMs: () => 3_600_000 };
 const times = new LocalTimes(zone, at('08:00:00'), 'minute');
 const label = { title: 'backup', times };
 const job = jobName('backup');
-const run: Run = {
+const run: NotifiedExecution = {
   id: '1-db1',
   job,
   node: nodeName('db1'),
-  group: stamp(1n),
+  runStamp: stamp(1n),
   attempt: 3,
-  launch: [],
+  executions: [],
   startedAtNs: wallNsOf(at('01:13:05')),
   finishedAtNs: wallNsOf(at('01:14:07')),
   outcome: 'failed',
   output: 'exit status 3\ncopying\ndisk full\n',
 };
-const success: Run = { ...run, attempt: 1, outcome: 'success', output: '12 files\n' };
-const lost: Run = { ...run, outcome: 'lost', output: 'execution lost: its node stopped responding' };
-const open: Run = { ...success, outcome: 'running', finishedAtNs: wallNsOf(wallMs(0)), output: '' };
+const success: NotifiedExecution = { ...run, attempt: 1, outcome: 'success', output: '12 files\n' };
+const lost: NotifiedExecution = { ...run, outcome: 'lost', output: 'execution lost: its node stopped responding' };
+const open: NotifiedExecution = { ...success, outcome: 'running', finishedAtNs: wallNsOf(wallMs(0)), output: '' };
 const skipped = {
   job,
   kind: 'skipped',

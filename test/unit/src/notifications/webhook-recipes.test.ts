@@ -3,7 +3,7 @@ import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
-import type { Notification, Run } from '../../../../src/notifications/notification.ts';
+import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import {
   createMessages,
   deadlineNotification,
@@ -117,17 +117,17 @@ const services: Readonly<Record<string, (request: Received) => Response>> = {
 };
 
 const output = `exit status 3\n${'"quoted" ``` <b>*bold*</b> @everyone \u001b[31mü😀\u0007\n'.repeat(2_000)}`;
-const run: Run = {
+const run: NotifiedExecution = {
   id: '1-n0',
   job: jobName(`backup-${'x'.repeat(505)}`),
-  group: stamp(1n),
+  runStamp: stamp(1n),
   node: nodeName('n0'),
   attempt: 1,
   startedAtNs: wallNs(1n),
   finishedAtNs: wallNs(2n),
   outcome: 'failed',
   output,
-  launch: [],
+  executions: [],
 };
 const notifications: readonly Notification[] = [
   failureNotification(run),

@@ -16,7 +16,7 @@ interface Props {
 }
 
 /** Summarises the run: "Scheduled today 14:10. Exit code 1 after 3 attempts in 10 min". */
-export function Outcome({ run, runs }: Props) {
+export function RunEnd({ run, runs }: Props) {
   const { repeated_by: repetition } = run;
   // A rerun has the due time of the run that it repeats. `group` is the start of the run in ns.
   const atMs = run.trigger === '' ? Date.parse(run.scheduled_at) : Math.floor(run.group / 1e6);

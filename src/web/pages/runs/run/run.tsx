@@ -16,7 +16,7 @@ import { useJobActions } from '../../jobs/list/use-job-actions.ts';
 import { useProblems } from '../../problems/count.tsx';
 import { othersOf } from '../../problems/words.ts';
 import { LogView } from './log-view.tsx';
-import { Outcome } from './outcome.tsx';
+import { RunEnd } from './outcome.tsx';
 import { Side } from './side.tsx';
 
 /** Number of latest runs that are loaded first. They almost always contain the run that the page is about. */
@@ -68,7 +68,7 @@ function Run({ run, runs }: Props) {
             </Link>
             <State state={runState(run)} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />
           </h1>
-          <Outcome run={run} runs={runs} />
+          <RunEnd run={run} runs={runs} />
         </div>
         <span className="push only-wide" />
         {(isRunning || next !== undefined) && (

@@ -3,10 +3,10 @@ import { runPath, whyPath } from '../../../format/job-state.ts';
 import { type StateName, shownRunStates, stateWords } from '../../../format/states.ts';
 
 export type Explanation = Operations['GET /v1/jobs/{job}/why']['answer'];
-type Outcome = Explanation['outcome'];
+type WhyOutcome = Explanation['outcome'];
 
 /** The state of a run whose icon represents the outcome. */
-export const outcomeStates: Readonly<Record<Outcome, StateName>> = {
+export const outcomeStates: Readonly<Record<WhyOutcome, StateName>> = {
   ...shownRunStates,
   upcoming: 'waiting',
   not_due: 'fresh',
@@ -14,13 +14,13 @@ export const outcomeStates: Readonly<Record<Outcome, StateName>> = {
 };
 
 /** Texts for outcomes that aren't states of a run. */
-const otherWords: Readonly<Partial<Record<Outcome, string>>> = {
+const otherWords: Readonly<Partial<Record<WhyOutcome, string>>> = {
   upcoming: 'Due',
   not_due: 'Not due',
   not_stored: 'Not stored',
 };
 
-export const wordsOf = (outcome: Outcome): string => otherWords[outcome] ?? stateWords[outcomeStates[outcome]];
+export const wordsOf = (outcome: WhyOutcome): string => otherWords[outcome] ?? stateWords[outcomeStates[outcome]];
 
 interface Timed {
   readonly at: string | null;

@@ -299,10 +299,10 @@ describe('a backup', () => {
     source.state.launch('runs', 80_000);
     const file = backupOf(source);
     restore(target, file);
-    const { errorCount, openLaunches, executionsKept, executionsRunning } = target.state.job('runs');
-    expect({ errorCount, openLaunches, executionsKept, executionsRunning }).toEqual({
+    const { errorCount, openRuns, executionsKept, executionsRunning } = target.state.job('runs');
+    expect({ errorCount, openRuns, executionsKept, executionsRunning }).toEqual({
       errorCount: 1,
-      openLaunches: 0,
+      openRuns: 0,
       executionsKept: 2,
       executionsRunning: 0,
     });
@@ -324,7 +324,7 @@ describe('a backup', () => {
     expect(job.anchorMs).toBe(source.state.job('z-parent').anchorMs);
     const stamps = new Set(source.state.executions('z-parent').map(({ stamp }) => stamp));
     const run = target.state.run('z-parent');
-    expect(run.type === 'launched' && [...stamps].every((stamp) => run.group > stamp)).toBe(true);
+    expect(run.type === 'launched' && [...stamps].every((stamp) => run.runStamp > stamp)).toBe(true);
     expect(target.state.job('planned').next).toEqual(source.state.job('planned').next);
     const later = new ApiHarness();
     later.state.nowMs = wallMs(source.state.nowMs + 86_400_000);

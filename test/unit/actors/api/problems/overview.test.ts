@@ -616,7 +616,7 @@ describe('job problems', () => {
   it('problems include jobs that were disabled because of an internal error, until they are enabled', () => {
     api.state.setJob('a');
     const ledger = new Ledger(api.state.reader);
-    ledger.putJob({ ...api.state.job('a'), openLaunches: -1 });
+    ledger.putJob({ ...api.state.job('a'), openRuns: -1 });
     api.state.store.publish(stateWrites(ledger.drain(), api.state.reader.appliedIndex()));
     expect(titles()).toEqual(['Disabled because of an internal error: a']);
     expect(get('/v1/problems').problems).toMatchObject([{ error: expect.stringContaining('openLaunches') }]);

@@ -1,16 +1,16 @@
 import { beforeEach, expect, it } from 'vitest';
 import { findImpairment, StallWatch } from '../../../../../actors/api/problems/stall-watch.ts';
-import type { HeldLaunch } from '../../../../../actors/api/runs/running.ts';
+import type { HeldRun } from '../../../../../actors/api/runs/running.ts';
 import { jobName, monoMs, wallMs } from '../../../../../src/common/units.ts';
 import { Counters, makeSharedMetrics } from '../../../../../src/runtime/counters.ts';
 
 let metrics: Counters;
-let held: HeldLaunch[];
+let held: HeldRun[];
 let isLeader: boolean;
 let nowMs: number;
 let watch: StallWatch;
 
-const due = (name: string, dueAtMs: number): HeldLaunch => ({
+const due = (name: string, dueAtMs: number): HeldRun => ({
   job: jobName(name),
   dueAtMs: wallMs(dueAtMs),
   reason: 'unknown',

@@ -207,7 +207,7 @@ describe('launches in the API', () => {
         job: 'a',
         state: 'lost',
         execution: `${execution?.stamp}-n0`,
-        run: execution === undefined ? '' : runId(execution.group),
+        run: execution === undefined ? '' : runId(execution.runStamp),
         scheduled_at: '2026-11-21T07:05:10Z',
       },
     ]);

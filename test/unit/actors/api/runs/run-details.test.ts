@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { wallNsOf } from '../../../../../src/common/units.ts';
-import { groupOfRun, runId } from '../../../../../src/state/runs/runs.ts';
+import { runId, stampOfRunId } from '../../../../../src/state/runs/runs.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';
@@ -180,9 +180,9 @@ it('the ID of a run stands for the execution in the routes of executions', () =>
 });
 
 it('the ID of a run can be converted to its stamp', () => {
-  const [group = null] = [1n, 1_795_264_567_163_970_150n].map((value) => groupOfRun(value.toString(36)));
-  expect(group === null ? '' : runId(group)).toBe('1');
-  expect(groupOfRun('dn0w6ckzwqqu')).toBe(1_795_264_567_163_970_150n);
+  const [runStamp = null] = [1n, 1_795_264_567_163_970_150n].map((value) => stampOfRunId(value.toString(36)));
+  expect(runStamp === null ? '' : runId(runStamp)).toBe('1');
+  expect(stampOfRunId('dn0w6ckzwqqu')).toBe(1_795_264_567_163_970_150n);
 });
 
 describe('a request that runs a job and waits for the result', () => {

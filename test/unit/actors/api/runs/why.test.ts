@@ -7,7 +7,7 @@ import {
   expiredReason,
   notStartedReason,
   rolledBackReason,
-  tooManyLaunches,
+  tooManyRuns,
 } from '../../../../../src/state/runs/launch-rules.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';
@@ -552,7 +552,7 @@ it('explains stored reasons for skipped runs, such as too many unfinished runs',
     jobName('report'),
     changesOf(world.api.services.state, 'report') ?? [],
   );
-  const texts = [tooManyLaunches, rolledBackReason, notStartedReason, expiredReason, 'job is quarantined: x'].map(
+  const texts = [tooManyRuns, rolledBackReason, notStartedReason, expiredReason, 'job is quarantined: x'].map(
     (reason) => describeSkip(reason, situation.at(wallMs(Date.parse(NOON)))).text,
   );
   expect(texts).toEqual([

@@ -85,9 +85,15 @@ describe('an event', () => {
     const told = new EventHubHarness();
     const socket = told.listen();
     const at = wallMs(NOW);
-    const end = { type: 'launchEnded', job: jobName('a'), group: stamp(5n), before: '', result: 'succeeded' } as const;
+    const end = {
+      type: 'launchEnded',
+      job: jobName('a'),
+      runStamp: stamp(5n),
+      before: '',
+      result: 'succeeded',
+    } as const;
     told.change(
-      { type: 'launchBegan', job: jobName('a'), group: stamp(5n), cause: 'manual', scheduledAtMs: at },
+      { type: 'launchBegan', job: jobName('a'), runStamp: stamp(5n), cause: 'manual', scheduledAtMs: at },
       { ...end, status: 'success' },
       { ...end, status: 'success', isCorrection: true },
       deleted('a'),

@@ -898,7 +898,7 @@ function answered(one: Case) {
     .replaceAll('ENDED', id('ended'))
     .replace('STAMP', id('ended').replace(/-.*/, ''))
     .replace('RUNS', id('runs'))
-    .replace('WAITS', String(api.state.reader.waitingWork(jobName('waits'))[0]?.group))
+    .replace('WAITS', String(api.state.reader.waitingWork(jobName('waits'))[0]?.runStamp))
     .split(' ');
   const match = router.match(method, target.split('?')[0] ?? '');
   if (match.type !== 'route') throw new Error(`there is no route for ${ask}`);

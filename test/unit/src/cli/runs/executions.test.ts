@@ -329,7 +329,9 @@ describe('carillon executions stop', () => {
     const [waiting] = api.harness.state.reader.waitingWork(jobName('a'));
     expect((await api.cli(['executions', 'stop', 'a'])).out).toBe(`Stopping ${running?.stamp}-n0\n`);
     if (running !== undefined) api.harness.state.finish(running, 'success');
-    expect((await api.cli(['executions', 'stop', 'a'])).out).toBe(`Stopping ${runId(waiting?.group ?? stamp(0n))}\n`);
+    expect((await api.cli(['executions', 'stop', 'a'])).out).toBe(
+      `Stopping ${runId(waiting?.runStamp ?? stamp(0n))}\n`,
+    );
   });
 
   it('executions stop reports if no execution is running', async () => {

@@ -59,7 +59,7 @@ describe('a bulk change', () => {
     const state = new StateHarness();
     for (const name of ['a', 'b', 'c']) state.setJob(name, { disabled: name === 'b' });
     change(state, { action: 'run', names: [jobName('a'), jobName('b')] });
-    const started = ['a', 'b', 'c'].map((name) => state.job(name).openLaunches);
+    const started = ['a', 'b', 'c'].map((name) => state.job(name).openRuns);
     expect(started).toEqual([1, 0, 0]);
     expect(state.reader.get('bulkChanges', 'c1')).toMatchObject({
       changed: 1,
@@ -73,7 +73,7 @@ describe('a bulk change', () => {
     state.setJob('a');
     state.setJob('b', { schedule: '', parentJob: 'a', disabled: true });
     change(state, { action: 'run', names: [jobName('b')] });
-    expect(state.job('b').openLaunches).toBe(0);
+    expect(state.job('b').openRuns).toBe(0);
     expect(state.reader.get('bulkChanges', 'c1')).toMatchObject({
       changed: 0,
       refusal: 'b: job b is disabled: enable it first',

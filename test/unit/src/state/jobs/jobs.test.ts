@@ -116,7 +116,7 @@ describe('deleting the executions of a job', () => {
       lastSuccess: null,
       status: 'success',
       executionsKept: 1,
-      openLaunches: 1,
+      openRuns: 1,
     });
     expect(harness.apply({ type: 'deleteExecutions', name: jobName('none') })).toMatchObject({
       code: 'job_not_found',

@@ -37,7 +37,7 @@ describe('a renamed job', () => {
     expect(state.executions('b')).toEqual([{ ...run, job: 'b', startedAs: 'a' }]);
     expect(text(state.reader.output(state.executions('b')[0] as never))).toBe('no space');
     expect(state.reader.list('outcomes', 'b\0')).toEqual(outcomes);
-    expect(state.reader.jobOfRun((run as never as { group: never }).group)).toBe('b');
+    expect(state.reader.jobOfRun((run as never as { runStamp: never }).runStamp)).toBe('b');
     // The counters of the whole state must not change either.
     expect(state.reader.jobCount()).toBe(1);
     for (const table of ['executions', 'notes', 'outcomes', 'jobMinutes', 'work', 'launches'] as const)
@@ -49,12 +49,12 @@ describe('a renamed job', () => {
     state.launch('a', 10_000);
     const [run] = state.running('a');
     rename();
-    expect(state.job('b')).toMatchObject({ openLaunches: 1, executionsRunning: 1 });
+    expect(state.job('b')).toMatchObject({ openRuns: 1, executionsRunning: 1 });
     state.finish(run as never, 'failed', 'first');
     expect(state.reader.waitingWork(b)).toMatchObject([{ job: 'b', attempt: 2 }]);
     state.assignAll();
     state.finish(state.running('b')[0] as never, 'success', 'second');
-    expect(state.job('b')).toMatchObject({ openLaunches: 0, successCount: 1, errorCount: 1, status: 'success' });
+    expect(state.job('b')).toMatchObject({ openRuns: 0, successCount: 1, errorCount: 1, status: 'success' });
     expect(state.executions('b').map((one) => text(state.reader.output(one)))).toEqual(['first', 'second']);
     // The outputs are deleted together with the executions.
     state.apply({ type: 'deleteJob', name: b });
@@ -78,7 +78,7 @@ describe('a renamed job', () => {
     state.finish(state.running('other')[0] as never, 'success');
     expect(state.reader.waitingWork(jobName('y'))).toHaveLength(1);
     expect(
-      state.reader.parentRuns(jobName('y'), state.reader.waitingWork(jobName('y'))[0]?.group as never),
+      state.reader.parentRuns(jobName('y'), state.reader.waitingWork(jobName('y'))[0]?.runStamp as never),
     ).toMatchObject([{ job: 'b', status: 'success' }, { job: 'other' }]);
     rename('x', 'w');
     expect(state.job('b').dependentJobs).toEqual(['w', 'y']);

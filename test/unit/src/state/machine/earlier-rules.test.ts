@@ -28,6 +28,22 @@ const names = ['a', 'b', 'c'].map(jobName);
 const load = async <Module>(file: string): Promise<Module> =>
   (await import(/* @vite-ignore */ pathToFileURL(path.resolve(program, '../../../..', file)).href)) as Module;
 
+/** The names that fields have in the code of earlier releases, and in this one. */
+const renamedFields = [
+  ['group', 'runStamp'],
+  ['openLaunches', 'openRuns'],
+  ['launchesWaiting', 'runsWaiting'],
+] as const;
+const currentNames = new Map<string, string>(renamedFields);
+const earlierNames = new Map<string, string>(renamedFields.map(([earlier, current]) => [current, earlier]));
+
+function withNames<Value>(value: Value, newNames: ReadonlyMap<string, string>): Value {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
+  if (Array.isArray(value)) return value.map((item) => withNames(item, newNames)) as Value;
+  const entries = Object.entries(value).map(([key, item]) => [newNames.get(key) ?? key, withNames(item, newNames)]);
+  return Object.fromEntries(entries);
+}
+
 /** Returns the part of the state that servers compare. */
 function hashedState({ store }: StateHarness): ReadonlyMap<string, string> {
   const state = new Map<string, string>();
@@ -193,7 +209,7 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
     const { commandLevel } = await load<{ readonly commandLevel: number }>('src/jobs/command-levels.ts');
     for (let seed = 1; seed <= sequences; seed += 1) {
       const both = [new earlier.StateHarness(), new StateHarness()] as const;
-      const random = new Random(seed, both[0]);
+      const random = new Random(seed, both[1]);
       const applied: string[] = [];
       const apply = (what: string, change: (state: StateHarness) => object): void => {
         applied.push(what);
@@ -202,17 +218,20 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
           return change(state);
         });
         // This release may have added fields to the job in the result.
-        expect(result, `seed ${seed}: ${applied.slice(-5).join(', ')}`).toMatchObject(expected ?? {});
+        expect(result, `seed ${seed}: ${applied.slice(-5).join(', ')}`).toMatchObject(
+          withNames(expected ?? {}, currentNames),
+        );
       };
       // Release 0.4 doesn't have this command.
       if (commandLevel >= 7) apply('adoptRules', (state) => state.apply({ type: 'adoptRules', level: commandLevel }));
       for (let count = 0; count < commandsPerSequence; count += 1) {
         random.nowMs = wallMs(random.nowMs + random.pick(0, 1, 1_000, 5_000, 30_000));
         const name = random.pick('a', 'b', 'c');
-        const job = both[0].reader.job(jobName(name));
+        const job = both[1].reader.job(jobName(name));
         const fields = random.fields(name);
         const command = job === undefined || random.isOneIn(10) ? null : random.command(job);
-        if (command !== null) apply(command.type, (state) => state.apply(command));
+        if (command !== null)
+          apply(command.type, (state) => state.apply(state === both[0] ? withNames(command, earlierNames) : command));
         else apply(`set ${name}`, (state) => state.setJob(name, fields));
         expect(hashedState(both[1]), `seed ${seed}: ${applied.slice(-5).join(', ')}`).toEqual(hashedState(both[0]));
       }

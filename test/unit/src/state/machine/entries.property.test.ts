@@ -191,7 +191,7 @@ const executionFields = {
   stamp: ns.map(stamp),
   node: text.map(nodeName),
   epoch: count.map(epoch),
-  group: ns.map(stamp),
+  runStamp: ns.map(stamp),
   attempt: count,
   scheduledAtMs: ms,
   cause: fc.constantFrom('schedule' as const, 'manual' as const, 'parent' as const),

@@ -53,7 +53,7 @@ const importItems: { readonly [Type in ImportType]: Extract<ImportItem, { type: 
       stamp: at,
       node: NODE,
       epoch: epoch(1),
-      group: at,
+      runStamp: at,
       attempt: 1,
       scheduledAtMs: T0,
       cause: 'schedule',

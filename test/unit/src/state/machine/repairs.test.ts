@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { epoch, jobName, logIndex, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import { findRunObstacle, hasTooManyLaunches } from '../../../../../src/state/runs/launch-rules.ts';
+import { findRunObstacle, hasTooManyRuns } from '../../../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -51,7 +51,7 @@ describe('wrong clocks', () => {
     harness.setJob('job1');
     const targets = [{ node: NODE, epoch: epoch(1) }];
     harness.apply({ type: 'run', nowNs: wallNs(nowNs), name: jobName('job1'), targets });
-    expect(String(running(harness, 'job1').group)).toHaveLength(19);
+    expect(String(running(harness, 'job1').runStamp)).toHaveLength(19);
   });
 });
 
@@ -67,7 +67,7 @@ describe('disabling a job while its work waits for a node', () => {
     disable(harness, 'job1');
     harness.assignAll();
     expect(harness.running('job1')).toEqual([]);
-    expect(harness.job('job1')).toMatchObject({ status: 'failed', openLaunches: 0 });
+    expect(harness.job('job1')).toMatchObject({ status: 'failed', openRuns: 0 });
     expect(harness.reader.notes(jobName('job1'))).toEqual([]);
   });
 
@@ -83,7 +83,7 @@ describe('disabling a job while its work waits for a node', () => {
     harness.assignAll();
     expect(harness.running('child')).toMatchObject([{ attempt: 2, cause: 'manual' }]);
     expect(harness.reader.notes(jobName('child'))).toMatchObject([{ kind: 'skipped', reason: 'job is disabled' }]);
-    expect(harness.job('child').openLaunches).toBe(1);
+    expect(harness.job('child').openRuns).toBe(1);
   });
 });
 
@@ -107,7 +107,7 @@ describe('a record that breaks an invariant (P6)', () => {
   /** Stores an invalid job record, as a bug in an earlier version might have done. */
   function broken(harness: StateHarness): void {
     const ledger = new Ledger(harness.reader);
-    ledger.putJob({ ...harness.job('job1'), openLaunches: 0, quarantine: null });
+    ledger.putJob({ ...harness.job('job1'), openRuns: 0, quarantine: null });
     harness.store.commit(stateWrites(ledger.drain(), logIndex(1_000)), () => undefined);
     harness.store.settle();
     harness.restart();
@@ -125,7 +125,7 @@ describe('a record that breaks an invariant (P6)', () => {
     expect(harness.run('job1')).toMatchObject({ code: 'job_disabled' });
     const enable = { type: 'setDisabled', nowMs: harness.nowMs, name: jobName('job1'), disabled: false } as const;
     expect(harness.apply({ ...enable, next: null })).toMatchObject({ type: 'job', job: { quarantine: null } });
-    expect(harness.job('job1')).toMatchObject({ disabled: false, openLaunches: 1, executionsRunning: 1 });
+    expect(harness.job('job1')).toMatchObject({ disabled: false, openRuns: 1, executionsRunning: 1 });
     expect(harness.changesOf('jobSet').at(-1)?.schedule.active).toBe(true);
   });
 
@@ -136,7 +136,7 @@ describe('a record that breaks an invariant (P6)', () => {
     broken(harness);
     harness.finish(running(harness, 'job1'), 'success');
     harness.setJob('job1');
-    expect(harness.job('job1')).toMatchObject({ quarantine: null, openLaunches: 0, executionsKept: 1 });
+    expect(harness.job('job1')).toMatchObject({ quarantine: null, openRuns: 0, executionsKept: 1 });
   });
 });
 
@@ -144,9 +144,9 @@ describe('limits of the state', () => {
   it('a launch is rejected if too many launches of the job have not ended', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
-    const full = { ...harness.job('job1'), openLaunches: runLimits.openLaunchesPerJob };
+    const full = { ...harness.job('job1'), openRuns: runLimits.openRunsPerJob };
     expect(findRunObstacle(full, T0)).toBe('16384 launches of the job have not ended: it takes no more');
-    expect(hasTooManyLaunches({ ...full, openLaunches: runLimits.openLaunchesPerJob - 1 })).toBe(false);
+    expect(hasTooManyRuns({ ...full, openRuns: runLimits.openRunsPerJob - 1 })).toBe(false);
   });
 
   it('all jobs with non-standard statuses are counted under the status `other`', () => {

@@ -5,7 +5,7 @@ import { decodeRemembered, encodeRemembered } from '../../../../../src/state/mac
 import { SINGLES_CODE, tables } from '../../../../../src/state/machine/tables.ts';
 
 describe('the stored result of a manual run', () => {
-  const kept = { epoch: 3, sequence: 4, result: { type: 'launched', group: stamp(9n) } } as const;
+  const kept = { epoch: 3, sequence: 4, result: { type: 'launched', runStamp: stamp(9n) } } as const;
 
   it('the stored result of a manual run is unchanged after encoding and decoding', () => {
     expect(decodeRemembered(encodeRemembered(kept))).toEqual(kept);

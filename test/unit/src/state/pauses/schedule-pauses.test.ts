@@ -66,7 +66,7 @@ it('a pause is followed by a rerun that shows the progress, and can be stopped b
   for (const record of state.running('good')) state.finish(record, 'success');
   for (const record of state.running('bad')) state.finish(record, 'failed');
   expect(state.apply({ type: 'stopRerun', nowNs: wallNsOf(state.nowMs), id: 1 })).toEqual({ type: 'done' });
-  expect([waiting(state, 'waiting'), state.job('waiting').openLaunches]).toEqual([0, 0]);
+  expect([waiting(state, 'waiting'), state.job('waiting').openRuns]).toEqual([0, 0]);
   expect(progress()).toMatchObject({ succeeded: 1, failed: 1, running: 1, cancelled: 2, endedAtMs: null });
   for (const record of state.running('open')) state.finish(record, 'success');
   expect(progress()).toMatchObject({

@@ -75,9 +75,9 @@ describe('a rerun of several nights', () => {
       const runs = ['orders', 'prices'].flatMap((name) => this.executions(name));
       const hourOf = (id: string | undefined): number =>
         ((runs.find(({ stamp, node }) => `${stamp}-${node}` === id)?.scheduledAtMs ?? 0) - T0) / HOUR;
-      return this.executions('report').map(({ group }) =>
+      return this.executions('report').map(({ runStamp }) =>
         this.reader
-          .parentRuns(jobName('report'), group)
+          .parentRuns(jobName('report'), runStamp)
           .map(({ job, executions }) => `${job} ${hourOf(executions[0])}`)
           .join(', '),
       );

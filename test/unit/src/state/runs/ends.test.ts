@@ -22,7 +22,7 @@ describe('the end of an execution', () => {
     const [record] = harness.executions('job1');
     expect(record).toMatchObject({ outcome: 'success', outputBytes: 6 });
     expect(record && new TextDecoder().decode(harness.reader.output(record))).toBe('hello\n');
-    expect(harness.job('job1')).toMatchObject({ successCount: 1, errorCount: 0, status: 'success', openLaunches: 0 });
+    expect(harness.job('job1')).toMatchObject({ successCount: 1, errorCount: 0, status: 'success', openRuns: 0 });
     expect(harness.job('job1').lastSuccess).not.toBeNull();
   });
 });

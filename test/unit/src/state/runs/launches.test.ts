@@ -41,7 +41,7 @@ describe('rollouts on more nodes than executions of a job may wait', () => {
       { job: retry.job, stamp: retry.stamp, targets: [{ node: NODE, epoch: epoch(1), waits: true }] },
     ] as const;
     harness.apply({ type: 'assign', nowNs: wallNs(BigInt(T0 + 21_000) * 1_000_000n), items });
-    expect(harness.job('job1')).toMatchObject({ openLaunches: 1, executionsWaitingForNode: 1 });
+    expect(harness.job('job1')).toMatchObject({ openRuns: 1, executionsWaitingForNode: 1 });
   });
 
   it('can be started manually', () => {

@@ -66,7 +66,7 @@ class Cycles extends StateHarness {
   get reports(): readonly string[] {
     return this.executions('report').map(({ startedBy }) =>
       (startedBy?.parents ?? [])
-        .map(({ job, group }) => this.executions(job).find((run) => run.group === group)?.scheduledAtMs ?? 0)
+        .map(({ job, runStamp }) => this.executions(job).find((run) => run.runStamp === runStamp)?.scheduledAtMs ?? 0)
         .map((dueMs) => (dueMs - T0) / 1_000)
         .join('+'),
     );

@@ -41,7 +41,7 @@ it('a child launch receives the executions, output and values of the last attemp
   if (again === undefined) throw new Error('the execution should be retried');
   harness.finish(again, 'success', 'yes\0\n', { file: 'a' });
   const [work] = harness.reader.waitingWork(jobName('child'));
-  expect(harness.reader.parentRuns(jobName('child'), work?.group ?? first.stamp)).toEqual([
+  expect(harness.reader.parentRuns(jobName('child'), work?.runStamp ?? first.stamp)).toEqual([
     {
       job: 'parent',
       status: 'success',
@@ -53,7 +53,7 @@ it('a child launch receives the executions, output and values of the last attemp
   expect(extractLastLines(Buffer.from('lines\n'.repeat(50))).split('\n')).toHaveLength(20);
   harness.assignAll();
   for (const record of harness.running('child')) harness.finish(record, 'success');
-  expect(harness.reader.parentRuns(jobName('child'), work?.group ?? first.stamp)).toEqual([]);
+  expect(harness.reader.parentRuns(jobName('child'), work?.runStamp ?? first.stamp)).toEqual([]);
 });
 
 it('a child launch receives the output of the attempt that has succeeded on another node', () => {
@@ -66,7 +66,7 @@ it('a child launch receives the output of the attempt that has succeeded on anot
   for (const record of harness.running('parent')) harness.finish(record, 'success', 'copied');
   const [work] = harness.reader.waitingWork(jobName('child'));
   if (work === undefined) throw new Error('the child should be waiting');
-  expect(harness.reader.parentRuns(jobName('child'), work.group)).toMatchObject([
+  expect(harness.reader.parentRuns(jobName('child'), work.runStamp)).toMatchObject([
     { status: 'success', output: 'copied', executions: [expect.stringMatching(/-n1$/)] },
   ]);
 });

@@ -202,7 +202,7 @@ describe('a planned run', () => {
       assign([]);
       const failure = 'no target nodes found to run job a';
       expect(notRun()).toEqual([run({ failure })]);
-      expect(state.job('a')).toMatchObject({ openLaunches: 0, notesKept: 1 });
+      expect(state.job('a')).toMatchObject({ openRuns: 0, notesKept: 1 });
     });
 
     it('is listed with the reason if its job is deleted', () => {
