@@ -6,7 +6,7 @@ import { SHELL_OWNER_VARIABLE } from '../../src/executors/shell/pooled-shell.ts'
 import { bashPaths } from '../../src/executors/shell/shell-pool.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { StoreFiles } from '../../src/store/store-files.ts';
-import { executorLimits } from './limits.ts';
+import { executorLimits } from './core/limits.ts';
 
 /**
  * Stops executions that need a lease if this process can't do it itself, because it was killed or is frozen. Otherwise,

@@ -2,9 +2,9 @@ import { type Epoch, epoch, monoMs } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { Executor } from '../../src/state/jobs/executors.ts';
 import { StoreFull } from '../../src/store/port.ts';
+import { executorLimits } from './core/limits.ts';
 import type { JournalContents, JournalWrite } from './core/types.ts';
 import type { Journal } from './journal.ts';
-import { executorLimits } from './limits.ts';
 import type { ExecutorCommand } from './protocol.ts';
 
 const limits = {

@@ -9,10 +9,10 @@ import { systemTimers } from '../../src/platform/timers.ts';
 import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import { openAppendFiles } from './append-files.ts';
+import { executorLimits } from './core/limits.ts';
 import type { JournalEntry } from './core/types.ts';
 import type { StopOrder } from './guard.ts';
 import { Journal } from './journal.ts';
-import { executorLimits } from './limits.ts';
 
 /**
  * The guard runs this script to stop the executions that need a lease, because the node was killed or is frozen. As the node itself would, it first

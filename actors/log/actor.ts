@@ -6,13 +6,13 @@ import { type Store, StoreFull, withRecoverAdvice } from '../../src/store/port.t
 import { AppendQueue, type LogCommit } from './append-queue.ts';
 import { ensureIdentity, identityRecord } from './bootstrap.ts';
 import type { RaftEffect, RaftInput } from './core/io.ts';
+import { logLimits } from './core/limits.ts';
 import type { RaftCore } from './core/raft.ts';
 import type { StoredLog } from './core/raft-log.ts';
 import type { HardState } from './core/types.ts';
 import { LogSpace } from './disk-space.ts';
 import { EtcdLogActor } from './etcd-actor.ts';
 import { Feed, SnapshotRequests } from './feed.ts';
-import { logLimits } from './limits.ts';
 import {
   createRaftCore,
   isDamageError,

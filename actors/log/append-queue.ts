@@ -2,7 +2,7 @@ import { assert } from '../../src/common/assert.ts';
 import { type LogIndex, logIndex } from '../../src/common/units.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { AppendEffect } from './core/io.ts';
-import { logLimits } from './limits.ts';
+import { logLimits } from './core/limits.ts';
 import { type Compacted, encodeCompacted, encodeHardState, encodeLogEntry, entryKey, logKeys } from './records.ts';
 
 /** What one transaction of the log's store writes. */

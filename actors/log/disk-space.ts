@@ -5,9 +5,9 @@ import type { Purpose } from '../../src/state/machine/command-row.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import type { Store } from '../../src/store/port.ts';
 import type { Compaction, LogCommit } from './append-queue.ts';
+import { logLimits } from './core/limits.ts';
 import type { RaftCore } from './core/raft.ts';
 import type { Entry } from './core/types.ts';
-import { logLimits } from './limits.ts';
 import type { Proposal, Proposals } from './proposals.ts';
 
 export const limits = {

@@ -4,8 +4,8 @@ import { type Context, localRef, type Ref, type ReplyToken } from '../../src/run
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import type { StateCommand } from '../state/protocol.ts';
 import type { RaftEffect } from './core/io.ts';
+import { logLimits } from './core/limits.ts';
 import type { Entry } from './core/types.ts';
-import { logLimits } from './limits.ts';
 import type { AdoptionReply, LogCommand, LogEvent, SnapshotQuestion } from './protocol.ts';
 
 /** The next entries to send: from `from` up to and including `to`, with at most `maxBytes`, but at least one entry. */

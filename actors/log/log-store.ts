@@ -4,12 +4,12 @@ import type { Context } from '../../src/runtime/types.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import { isStoreDamage, type Store, type StoreOrigin, type StorePort } from '../../src/store/port.ts';
 import type { BootstrapOffer } from './core/bootstrap.ts';
+import { logLimits } from './core/limits.ts';
 import { RaftCore } from './core/raft.ts';
 import type { StoredLog } from './core/raft-log.ts';
 import type { Entry, HardState, RaftConfig } from './core/types.ts';
 import type { RetentionConfig } from './disk-space.ts';
 import type { Etcd } from './etcd/port.ts';
-import { logLimits } from './limits.ts';
 import {
   type Compacted,
   decodeCompacted,

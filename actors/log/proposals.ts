@@ -1,7 +1,7 @@
 import { type LogIndex, logIndex, type NodeName } from '../../src/common/units.ts';
 import type { Context, ReplyToken } from '../../src/runtime/types.ts';
 import type { RaftEffect } from './core/io.ts';
-import { logLimits } from './limits.ts';
+import { logLimits } from './core/limits.ts';
 import type { LogCommand, ReadIndexReply } from './protocol.ts';
 
 export type Proposal = Extract<LogCommand, { type: 'propose' }>;

@@ -10,7 +10,7 @@ import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
-import { schedulerLimits } from './limits.ts';
+import { schedulerLimits } from './core/limits.ts';
 
 /** Interval between two batches, so that they don't delay launches. */
 const BATCH_INTERVAL_MS = 50;

@@ -2,7 +2,8 @@
 # `docker compose -f src/packaging/docker-compose.yml up --build`.
 # The API and the web interface of the first server are at http://localhost:8080. They ask for a token:
 # `docker compose -f src/packaging/docker-compose.yml exec server1 carillon tokens create me --role admin`.
-x-node: &node # Not a relative path, because Compose would resolve it differently for the link to this file in docs.
+x-node: &node
+  # Not a relative path, because Compose would resolve it differently for the link to this file in docs.
   build: ${PWD}
   environment:
     # Make your own with `carillon keygen`: whoever has it can run commands on every node.

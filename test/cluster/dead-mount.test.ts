@@ -1,14 +1,14 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../actors/main.ts';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { declaredLimits, limitNamed } from '../support/repository/limits.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DeadMount } from './support/dead-mount.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 /** More runs than the thread pool for file operations has threads. */
-const runs = 2 * limits.poolThreads;
+const runs = 2 * limitNamed(declaredLimits(), 'poolThreads').value;
 
 describe('a node with jobs on a mount whose server does not respond', () => {
   it('if a mount does not respond, only the jobs that use it fail', {

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { withLimitValues } from '../support/repository/limits.ts';
 import { allSources, sourcesOf, withReferences } from '../support/repository/references.ts';
 import { listFiles } from '../support/repository/source-tree.ts';
 
@@ -14,6 +15,13 @@ describe('generated references', () => {
       else expect(text, 'stale: run `npm run docs`').toBe(current);
     },
   );
+
+  it('the values in docs/limits.md match the code (run `npm run docs` to update them)', () => {
+    const text = readFileSync('docs/limits.md', 'utf8');
+    if (process.env.UPDATE_DOCS === '1') writeFileSync('docs/limits.md', withLimitValues(text));
+    else expect(text, 'stale: run `npm run docs`').toBe(withLimitValues(text));
+    expect(withLimitValues('| `leaseMs` | 1 |')).toBe('| `leaseMs` | 20,000 |');
+  });
 
   it('are each included in exactly one document', () => {
     expect(documents.flatMap(({ text }) => sourcesOf(text)).sort()).toEqual([...allSources].sort());

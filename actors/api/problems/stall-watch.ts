@@ -49,8 +49,7 @@ export class StallWatch {
     const nowMs = context.monoNow();
     const before = this.#oldest;
     if (run === undefined || metrics.readGauges().get(OVERLOADED) === 1) this.#oldest = null;
-    else if (before?.run.job !== run.job || before.run.dueAtMs !== run.dueAtMs)
-      this.#oldest = { run, sinceMs: nowMs };
+    else if (before?.run.job !== run.job || before.run.dueAtMs !== run.dueAtMs) this.#oldest = { run, sinceMs: nowMs };
     const isStalled = this.#oldest !== null && nowMs >= monoMs(this.#oldest.sinceMs + STALL_MS);
     if (isStalled === this.#isStalled) return;
     this.#set(isStalled);

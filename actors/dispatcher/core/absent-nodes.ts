@@ -14,7 +14,7 @@ import { keyOfRun, type RunRef } from '../../../src/state/runs/records.ts';
 import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
-import { dispatcherLimits } from '../limits.ts';
+import { dispatcherLimits } from './limits.ts';
 import type { StoredRuns, WaitingWorkInput } from './types.ts';
 import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 

@@ -21,7 +21,6 @@ import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
-import { dispatcherLimits } from '../limits.ts';
 import { nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
   assignBytes,
@@ -31,6 +30,7 @@ import {
   type PendingProposals,
   splitIntoChunks,
 } from './batching.ts';
+import { dispatcherLimits } from './limits.ts';
 import { NodeCapacity } from './node-capacity.ts';
 import type { Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';

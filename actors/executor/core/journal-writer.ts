@@ -1,6 +1,6 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
-import { executorLimits } from '../limits.ts';
+import { executorLimits } from './limits.ts';
 import type { JournalWrite } from './types.ts';
 
 export const limits = {

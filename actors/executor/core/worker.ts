@@ -13,9 +13,9 @@ import {
   unstartableOutput,
 } from '../../../src/state/outputs/outputs.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
-import { executorLimits } from '../limits.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { type LeaderClaim, LeaderFence, type RefusedAttach } from './leader-fence.ts';
+import { executorLimits } from './limits.ts';
 import { LiveOutput } from './live-output.ts';
 import { NewestSeenState } from './seen-state.ts';
 import { StartQueue } from './start-queue.ts';

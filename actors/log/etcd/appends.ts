@@ -1,5 +1,5 @@
 import type { Term, WallMs } from '../../../src/common/units.ts';
-import { logLimits } from '../limits.ts';
+import { logLimits } from '../core/limits.ts';
 import type { Proposal } from '../proposals.ts';
 import type { LogRefusal } from '../protocol.ts';
 import { etcdLimits } from './limits.ts';

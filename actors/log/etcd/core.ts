@@ -9,7 +9,7 @@ import {
   term,
 } from '../../../src/common/units.ts';
 import type { Leadership } from '../core/io.ts';
-import { logLimits } from '../limits.ts';
+import { logLimits } from '../core/limits.ts';
 import { Appends, candidacy, resignation } from './appends.ts';
 import type { EtcdCoreOptions, EtcdEffect, EtcdInput, Moment, Read, Write } from './io.ts';
 import { etcdLimits } from './limits.ts';

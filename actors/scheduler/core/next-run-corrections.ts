@@ -14,7 +14,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RewindItem } from '../../../src/state/schedules/command-fields.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DefaultTimezone } from '../../../src/state/settings/records.ts';
-import { schedulerLimits } from '../limits.ts';
+import { schedulerLimits } from './limits.ts';
 
 /** Returns the corrected next run of a job. Null if the stored one is correct in the default time zone. */
 export function findCorrection(

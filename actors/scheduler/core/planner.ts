@@ -8,8 +8,8 @@ import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
-import { schedulerLimits } from '../limits.ts';
 import { type AnchoredSchedule, type DueBounds, firstDueMs, missedReason, planDue } from './due-times.ts';
+import { schedulerLimits } from './limits.ts';
 import { TimingWheel } from './timing-wheel.ts';
 
 export const limits = {

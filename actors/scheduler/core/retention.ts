@@ -5,7 +5,7 @@ import type { Change, JobSchedule } from '../../../src/state/machine/changes.ts'
 import type { PruneItem } from '../../../src/state/runs/command-fields.ts';
 import { earliestEnd, hasSurplusExecutions } from '../../../src/state/runs/history/retention.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { schedulerLimits } from '../limits.ts';
+import { schedulerLimits } from './limits.ts';
 
 /** Interval between checks. It is long enough for the last `prune` command to be applied before the next check. */
 const CHECK_INTERVAL_MS = 1_000;

@@ -4,7 +4,7 @@ import type { Static } from '../../encoding/shapes.ts';
 import type { Requester } from '../access/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import type { BulkChange } from './bulk-changes.ts';
-import { type DeletedJobRecord, deletedJobsSize, type JobChangeRecord } from './history-records.ts';
+import type { DeletedJobRecord, deletedJobsSize, JobChangeRecord } from './history-records.ts';
 import { definitionFields } from './job-fields.ts';
 import type { JobDefinition, JobRecord, SubmittedJob } from './records.ts';
 

@@ -2,7 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { Instant, JobName, WallMs } from '../../common/units.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
-import { endedStatuses, type ParentEnd } from '../runs/records.ts';
+import type { endedStatuses, ParentEnd } from '../runs/records.ts';
 import type { TimeRange } from '../schedules/time-range.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { assertNever } from '../../common/assert.ts';
 import { jobName, stamp } from '../../common/units.ts';
-import { FieldReader, type Plain } from '../../encoding/msgpack.ts';
+import type { FieldReader, Plain } from '../../encoding/msgpack.ts';
 import { plainJobRecord, readJobRecord } from '../jobs/job-codec.ts';
 import type { CommandResult, ImportRefusal } from './command-results.ts';
 import type { RefusalCode } from './refusals.ts';

@@ -1,5 +1,5 @@
 import { logIndex, type Stamp, stamp, wallMs } from '../../common/units.ts';
-import { FieldReader, type Plain, plainNullable, plainPairs } from '../../encoding/msgpack.ts';
+import { type FieldReader, type Plain, plainNullable, plainPairs } from '../../encoding/msgpack.ts';
 import type { Rollback } from '../runs/records.ts';
 import { type DefaultTimezone, type UntaggedRule, untaggedRules } from '../settings/records.ts';
 import { encodeFields, openFields } from './table-row.ts';

@@ -4,7 +4,16 @@ import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../../encodin
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { TimedDefinition } from '../jobs/job-changes.ts';
 import { type Zone, zoneOfJob } from '../schedules/local-time.ts';
-import { bases, conversions, found, hasRunDates, type LocalTime, numberOf, runDateError, valid } from './run-dates.ts';
+import {
+  type bases,
+  conversions,
+  found,
+  hasRunDates,
+  type LocalTime,
+  numberOf,
+  runDateError,
+  valid,
+} from './run-dates.ts';
 
 type Base = (typeof bases)[number];
 const step = /([+-]\d+)(h|d|w|mo|y)/g;

@@ -1,5 +1,5 @@
 import { epoch, type JobName, jobName, nodeName, stamp, wallMs, wallNs } from '../../common/units.ts';
-import { FieldReader, type Plain } from '../../encoding/msgpack.ts';
+import type { FieldReader, Plain } from '../../encoding/msgpack.ts';
 import { flag, later, oneOf, record, text, withFiller } from '../../encoding/shapes.ts';
 import { encodeFields, openFields } from '../machine/table-row.ts';
 import { resultDetails } from './execution-result.ts';

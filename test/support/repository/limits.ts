@@ -9,7 +9,7 @@ export interface DeclaredLimit {
 }
 
 /** Limits are written as numbers, products such as `24 * 3_600_000`, or shifts such as `4 << 20`. */
-function valueOf(expression: string): number {
+function evaluate(expression: string): number {
   const [product = '', shift = '0'] = expression.replaceAll('_', '').split('<<');
   return product.split('*').reduce((value, factor) => value * Number(factor), 2 ** Number(shift));
 }
@@ -23,7 +23,7 @@ export const declaredLimits = (): readonly DeclaredLimit[] =>
           path,
           object,
           name,
-          value: valueOf(value),
+          value: evaluate(value),
         })),
     ),
   );

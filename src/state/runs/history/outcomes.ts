@@ -23,7 +23,7 @@ import {
   withoutMissed,
   withoutResult,
 } from './outcome-ranges.ts';
-import { type OutcomeRecord, outcomeCleanup } from './outcome-records.ts';
+import type { OutcomeRecord, outcomeCleanup } from './outcome-records.ts';
 
 const limits = {
   /**

@@ -28,7 +28,9 @@ export function ForecastChart({ fromMs, stepMs, values, planned, limit, label, s
     steps.map((value, at) => `V${yOf(value)}H${((at + 1) / steps.length) * chartWidth}`).join('');
   return (
     <TimeChart
-      {...{ label, selected, onSelect }}
+      label={label}
+      selected={selected}
+      onSelect={onSelect}
       width={chartWidth}
       height={chartHeight}
       edgesMs={hoursIn({ fromMs, toMs: fromMs + values.length * stepMs })}

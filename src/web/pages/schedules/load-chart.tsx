@@ -92,7 +92,8 @@ function Chart({ load, pauses, label, onSelect }: ChartProps) {
   const yOf = (value: number): number => round(chartHeight - (value / top) * chartHeight);
   return (
     <TimeChart
-      {...{ label, onSelect }}
+      label={label}
+      onSelect={onSelect}
       width={chartWidth}
       height={chartHeight}
       edgesMs={hoursIn(load)}

@@ -60,7 +60,7 @@ export function LoadPanel({ nowMs, pauses, onSelect }: Props) {
   };
   if (shown === 'starts')
     return (
-      <LoadChart {...{ nowMs, pauses }} onSelect={select}>
+      <LoadChart nowMs={nowMs} pauses={pauses} onSelect={select}>
         {choice}
       </LoadChart>
     );
@@ -79,7 +79,10 @@ export function LoadPanel({ nowMs, pauses, onSelect }: Props) {
         {choice}
       </div>
       <ForecastChart
-        {...{ fromMs, stepMs, values, limit }}
+        fromMs={fromMs}
+        stepMs={stepMs}
+        values={values}
+        limit={limit}
         label={`${title}, next 24 hours: ${peak}`}
         onSelect={select}
       />

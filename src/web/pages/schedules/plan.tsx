@@ -83,7 +83,8 @@ export default function PlanPage() {
           </span>
         </div>
         <ForecastChart
-          {...{ fromMs, stepMs }}
+          fromMs={fromMs}
+          stepMs={stepMs}
           values={load.runs}
           planned={moved > 0 ? plan?.after.runs : undefined}
           limit={null}

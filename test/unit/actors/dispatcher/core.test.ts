@@ -5,7 +5,7 @@ import { giveUpTimeoutMs, limits as openExecutionsLimits } from '../../../../act
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
 import type { WorkerReport } from '../../../../actors/executor/core/types.ts';
-import { logLimits } from '../../../../actors/log/limits.ts';
+import { logLimits } from '../../../../actors/log/core/limits.ts';
 import {
   type ExecutionId,
   epoch,

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { executorActor, limits as executorActorLimits } from '../../../../actors/executor/actor.ts';
 import { limits as journalWriterLimits } from '../../../../actors/executor/core/journal-writer.ts';
+import { executorLimits } from '../../../../actors/executor/core/limits.ts';
 import { noGuard } from '../../../../actors/executor/guard.ts';
-import { executorLimits } from '../../../../actors/executor/limits.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor/protocol.ts';
 import {
   type Epoch,

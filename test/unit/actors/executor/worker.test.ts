@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { limits as journalWriterLimits } from '../../../../actors/executor/core/journal-writer.ts';
+import { executorLimits } from '../../../../actors/executor/core/limits.ts';
 import { limits as startQueueLimits } from '../../../../actors/executor/core/start-queue.ts';
 import { limits as trackedExecutionsLimits } from '../../../../actors/executor/core/tracked-executions.ts';
 import type {
@@ -12,7 +13,6 @@ import type {
   WorkerOptions,
 } from '../../../../actors/executor/core/types.ts';
 import { Worker } from '../../../../actors/executor/core/worker.ts';
-import { executorLimits } from '../../../../actors/executor/limits.ts';
 import {
   type ExecutionId,
   epoch,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { logLimits } from '../../../../actors/log/core/limits.ts';
 import { Feed } from '../../../../actors/log/feed.ts';
-import { logLimits } from '../../../../actors/log/limits.ts';
 import type { LogEvent } from '../../../../actors/log/protocol.ts';
 import { logIndex } from '../../../../src/common/units.ts';
 import { localRef } from '../../../../src/runtime/types.ts';

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { definition } from '../../../../actors/log/actor.ts';
+import { logLimits } from '../../../../actors/log/core/limits.ts';
 import type { RaftMessage } from '../../../../actors/log/core/types.ts';
 import { limits as diskSpaceLimits, type RetentionConfig } from '../../../../actors/log/disk-space.ts';
-import { logLimits } from '../../../../actors/log/limits.ts';
 import { limits as logStoreLimits } from '../../../../actors/log/log-store.ts';
 import type {
   CommittedEntry,

@@ -30,7 +30,7 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
     job: reader.job.bind(reader),
     deletedJob: (name: JobName) => readVersion(reader.deletedJob(name)?.former ?? '{}'),
     latestExecutions: (name: JobName) => reader.executions(name),
-    launch,
+    executions,
     output: reader.output.bind(reader),
     untagged: () => 'all' as const,
     waitOf: () => null,

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { schedulerLimits } from '../../../../actors/scheduler/core/limits.ts';
 import { RetentionSchedule } from '../../../../actors/scheduler/core/retention.ts';
-import { schedulerLimits } from '../../../../actors/scheduler/limits.ts';
 import { monoMs, wallMs } from '../../../../src/common/units.ts';
 import type { PruneItem } from '../../../../src/state/runs/command-fields.ts';
 import { limits } from '../../../../src/state/runs/history/retention.ts';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.ts';
 import { definition } from '../../../../actors/scheduler/actor.ts';
-import { schedulerLimits } from '../../../../actors/scheduler/limits.ts';
+import { schedulerLimits } from '../../../../actors/scheduler/core/limits.ts';
 import type { SchedulerCommand } from '../../../../actors/scheduler/protocol.ts';
 import { instantOfMs, jobName, logIndex, nodeName, term, wallMs } from '../../../../src/common/units.ts';
 import { cronExtensions } from '../../../../src/schedule/cron-extensions.ts';

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { limits as mainLimits } from '../../../../actors/main.ts';
-import { FileWork, limits as fileWorkLimits, UnresponsivePathError } from '../../../../src/platform/file-work.ts';
+import { FileWork, limits, UnresponsivePathError } from '../../../../src/platform/file-work.ts';
 import { HeldTimers } from '../../../support/fakes/held-timers.ts';
+import { declaredLimits, limitNamed } from '../../../support/repository/limits.ts';
 
 /** Tasks that end when the test calls `end`. */
 class Tasks {
-  readonly timers = new HeldTimers([fileWorkLimits.fileTaskTimeoutMs]);
+  readonly timers = new HeldTimers([limits.fileTaskTimeoutMs]);
   readonly work = new FileWork(this.timers);
   readonly begun: string[] = [];
   readonly #ends: (() => void)[] = [];
@@ -30,45 +30,45 @@ const times = <Value>(count: number, make: (at: number) => Value): Value[] =>
 describe('file operations', () => {
   it('too many file operations in one folder wait for each other, without delaying those in other folders', async () => {
     const tasks = new Tasks();
-    const all = times(2 * fileWorkLimits.maxFileTasksPerMount, () => tasks.run('busy'));
+    const all = times(2 * limits.maxFileTasksPerMount, () => tasks.run('busy'));
     const other = tasks.run('other');
-    expect(tasks.begun).toEqual([...times(fileWorkLimits.maxFileTasksPerMount, () => 'busy'), 'other']);
+    expect(tasks.begun).toEqual([...times(limits.maxFileTasksPerMount, () => 'busy'), 'other']);
     tasks.end();
     expect(await other).toBe('done');
-    await Promise.all(all.slice(0, fileWorkLimits.maxFileTasksPerMount));
+    await Promise.all(all.slice(0, limits.maxFileTasksPerMount));
     tasks.end();
     expect(new Set(await Promise.all(all))).toEqual(new Set(['done']));
-    expect(tasks.timers.count(fileWorkLimits.fileTaskTimeoutMs)).toBe(0);
+    expect(tasks.timers.count(limits.fileTaskTimeoutMs)).toBe(0);
   });
 
   it.runIf(process.platform === 'linux')('share a limit for all folders of one mount', () => {
     const tasks = new Tasks();
-    times(2 * fileWorkLimits.maxFileTasksPerMount, (at) => void tasks.run(`/proc/${at}`));
-    expect(tasks.begun).toHaveLength(fileWorkLimits.maxFileTasksPerMount);
+    times(2 * limits.maxFileTasksPerMount, (at) => void tasks.run(`/proc/${at}`));
+    expect(tasks.begun).toHaveLength(limits.maxFileTasksPerMount);
     tasks.end();
   });
 
   it('file operations in a folder that does not respond fail immediately, until it responds again', async () => {
     const tasks = new Tasks();
-    const first = times(fileWorkLimits.maxFileTasksPerMount + 1, () => tasks.run('silent'));
-    tasks.timers.fire(fileWorkLimits.fileTaskTimeoutMs);
+    const first = times(limits.maxFileTasksPerMount + 1, () => tasks.run('silent'));
+    tasks.timers.fire(limits.fileTaskTimeoutMs);
     for (const outcome of await Promise.all(first)) expect(outcome).toBeInstanceOf(UnresponsivePathError);
     expect(await tasks.run('silent')).toBeInstanceOf(UnresponsivePathError);
-    expect(tasks.begun).toHaveLength(fileWorkLimits.maxFileTasksPerMount);
+    expect(tasks.begun).toHaveLength(limits.maxFileTasksPerMount);
     tasks.end();
     await Promise.resolve(first);
     await new Promise(setImmediate);
     const again = tasks.run('silent');
-    expect(tasks.begun).toHaveLength(fileWorkLimits.maxFileTasksPerMount + 1);
+    expect(tasks.begun).toHaveLength(limits.maxFileTasksPerMount + 1);
     tasks.end();
     expect(await again).toBe('done');
   });
 
   it('file operations leave threads for other work, however many folders do not respond', () => {
     const tasks = new Tasks();
-    times(2 * fileWorkLimits.maxConcurrentFileTasks, (at) => void tasks.run(`folder ${at}`));
-    expect(tasks.begun).toHaveLength(fileWorkLimits.maxConcurrentFileTasks);
-    expect(fileWorkLimits.maxConcurrentFileTasks).toBeLessThanOrEqual(mainLimits.poolThreads / 4);
+    times(2 * limits.maxConcurrentFileTasks, (at) => void tasks.run(`folder ${at}`));
+    expect(tasks.begun).toHaveLength(limits.maxConcurrentFileTasks);
+    expect(limits.maxConcurrentFileTasks).toBeLessThanOrEqual(limitNamed(declaredLimits(), 'poolThreads').value / 4);
     tasks.end();
   });
 });

@@ -31,8 +31,8 @@ export function FieldView({ field, form, id: labelledId, suggestions, isFirst = 
   const { path, label, hint, width, kind = 'text' } = field;
   const error = form.errorAt(path);
   const className = ['field', width === 'full' ? 'whole' : width].filter(Boolean).join(' ');
-  if (kind === 'flag') return <Flag {...{ field, form, className }} />;
-  if (kind === 'choices') return <Choices {...{ field, form, className }} />;
+  if (kind === 'flag') return <Flag field={field} form={form} className={className} />;
+  if (kind === 'choices') return <Choices field={field} form={form} className={className} />;
   const isRows = kind === 'environment' || kind === 'headers' || kind === 'params';
   return (
     <div className={className}>
@@ -115,11 +115,11 @@ function Control({ field, form, attributes }: ControlProps) {
         />
       );
     case 'pairs':
-      return <Written {...{ field, form, attributes }} read={readPairs} write={writePairs} />;
+      return <Written field={field} form={form} attributes={attributes} read={readPairs} write={writePairs} />;
     case 'environment':
     case 'headers':
       return (
-        <Rows {...{ field, kind, form }}>
+        <Rows field={field} kind={kind} form={form}>
           <input
             className="input code"
             aria-label={field.label}
@@ -132,7 +132,7 @@ function Control({ field, form, attributes }: ControlProps) {
     case 'params':
       return <ParamFields path={path} form={form} />;
     case 'lines':
-      return <Written {...{ field, form, attributes }} read={readLines} write={writeLines} rows={4} />;
+      return <Written field={field} form={form} attributes={attributes} read={readLines} write={writeLines} rows={4} />;
     case 'time':
       return (
         <input

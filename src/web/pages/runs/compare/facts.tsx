@@ -139,7 +139,7 @@ function SettingRow({ setting }: { readonly setting: Setting }) {
         [after, before, 'is'],
       ].map(([text = null, other = null, look]) => (
         <td key={look}>
-          {text === null ? <span className="quiet">not set</span> : <Value {...{ text, other, look }} />}
+          {text === null ? <span className="quiet">not set</span> : <Value text={text} other={other} look={look} />}
         </td>
       ))}
     </Row>

@@ -41,7 +41,9 @@ export function RunChart({ summary, selected, onSelect }: Props) {
         label={describe(summary, edgesMs)}
         width={chartWidth}
         height={chartHeight}
-        {...{ edgesMs, selected, onSelect }}
+        edgesMs={edgesMs}
+        selected={selected}
+        onSelect={onSelect}
         onDrag={setDragged}
         scale={<Scale scale={scale} />}
       >

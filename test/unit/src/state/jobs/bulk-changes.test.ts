@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { schedulerLimits } from '../../../../../actors/scheduler/limits.ts';
+import { schedulerLimits } from '../../../../../actors/scheduler/core/limits.ts';
 import { jobName } from '../../../../../src/common/units.ts';
 import type { BulkChange } from '../../../../../src/state/jobs/bulk-changes.ts';
 import { limits } from '../../../../../src/state/jobs/job-changes.ts';
