@@ -20,6 +20,7 @@ import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
+import { release05Level } from '../../src/state/machine/command-levels.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';
@@ -374,7 +375,9 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     switch (effect.type) {
       case 'due': {
         const { launches } = effect;
-        const missed = this.#rules.areAdopted ? effect.missed : effect.missed.map(({ gapsMs: _, ...item }) => item);
+        const missed = this.#rules.has(release05Level)
+          ? effect.missed
+          : effect.missed.map(({ gapsMs: _, ...item }) => item);
         this.#notBeforeMs = this.#context.monoNow() + DUE_INTERVAL_MS;
         this.#context.send(localRef<DispatcherCommand>('dispatcher'), { type: 'due', launches, missed });
         this.#context.count('scheduler_due_total', launches.length);

@@ -27,9 +27,9 @@ export class RuleAdoption {
     this.#reader = reader;
   }
 
-  /** Whether the cluster applies the rules of this release. If not, a server may be too old for its commands. */
-  get areAdopted(): boolean {
-    return (this.#reader.single('ruleLevel') ?? 0) >= commandLevel;
+  /** Whether the cluster applies the rules of this level. If not, a server may be too old for its commands. */
+  has(level: number): boolean {
+    return (this.#reader.single('ruleLevel') ?? 0) >= level;
   }
 
   /** Returns the next command if it is due. Must be called regularly while this server leads. */
@@ -53,7 +53,7 @@ export class RuleAdoption {
   }
 
   #next(nowMs: WallMs): MaintenanceCommand | null {
-    if (!this.areAdopted) return { type: 'adoptRules', level: commandLevel };
+    if (!this.has(commandLevel)) return { type: 'adoptRules', level: commandLevel };
     const after = this.#reader.single('pastResults');
     return after === null ? null : { type: 'recordPastResults', after: after ?? '', nowMs };
   }

@@ -17,6 +17,7 @@ import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
 import { settingCommands } from '../settings/commands.ts';
 import { variableCommands } from '../variables/commands.ts';
+import { release06Level } from './command-levels.ts';
 import { DONE } from './command-results.ts';
 import { command } from './command-row.ts';
 
@@ -49,8 +50,9 @@ export const commands = {
     purpose: 'end',
     isRequested: false,
     apply(ledger, { level }) {
+      const isConverted = level > release06Level && ledger.hasRules(release06Level);
       ledger.adoptRules(level);
-      convertRequestedRuns(ledger);
+      if (!isConverted) convertRequestedRuns(ledger);
       return DONE;
     },
   }),
