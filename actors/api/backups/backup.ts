@@ -11,6 +11,7 @@ import {
 import { decompressGzip, InputError, isGzip, utf8Of } from '../../../src/encoding/input-text.ts';
 import { text } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import {
   type BackupHeader,
   BackupInvalid,
@@ -58,7 +59,7 @@ export const limits = {
  */
 const backup = route('GET /v1/backup', {
   id: 'backup',
-  summary: 'Create a backup of all jobs, counters and history (docs/api/backup.md).',
+  summary: 'Create a backup of all jobs, their history and all settings of the cluster (docs/api/backup.md).',
   access: 'admin',
   needsLatestState: () => true,
   responses: answered(200, 'The backup file, streamed.', { 'application/octet-stream': {} }),
@@ -163,6 +164,8 @@ interface RestoredBackup {
   readonly executions: number;
   readonly notes: number;
   readonly failed: readonly FailedJob[];
+  /** IDs of the keys that the backup's secrets need, and that this server lacks. Absent if there are none. */
+  readonly missing_keys?: readonly string[];
 }
 
 export interface FailedJob {
@@ -175,6 +178,7 @@ export interface FailedJob {
 type RestoreServices = Pick<Services, 'rules' | 'nowMs' | 'after'> & {
   readonly state: Pick<Services['state'], 'get' | 'job' | 'jobsNaming' | 'access'>;
   readonly writes: Pick<Writes, 'importRecords' | 'propose'>;
+  readonly secretKeys: Pick<Services['secretKeys'], 'ids' | 'look'>;
 };
 
 const lostOutput = new TextEncoder().encode(
@@ -188,6 +192,7 @@ export class BackupRestore {
   readonly #done: (outcome: RestoredBackup | Failure) => void;
   readonly #failed: FailedJob[] = [];
   readonly #counts = { jobs: 0, executions: 0, notes: 0 };
+  readonly #neededKeys = new Set<string>();
   #isStopped = false;
 
   /** `done` is called once, unless `stop` is called before. */
@@ -215,6 +220,7 @@ export class BackupRestore {
           if (header === null && record.type !== 'header')
             throw new BackupInvalid('the header of the backup is missing');
           if (record.type === 'header') header ??= record;
+          if (record.type === 'secret') this.#neededKeys.add(readSealingKeyId(record.sealed));
           if (record.type === 'calendar' && this.#affectsJobs(record)) calendars.push(record);
         }
         if (records !== null) {
@@ -263,10 +269,17 @@ export class BackupRestore {
       isStopped: () => this.#isStopped,
       imported: (items, refusals) => this.#count(items, refusals),
       done: (failure) => {
-        if (failure === null) this.#end({ ...this.#counts, failed: this.#failed });
+        if (failure === null) this.#end({ ...this.#counts, failed: this.#failed, ...this.#missingKeys() });
         else this.#fail(failure);
       },
     });
+  }
+
+  #missingKeys(): Pick<RestoredBackup, 'missing_keys'> {
+    // The user may have added the key a moment ago.
+    this.#services.secretKeys.look();
+    const missing = [...this.#neededKeys].filter((id) => !this.#services.secretKeys.ids.includes(id));
+    return missing.length === 0 ? {} : { missing_keys: missing };
   }
 
   #fail(failure: Failure): void {
@@ -332,15 +345,16 @@ export class BackupRestore {
   /**
    * Converts a job for the import. Returns null if it is invalid in this release. The response then lists it as failed.
    */
-  #jobItem({ job, ...identity }: Extract<BackupRecord, { readonly type: 'job' }>): ImportItem | null {
+  #jobItem({ job, ...attachments }: Extract<BackupRecord, { readonly type: 'job' }>): ImportItem | null {
     const message = validateJob(draftOfStored(job), this.#services.rules, 'plain');
     if (message !== null) {
       this.#failed.push({ job: job.name, code: 'job_invalid', message });
       return null;
     }
-    const { effectiveFromMs, anchorMs, highWaterMs, quarantine } = job;
+    const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow } = job;
     const submitted: SubmittedJob = { ...job, id: '', next: this.#nextOf(job) };
-    return { ...identity, job: submitted, effectiveFromMs, anchorMs, highWaterMs, quarantine };
+    const failures = failuresInRow === 0 ? {} : { failuresInRow };
+    return { ...attachments, job: submitted, effectiveFromMs, anchorMs, highWaterMs, quarantine, ...failures };
   }
 
   /**
@@ -417,7 +431,7 @@ const restore = route('POST /v1/restore', {
     ],
   },
   emptyErrors: ['restore_file_missing', 'restore_file_invalid', 'job_too_large', 'servers_too_old', ...writeCodes],
-  handle({ call }, services: ListServices) {
+  handle({ call }, services: ListServices & Pick<Services, 'secretKeys'>) {
     const { body, headers } = call.request;
     const sent =
       (isBackup(body) || isGzip(body) ? body : filePart(body, headers.contentType, 'file')) ??

@@ -326,6 +326,7 @@ export const schemas = {
     executions: count,
     notes: count,
     failed: listOf(objectOf({ job: text, code: text, message: text })),
+    missing_keys: optional(listOf(text)),
   }),
   Preview: objectOf({
     next: { ...listOf(time), maxItems: jobLimits.previewedDueTimes },

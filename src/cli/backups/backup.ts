@@ -23,7 +23,7 @@ const maxFailures = 20;
 export function addBackupCommands(program: Command, host: CliHost): void {
   const backup = program
     .command('backup')
-    .description('Write jobs, counters and history of a running server to a file')
+    .description('Write the jobs, their history and all settings of the cluster to a file')
     .option(
       '-o, --output <file>',
       'File to write, or - for standard output (default: a file in the working directory, named after the node and the time)',
@@ -51,13 +51,23 @@ export function addBackupCommands(program: Command, host: CliHost): void {
 
 async function makeBackup({ api, json, output }: BackupOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
-    const { path, bytes, header, isStream } = await downloadBackup(client, output ?? null, host);
+    const { path, bytes, header, keys, isStream } = await downloadBackup(client, output ?? null, host);
     const { jobs, node, appliedIndex } = header;
     const tell = isStream ? host.output.error : host.output.out;
-    if (json) tell(`${JSON.stringify({ file: path, bytes, jobs, node, index: appliedIndex })}\n`);
+    if (json)
+      tell(
+        `${JSON.stringify({ file: path, bytes, jobs, node, index: appliedIndex, ...(keys.length === 0 ? {} : { keys }) })}\n`,
+      );
     else tell(`Wrote ${jobs} jobs and their history to ${visible(path)} (${bytes} bytes)\n`);
+    if (keys.length > 0 && !json)
+      tell(
+        `Its secrets are encrypted with ${nameKeys(keys)}. Keys are not part of backups: keep a copy of secrets.key from the data directory, or of the file of --secrets-key-file\n`,
+      );
   });
 }
+
+const nameKeys = (ids: readonly string[]): string =>
+  `the ${ids.length === 1 ? 'key' : 'keys'} ${ids.map(visible).join(', ')}`;
 
 async function restoreFile(file: string, options: RestoreOptions, host: CliHost): Promise<void> {
   const { api, json, takeOver } = options;
@@ -73,6 +83,10 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
     else
       host.output.out(
         `Restored ${jobs} jobs, ${executions} executions, and ${notes} records of missed or skipped runs\n`,
+      );
+    if (restored.missing_keys !== undefined)
+      host.output.error(
+        `Warning: the secrets of this backup need ${nameKeys(restored.missing_keys)}, which the server doesn't have. Jobs that use them fail until you add the lines of the old secrets.key to secrets.key in the data directory of each server, or to the file of --secrets-key-file\n`,
       );
     if (options.disabled)
       host.output.error(

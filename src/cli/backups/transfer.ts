@@ -10,6 +10,7 @@ import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/
 import { describeJsonError, scanDocument } from '../../encoding/json-reader.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
+import { readSealingKeyId } from '../../security/secret-keys.ts';
 import {
   type BackupHeader,
   BackupInvalid,
@@ -35,6 +36,8 @@ interface Download {
   readonly path: string;
   readonly header: BackupHeader;
   readonly bytes: number;
+  /** IDs of the keys with which its secrets are encrypted. */
+  readonly keys: readonly string[];
   /** Whether the backup was written to standard output, a pipe or a device instead of a regular file. */
   readonly isStream: boolean;
 }
@@ -83,12 +86,12 @@ async function writeFile(client: ApiClient, target: string | null, host: CliHost
   // Only the user who creates the backup can read it, because it contains all commands and outputs.
   const file = await onDisk(unfinished, () => open(unfinished, 'w', 0o600));
   try {
-    const { header, bytes } = await receive(client, host, (piece) => onDisk(unfinished, () => file.appendFile(piece)));
+    const received = await receive(client, host, (piece) => onDisk(unfinished, () => file.appendFile(piece)));
     await onDisk(unfinished, () => file.sync());
     await file.close();
-    const path = target ?? nameOf(header);
+    const path = target ?? nameOf(received.header);
     await onDisk(path, () => rename(unfinished, resolve(workingDirectory, path)));
-    return { path, header, bytes };
+    return { ...received, path };
   } catch (error) {
     await file.close().catch(() => undefined);
     await rm(unfinished, { force: true });
@@ -96,7 +99,7 @@ async function writeFile(client: ApiClient, target: string | null, host: CliHost
   }
 }
 
-type Received = Pick<Download, 'header' | 'bytes'>;
+type Received = Pick<Download, 'header' | 'bytes' | 'keys'>;
 
 async function receive(
   client: ApiClient,
@@ -107,12 +110,15 @@ async function receive(
   let header: BackupHeader | null = null;
   let progress: Progress | null = null;
   let bytes = 0;
+  const keys = new Set<string>();
   try {
     const request = { method: 'GET', path: 'v1/backup', about: 'backup' } as const;
     for await (const piece of client.follow(request, new AbortController().signal)) {
       bytes += piece.length;
       for (const frame of parser.push(piece)) {
         if (frame.kind === frameKinds.job) progress?.advance();
+        const secret = frame.kind === frameKinds.secret ? decodeFrame(frame) : null;
+        if (secret?.type === 'secret') keys.add(readSealingKeyId(secret.sealed));
         if (header !== null) continue;
         const first = decodeFrame(frame);
         if (first.type !== 'header') break;
@@ -129,7 +135,7 @@ async function receive(
     progress?.end();
   }
   if (header === null) throw broken(new Error('its header is missing'));
-  return { header, bytes };
+  return { header, bytes, keys: [...keys] };
 }
 
 const withoutBackups = ({ url }: ApiClient): CliError =>
@@ -341,6 +347,8 @@ export interface Restored {
   readonly executions: number;
   readonly notes: number;
   readonly failed: readonly FailedJob[];
+  /** IDs of the keys that the secrets need, and that the server lacks. Undefined if there are none. */
+  readonly missing_keys?: readonly string[];
   /** The cluster from which the backup was created. Undefined if the file doesn't contain it. */
   readonly cluster?: string;
   /** The agents of that cluster when the backup was created. Undefined if the file doesn't contain them. */
@@ -451,7 +459,9 @@ function withAdvice(error: unknown, advice: string, exitCode?: ExitCode): unknow
 
 function sum(before: Restored, answer: ReturnType<typeof objectIn>): Restored {
   const failed = Array.isArray(answer.failed) ? answer.failed.filter(isJsonObject) : [];
+  const missingKeys = [...new Set([...(before.missing_keys ?? []), ...listOf(answer, 'missing_keys')])];
   return {
+    ...(missingKeys.length === 0 ? {} : { missing_keys: missingKeys }),
     jobs: before.jobs + numberOf(answer, 'jobs'),
     executions: before.executions + numberOf(answer, 'executions'),
     notes: before.notes + numberOf(answer, 'notes'),

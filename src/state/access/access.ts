@@ -142,14 +142,7 @@ export class AccessLedger {
    * the backup remain revoked.
    */
   restore(settings: Omit<BackedUpSettings, 'untagged'>): void {
-    const { tokenRule, tokens, revoked, loginGroups, webhooks = [], runSummaries = [], variables = [] } = settings;
-    const stored = this.#overlay.table('webhooks');
-    for (const webhook of webhooks) if (stored.get(webhook.name) === undefined) stored.put(webhook.name, webhook);
-    const summaries = this.#overlay.table('runSummaries');
-    for (const summary of runSummaries)
-      if (summaries.get(summary.name) === undefined) summaries.put(summary.name, summary);
-    const values = this.#overlay.table('variables');
-    for (const variable of variables) if (values.get(variable.name) === undefined) values.put(variable.name, variable);
+    const { tokenRule, tokens, revoked, loginGroups } = settings;
     if (loginGroups !== undefined && this.#overlay.single('loginGroups') === undefined)
       this.#overlay.setSingle('loginGroups', loginGroups);
     if (tokenRule !== null && this.#overlay.single('tokens') === undefined)

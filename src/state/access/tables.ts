@@ -1,6 +1,16 @@
 import { wallMs } from '../../common/units.ts';
 import { listOf, oneOf, text } from '../../encoding/shapes.ts';
-import { encodeFields, field, fields, openFields, table } from '../machine/table-row.ts';
+import {
+  encodeFields,
+  field,
+  fields,
+  inBackups,
+  notInBackups,
+  openFields,
+  pastActivity,
+  single,
+  table,
+} from '../machine/table-row.ts';
 import { type AuditRecord, accessToken, auditRange, loginGroup, loginSession, tokenRules } from './records.ts';
 
 export const encodeAudit = ({ who, from, atMs, action, about, jobs }: AuditRecord): Uint8Array =>
@@ -15,17 +25,21 @@ export function decodeAudit(bytes: Uint8Array): AuditRecord {
 }
 
 export const accessTables = {
-  tokens: table(13, field(accessToken)),
-  audit: table(14, { encode: encodeAudit, decode: decodeAudit }),
+  tokens: table(13, field(accessToken), inBackups),
+  audit: table(14, { encode: encodeAudit, decode: decodeAudit }, pastActivity),
   /** People who have logged in with single sign-on. */
-  sessions: table(53, fields(loginSession)),
+  sessions: table(
+    53,
+    fields(loginSession),
+    notInBackups('people log in again, so that a stolen backup contains no sessions'),
+  ),
 } as const;
 
 export const accessSingles = {
   /** Where tokens are required. This is a separate record because it is read for each API request. */
-  tokens: field(oneOf(...tokenRules)),
+  tokens: single(field(oneOf(...tokenRules)), inBackups),
   /** Truncated hashes of revoked tokens, oldest first. */
-  revoked: field(listOf(text())),
-  loginGroups: field(listOf(loginGroup)),
-  audit: fields(auditRange),
+  revoked: single(field(listOf(text())), inBackups),
+  loginGroups: single(field(listOf(loginGroup)), inBackups),
+  audit: single(fields(auditRange), pastActivity),
 } as const;

@@ -1,13 +1,19 @@
 import { assertNever } from '../../common/assert.ts';
-import { type JobName, type LogIndex, type WallMs, wallMs } from '../../common/units.ts';
+import { type JobName, type LogIndex, type WallMs, wallMs, wallNsOf } from '../../common/units.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
+import type { FormerName } from '../jobs/history-records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release06Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import type { OverlayTable } from '../machine/overlay.ts';
+import { applySetCordon } from '../nodes/apply-cordon.ts';
+import { setAcknowledgement } from '../problems/commands.ts';
+import { withJobId } from '../reruns/earlier-requested-runs.ts';
 import { recordPastRun } from '../runs/history/past-results.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
 import { isManualRunReason } from '../runs/note-reasons.ts';
+import { plannedRunKey, storeFailedPlan } from '../runs/planned-runs.ts';
 import { groupRuns } from '../runs/runs.ts';
 import { changeTimezone, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
@@ -22,8 +28,10 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
   for (const item of command.items) {
     switch (item.type) {
       case 'job': {
+        const isNew = ledger.job(item.job.name) === undefined;
         const refusal = importJob(ledger, index, command.nowMs, item, out);
         if (refusal !== null) refusals.push(refusal);
+        else importFutureRuns(ledger, command.nowMs, item, isNew);
         break;
       }
       case 'execution':
@@ -50,6 +58,8 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         if (item.timezone !== undefined && ledger.timezone?.isChosen !== true)
           changeTimezone(ledger, index, item.timezone, command.nowMs, out);
         ledger.access.restore(item);
+        importHolds(ledger, command.nowMs, item, out);
+        importNamed(ledger, item);
         break;
       default:
         assertNever(item);
@@ -76,7 +86,7 @@ function importJob(
   item: Item<'job'>,
   out: Change[],
 ): ImportRefusal | null {
-  const { job, anchorMs, highWaterMs, quarantine } = item;
+  const { job, anchorMs, highWaterMs, quarantine, failuresInRow = 0 } = item;
   const existed = ledger.job(job.name) !== undefined;
   const changes: Change[] = [];
   // Earlier releases don't restore this.
@@ -91,10 +101,75 @@ function importJob(
   }
   if (firstName !== undefined) ledger.overlay.table('firstNames').put(job.name, firstName);
   const effectiveFromMs = wallMs(Math.max(item.effectiveFromMs, nowMs));
-  const restored = { ...stored, next: job.next, effectiveFromMs, anchorMs, highWaterMs, quarantine };
+  const restored = { ...stored, next: job.next, effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow };
   // `changes` contains the new job without its restored times, so it is discarded, and the restored job is reported.
   putAndNotify(ledger, restored, 'created', out);
   return null;
+}
+
+/**
+ * Restores the planned runs of a job, and the runs that it is owed when its pauses end. A run whose time has passed
+ * doesn't start, because the old cluster may have started it after the backup.
+ */
+function importFutureRuns(ledger: Ledger, nowMs: WallMs, item: Item<'job'>, isNewJob: boolean): void {
+  const { name } = item.job;
+  const plans = ledger.overlay.table('plannedRuns');
+  for (const { jobId: _, ...run } of item.plannedRuns ?? []) {
+    if (run.atMs > nowMs) plans.put(plannedRunKey(run), withJobId(ledger, run));
+    // An existing job has had the run or its failure already, for example because the restore is repeated.
+    else if (isNewJob) storeFailedPlan(ledger.reruns, { ...run, failure: passedReason }, wallNsOf(nowMs));
+  }
+  for (const { pause: id, paused } of isNewJob ? (item.dueInPauses ?? []) : []) {
+    const pause = ledger.pauses.get(id);
+    if (pause !== undefined && !pause.isEnded) ledger.pauses.putPausedJob(pause, name, paused);
+  }
+}
+
+const passedReason = 'its time passed between the backup and the restore, so it may already have run';
+
+/** Restores pauses and cordons. They come before the jobs, so that no job starts that a user has held back. */
+function importHolds(
+  ledger: Ledger,
+  nowMs: WallMs,
+  { pauses = [], cordons = [] }: Item<'settings'>,
+  out: Change[],
+): void {
+  for (const pause of pauses) {
+    if (pause.untilMs <= nowMs || ledger.pauses.get(pause.id) !== undefined) continue;
+    // The limit on pauses doesn't apply, because the jobs of a pause that is left out would start.
+    ledger.pauses.put(pause);
+    out.push({ type: 'pauseChanged', how: 'began', pause });
+  }
+  for (const value of cordons) applySetCordon(ledger, { node: value.node, value }, out);
+}
+
+/** Restores records that are identified by a name, unless this cluster already uses the name. */
+function importNamed(ledger: Ledger, settings: Item<'settings'>): void {
+  const { overlay } = ledger;
+  const addMissing = <Value extends { readonly name: string }>(
+    table: OverlayTable<Value>,
+    values: readonly Value[] = [],
+  ): void => {
+    for (const value of values) if (table.get(value.name) === undefined) table.put(value.name, value);
+  };
+  addMissing(overlay.table('webhooks'), settings.webhooks);
+  addMissing(overlay.table('runSummaries'), settings.runSummaries);
+  addMissing(overlay.table('variables'), settings.variables);
+  const formerNames = overlay.table('formerNames');
+  for (const former of settings.formerNames ?? []) {
+    const isUsed = ledger.job(former.name) !== undefined || formerNames.get(former.name) !== undefined;
+    if (!isUsed && !leadsTo(formerNames, former.next, former.name)) formerNames.put(former.name, former);
+  }
+  const acknowledged = new Set(overlay.single('acknowledged')?.map(({ cause }) => cause));
+  for (const value of settings.acknowledgements ?? [])
+    if (!acknowledged.has(value.cause)) setAcknowledgement(overlay, value.cause, value);
+}
+
+/** If a job was renamed back after the backup, its restored former name would close a circle. */
+function leadsTo(formerNames: OverlayTable<FormerName>, from: JobName, to: JobName): boolean {
+  let name: JobName | undefined = from;
+  while (name !== undefined && name !== to) name = formerNames.get(name)?.next;
+  return name === to;
 }
 
 /** Restores an execution. Returns false if it is ignored, for example because its job doesn't exist. */

@@ -22,21 +22,29 @@ import {
 import { record, type Static } from '../../encoding/shapes.ts';
 import type { StoreSnapshot } from '../../store/port.ts';
 import { isOwnTokenName } from '../access/access.ts';
-import type { AccessToken } from '../access/records.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { jobRange, keyText, singleKey, tableKey, tableRange } from '../machine/keys.ts';
+import { jobRange, keyText, prefixRange, singleKey, tableKey, tableRange } from '../machine/keys.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import type { StateMeta } from '../machine/state-meta.ts';
-import { singles, tables } from '../machine/tables.ts';
-import type { NamedWebhook, RunSummary } from '../notifications/records.ts';
+import {
+  type RecordOf,
+  rowOf,
+  type Single,
+  type SingleOf,
+  singleRowOf,
+  type Table,
+  tables,
+} from '../machine/tables.ts';
+import type { SchedulePause } from '../pauses/records.ts';
+import { pausedJobKey } from '../pauses/schedule-pauses.ts';
 import { parentsOf } from '../runs/chains/after.ts';
-import { type ExecutionRecord, outputKey, type RunNote } from '../runs/records.ts';
+import { isPlannedFor, plannedPrefix } from '../runs/planned-runs.ts';
+import { type ExecutionRecord, outputKey, type PlannedRun, type RunNote } from '../runs/records.ts';
 import { decodeExecution } from '../runs/run-codec.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
-import type { Variable } from '../variables/records.ts';
-import { type BackedUpSettings, backedUpSettings, jobIdentity } from './records.ts';
+import { type BackedUpSettings, backedUpSettings, jobAttachments } from './records.ts';
 
 const limits = {
   /** Maximum size of one frame in a backup file, in bytes. A frame that claims to be longer is corrupt. */
@@ -216,10 +224,10 @@ export interface BackupHeader {
   /** The agents of the cluster. Null if the backup is from a release before 0.4.0. */
   readonly agents: readonly NodeName[] | null;
 }
-const identityRecord = record(jobIdentity);
-type JobIdentity = Static<typeof identityRecord>;
+const attachmentsRecord = record(jobAttachments);
+type JobAttachments = Static<typeof attachmentsRecord>;
 
-interface BackupJob extends JobIdentity {
+interface BackupJob extends JobAttachments {
   readonly type: 'job';
   readonly job: JobRecord;
 }
@@ -246,14 +254,14 @@ export function decodeFrame(frame: Frame): BackupRecord {
 }
 
 /** Returns a frame with the job, which is disabled. */
-export const disableJob = ({ job, ...identity }: BackupJob): Frame => ({
+export const disableJob = ({ job, ...attachments }: BackupJob): Frame => ({
   kind: frameKinds.job,
-  body: encodePlain(jobFields(encodeJob({ ...job, disabled: true }), identity)),
+  body: encodePlain(jobFields(encodeJob({ ...job, disabled: true }), attachments)),
 });
 
-const jobFields = (job: Uint8Array, identity: JobIdentity): readonly Plain[] => [
+const jobFields = (job: Uint8Array, attachments: JobAttachments): readonly Plain[] => [
   job,
-  ...(identityRecord.write(identity, '') as readonly Plain[]),
+  ...(attachmentsRecord.write(attachments, '') as readonly Plain[]),
 ];
 
 function read(frame: Frame): BackupRecord {
@@ -273,7 +281,7 @@ function read(frame: Frame): BackupRecord {
         agents: reader.remaining === 0 ? null : reader.list((agent) => nodeName(agent.string())),
       };
     case frameKinds.job:
-      return { type: 'job', job: decodeJob(reader.bytes()), ...identityRecord.read(reader.rest(), '') };
+      return { type: 'job', job: decodeJob(reader.bytes()), ...attachmentsRecord.read(reader.rest(), '') };
     case frameKinds.execution:
       return { type: 'execution', record: withPossibleName(decodeExecution(reader.bytes())), output: reader.bytes() };
     case frameKinds.note:
@@ -357,61 +365,72 @@ function* framesOf(state: ExportedState): Generator<Uint8Array | null> {
     state.agents,
   ]);
   yield* sharedFrames(snapshot, writer);
-  for (const job of parentsFirst(snapshot)) {
-    if (job === null) yield null;
-    else yield* jobFrames(snapshot, writer, job);
+  const attachmentsOf = attachmentsIn(snapshot);
+  for (const stored of parentsFirst(snapshot)) {
+    if (stored === null) {
+      yield null;
+      continue;
+    }
+    yield writer.frame(frameKinds.job, jobFields(stored.bytes, attachmentsOf(stored.job.name)));
+    yield* historyFrames(snapshot, writer, stored.job);
   }
   yield writer.end();
 }
 
+function recordsOf<Name extends Table>(snapshot: StoreSnapshot, table: Name, prefix = ''): readonly RecordOf<Name>[] {
+  const records: RecordOf<Name>[] = [];
+  snapshot.range(prefixRange(table, prefix), (_, bytes) => records.push(rowOf(table).decode(bytes)) > 0);
+  return records;
+}
+
+function recordOf<Name extends Table>(snapshot: StoreSnapshot, table: Name, key: string): RecordOf<Name> | undefined {
+  const bytes = snapshot.get(tableKey(table, key));
+  return bytes === undefined ? undefined : rowOf(table).decode(bytes);
+}
+
+function singleOf<Name extends Single>(snapshot: StoreSnapshot, name: Name): SingleOf<Name> | undefined {
+  const bytes = snapshot.get(singleKey(name));
+  return bytes === undefined ? undefined : singleRowOf(name).decode(bytes);
+}
+
+/** Empty lists are left out, so that servers of older releases can restore a backup that doesn't need them. */
+const ifAny = <Key extends string, Item>(key: Key, items: readonly Item[] = []) =>
+  (items.length === 0 ? {} : { [key]: items }) as { readonly [Name in Key]?: readonly Item[] };
+
 /** The tokens that servers create for their own machines are left out. Each server creates its own. */
 function settingsOf({ snapshot, meta, defaultUntagged }: ExportedState): BackedUpSettings {
-  const [rule, revoked] = [snapshot.get(singleKey('tokens')), snapshot.get(singleKey('revoked'))];
-  const groups = snapshot.get(singleKey('loginGroups'));
-  const webhooks: NamedWebhook[] = [];
-  snapshot.range(tableRange('webhooks'), (_, bytes) => webhooks.push(tables.webhooks.decode(bytes)) > 0);
-  const runSummaries: RunSummary[] = [];
-  snapshot.range(tableRange('runSummaries'), (_, bytes) => runSummaries.push(tables.runSummaries.decode(bytes)) > 0);
-  const variables: Variable[] = [];
-  snapshot.range(tableRange('variables'), (_, bytes) => variables.push(tables.variables.decode(bytes)) > 0);
-  const tokens: AccessToken[] = [];
-  snapshot.range(tableRange('tokens'), (_, bytes) => tokens.push(tables.tokens.decode(bytes)) > 0);
+  const loginGroups = singleOf(snapshot, 'loginGroups');
   return {
     untagged: meta.untagged ?? defaultUntagged,
     ...(meta.timezone === null ? {} : { timezone: meta.timezone.name }),
-    tokenRule: rule === undefined ? null : singles.tokens.decode(rule),
-    tokens: tokens.filter(({ name }) => !isOwnTokenName(name)),
-    revoked: revoked === undefined ? [] : singles.revoked.decode(revoked),
-    ...(groups === undefined ? {} : { loginGroups: singles.loginGroups.decode(groups) }),
-    ...(webhooks.length === 0 ? {} : { webhooks }),
-    ...(runSummaries.length === 0 ? {} : { runSummaries }),
-    ...(variables.length === 0 ? {} : { variables }),
+    tokenRule: singleOf(snapshot, 'tokens') ?? null,
+    tokens: recordsOf(snapshot, 'tokens').filter(({ name }) => !isOwnTokenName(name)),
+    revoked: singleOf(snapshot, 'revoked') ?? [],
+    ...(loginGroups === undefined ? {} : { loginGroups }),
+    ...ifAny('webhooks', recordsOf(snapshot, 'webhooks')),
+    ...ifAny('runSummaries', recordsOf(snapshot, 'runSummaries')),
+    ...ifAny('variables', recordsOf(snapshot, 'variables')),
+    ...ifAny('pauses', activePauses(snapshot)),
+    ...ifAny('cordons', recordsOf(snapshot, 'cordons')),
+    ...ifAny('acknowledgements', singleOf(snapshot, 'acknowledged')),
+    ...ifAny('formerNames', recordsOf(snapshot, 'formerNames')),
   };
 }
+
+const activePauses = (snapshot: StoreSnapshot): readonly SchedulePause[] =>
+  recordsOf(snapshot, 'schedulePauses').filter(({ isEnded }) => !isEnded);
 
 /**
  * Pools, calendars and secrets, which have to be restored before the jobs that use them. Pools without a size are left
  * out, because they only exist while a job uses them.
  */
 function* sharedFrames(snapshot: StoreSnapshot, writer: FrameWriter): Generator<Uint8Array> {
-  const frames: Uint8Array[] = [];
-  snapshot.range(tableRange('pools'), (_, bytes) => {
-    const { name, size } = tables.pools.decode(bytes);
-    if (size !== null) frames.push(writer.frame(frameKinds.pool, [name, size]));
-    return true;
-  });
-  snapshot.range(tableRange('calendars'), (_, bytes) => {
-    const { name, days } = tables.calendars.decode(bytes);
-    return frames.push(writer.frame(frameKinds.calendar, [name, plainStringMap(days)])) > 0;
-  });
-  snapshot.range(tableRange('secrets'), (_, bytes) => {
-    return (
-      frames.push(
-        writer.frame(frameKinds.secret, secretRecord.write(tables.secrets.decode(bytes), '') as readonly Plain[]),
-      ) > 0
-    );
-  });
-  yield* frames;
+  for (const { name, size } of recordsOf(snapshot, 'pools'))
+    if (size !== null) yield writer.frame(frameKinds.pool, [name, size]);
+  for (const { name, days } of recordsOf(snapshot, 'calendars'))
+    yield writer.frame(frameKinds.calendar, [name, plainStringMap(days)]);
+  for (const secret of recordsOf(snapshot, 'secrets'))
+    yield writer.frame(frameKinds.secret, secretRecord.write(secret, '') as readonly Plain[]);
 }
 
 interface StoredJob {
@@ -483,16 +502,31 @@ function* eachJob(snapshot: StoreSnapshot): Generator<StoredJob | null> {
 /** Returns the smallest key that is greater than `key`. */
 const after = (key: Uint8Array): Uint8Array => Buffer.concat([key, Uint8Array.of(0)]);
 
-function identityOf(snapshot: StoreSnapshot, job: JobName): JobIdentity {
-  const [id, firstName] = [snapshot.get(tableKey('jobIds', job)), snapshot.get(tableKey('firstNames', job))];
-  return {
-    ...(id === undefined ? {} : { id: tables.jobIds.decode(id) }),
-    ...(firstName === undefined ? {} : { firstName: tables.firstNames.decode(firstName) }),
+/** Returns a function that finds the records that belong to a job. */
+function attachmentsIn(snapshot: StoreSnapshot): (job: JobName) => JobAttachments {
+  const pauses = activePauses(snapshot);
+  const plans = new Map<JobName, PlannedRun[]>();
+  for (const run of recordsOf(snapshot, 'plannedRuns', plannedPrefix))
+    plans.set(run.job, [...(plans.get(run.job) ?? []), run]);
+  return (job) => {
+    const [id, firstName] = [recordOf(snapshot, 'jobIds', job), recordOf(snapshot, 'firstNames', job)];
+    const dueInPauses = pauses.flatMap((pause) => {
+      const paused = recordOf(snapshot, 'pausedJobs', pausedJobKey(pause, job));
+      return paused === undefined ? [] : [{ pause: pause.id, paused }];
+    });
+    return {
+      ...(id === undefined ? {} : { id }),
+      ...(firstName === undefined ? {} : { firstName }),
+      ...ifAny(
+        'plannedRuns',
+        plans.get(job)?.filter((run) => isPlannedFor(run, id)),
+      ),
+      ...ifAny('dueInPauses', dueInPauses),
+    };
   };
 }
 
-function* jobFrames(snapshot: StoreSnapshot, writer: FrameWriter, { job, bytes }: StoredJob): Generator<Uint8Array> {
-  yield writer.frame(frameKinds.job, jobFields(bytes, identityOf(snapshot, job.name)));
+function* historyFrames(snapshot: StoreSnapshot, writer: FrameWriter, job: JobRecord): Generator<Uint8Array> {
   const executions: Uint8Array[] = [];
   if (job.executionsKept > 0) {
     snapshot.range(jobRange('executions', job.name), (_, record) => executions.push(record) > 0);

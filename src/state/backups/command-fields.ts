@@ -2,6 +2,7 @@ import type { Stamp } from '../../common/units.ts';
 import {
   bytes,
   count,
+  later,
   listOf,
   long,
   nullable,
@@ -14,12 +15,12 @@ import {
 import { calendarRecord } from '../calendars/records.ts';
 import { jobLevel, submittedJob } from '../jobs/command-fields.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release05Level, release06Level } from '../machine/command-levels.ts';
+import { oldestLevel, release05Level, release06Level, release07Level } from '../machine/command-levels.ts';
 import { tables } from '../machine/tables.ts';
 import { levelOfDetails } from '../runs/execution-result.ts';
 import type { ExecutionRecord, RunNote, StartedBy } from '../runs/records.ts';
 import { secretRecord } from '../secrets/records.ts';
-import { backedUpSettings, jobIdentity } from './records.ts';
+import { backedUpSettings, jobAttachments } from './records.ts';
 
 const storedExecution: Shape<ExecutionRecord> = {
   write: (value) => tables.executions.encode(value),
@@ -40,7 +41,9 @@ export const importItem = tagged({
       anchorMs: wallMs,
       highWaterMs: wallMs,
       quarantine: nullable(text()),
-      ...jobIdentity,
+      ...jobAttachments,
+      /** Undefined if it is 0. */
+      failuresInRow: later(count()),
     }),
   ],
   execution: [2, record({ record: storedExecution, output: bytes })],
@@ -72,7 +75,9 @@ function starterLevel(startedBy: StartedBy | undefined): number {
 export function importLevel(item: ImportItem): number {
   switch (item.type) {
     case 'job':
-      return jobLevel(item.job);
+      return (item.plannedRuns ?? item.dueInPauses ?? item.failuresInRow) === undefined
+        ? jobLevel(item.job)
+        : release07Level;
     case 'execution': {
       const { stoppedBy, nodeCounts, startedBy } = item.record;
       if (stoppedBy !== undefined || nodeCounts !== undefined) return release06Level;
@@ -81,6 +86,8 @@ export function importLevel(item: ImportItem): number {
     case 'note':
       return item.note.runStamp === undefined ? starterLevel(item.note.startedBy) : release06Level;
     case 'settings':
+      if ((item.pauses ?? item.cordons ?? item.acknowledgements ?? item.formerNames) !== undefined)
+        return release07Level;
       return item.runSummaries === undefined && item.variables === undefined ? oldestLevel : release06Level;
     default:
       return oldestLevel;

@@ -1,7 +1,12 @@
 import type { JobName } from '../../common/units.ts';
 import { later, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { accessToken, loginGroup, tokenRules } from '../access/records.ts';
+import { formerName } from '../jobs/history-records.ts';
+import { cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
+import { pausedJob, schedulePause } from '../pauses/records.ts';
+import { acknowledgement } from '../problems/records.ts';
+import { plannedRun } from '../runs/records.ts';
 import { untaggedRules } from '../settings/records.ts';
 import { variableRecord } from '../variables/records.ts';
 
@@ -23,12 +28,20 @@ export const backedUpSettings = record({
   runSummaries: later(listOf(runSummary)),
   /** Absent in backups from older releases, and if there are none. */
   variables: later(listOf(variableRecord)),
+  /** These four are absent in backups from releases before 0.7, and if there are none. */
+  pauses: later(listOf(schedulePause)),
+  cordons: later(listOf(cordon)),
+  acknowledgements: later(listOf(acknowledgement)),
+  formerNames: later(listOf(formerName)),
 });
 export type BackedUpSettings = Static<typeof backedUpSettings>;
 
-/** Records that belong to a job and don't change when it is renamed. Absent in backups from older releases. */
-export const jobIdentity = {
+/** Records of other tables that belong to a job. Absent in backups from older releases, and if there are none. */
+export const jobAttachments = {
   id: later(text()),
   /** See the table `firstNames`. */
   firstName: later(text<JobName>()),
+  plannedRuns: later(listOf(plannedRun)),
+  /** The pauses during which the job was due. */
+  dueInPauses: later(listOf(record({ pause: text(), paused: pausedJob }))),
 };

@@ -1,30 +1,41 @@
 import type { JobName } from '../../common/units.ts';
 import { text } from '../../encoding/shapes.ts';
-import { field, fields, keyOnly, table, unhashed } from '../machine/table-row.ts';
+import {
+  derivedData,
+  field,
+  fields,
+  inBackups,
+  keyOnly,
+  pastActivity,
+  single,
+  table,
+  unfinishedWork,
+  unhashed,
+} from '../machine/table-row.ts';
 import { bulkChange } from './bulk-changes.ts';
 import { deletedJobRecord, deletedJobsSize, formerName, jobChangeRecord } from './history-records.ts';
 import { decodeJob, encodeJob } from './job-codec.ts';
 
 export const jobTables = {
-  jobs: table(2, { encode: encodeJob, decode: decodeJob }),
+  jobs: table(2, { encode: encodeJob, decode: decodeJob }, inBackups),
   /** The permanent ID of each job, which will not change if the job is renamed. */
-  jobIds: table(56, field(text())),
+  jobIds: table(56, field(text()), inBackups),
   /** Former names of renamed jobs. */
-  formerNames: table(70, fields(formerName)),
+  formerNames: table(70, fields(formerName), inBackups),
   /**
    * The first name of each job that was renamed. The values for `~` and `H` in schedules are derived from it, so that
    * the job remains due at the same times.
    */
-  firstNames: table(71, field(text<JobName>())),
+  firstNames: table(71, field(text<JobName>()), inBackups),
   /** Keys: time of the next run in seconds, and job. */
-  byNext: unhashed(22, keyOnly),
+  byNext: unhashed(22, keyOnly, derivedData),
   /** Jobs that were disabled automatically. See `JobRecord.quarantine`. */
-  quarantinedJobs: unhashed(62, keyOnly),
-  jobChanges: table(25, fields(jobChangeRecord)),
-  deletedJobs: table(26, fields(deletedJobRecord)),
-  bulkChanges: table(48, fields(bulkChange)),
+  quarantinedJobs: unhashed(62, keyOnly, derivedData),
+  jobChanges: table(25, fields(jobChangeRecord), pastActivity),
+  deletedJobs: table(26, fields(deletedJobRecord), pastActivity),
+  bulkChanges: table(48, fields(bulkChange), unfinishedWork),
 } as const;
 
 export const jobSingles = {
-  deleted: fields(deletedJobsSize),
+  deleted: single(fields(deletedJobsSize), pastActivity),
 } as const;

@@ -7,7 +7,22 @@ export interface RecordCodec<Value> {
   readonly decode: (bytes: Uint8Array) => Value;
 }
 
-export interface TableRow<Value> extends RecordCodec<Value> {
+/** Whether backups contain a kind of record. If not, this is the reason. */
+type BackupRule = { readonly isIncluded: true } | { readonly isIncluded: false; readonly reason: string };
+
+/** Everything that users set up belongs in a backup. A test checks that records with this rule survive a restore. */
+export const inBackups: BackupRule = { isIncluded: true };
+export const notInBackups = (reason: string): BackupRule => ({ isIncluded: false, reason });
+export const derivedData = notInBackups('a restore derives it from other records');
+export const unfinishedWork = notInBackups('it may have continued after the backup, and would then be done twice');
+export const pastActivity = notInBackups('it describes past activity in the old cluster, and nothing depends on it');
+export const clusterInternals = notInBackups("it refers to the old cluster's log or processes");
+
+export interface SingleRow<Value> extends RecordCodec<Value> {
+  readonly backup: BackupRule;
+}
+
+export interface TableRow<Value> extends SingleRow<Value> {
   /** The first byte of each key. Codes must never be reused. */
   readonly code: number;
   /** Whether the state hash covers the table. Tables that can be rebuilt from others are left out. */
@@ -37,20 +52,25 @@ function fieldsOf(bytes: Uint8Array): readonly unknown[] {
   return values;
 }
 
-export const table = <Value>(code: number, codec: RecordCodec<Value>): TableRow<Value> => ({
+/** Defines a record that exists only once. */
+export const single = <Value>(codec: RecordCodec<Value>, backup: BackupRule): SingleRow<Value> => ({
+  ...codec,
+  backup,
+});
+
+export const table = <Value>(code: number, codec: RecordCodec<Value>, backup: BackupRule): TableRow<Value> => ({
+  ...single(codec, backup),
   code,
   isHashed: true,
-  ...codec,
 });
 
 /**
  * Defines a table that the state hash doesn't cover, because it can differ between servers or be rebuilt from other
  * tables.
  */
-export const unhashed = <Value>(code: number, codec: RecordCodec<Value>): TableRow<Value> => ({
-  code,
+export const unhashed = <Value>(code: number, codec: RecordCodec<Value>, backup: BackupRule): TableRow<Value> => ({
+  ...table(code, codec, backup),
   isHashed: false,
-  ...codec,
 });
 
 const NOTHING = new Uint8Array(0);

@@ -16,7 +16,17 @@ import { secretTables } from '../secrets/tables.ts';
 import { variableTables } from '../variables/tables.ts';
 import { decodeRemembered, encodeRemembered } from './remembered-results.ts';
 import { decodeMeta, encodeMeta } from './state-meta.ts';
-import { field, type RecordCodec, rawBytes, type TableRow, unhashed } from './table-row.ts';
+import {
+  clusterInternals,
+  derivedData,
+  field,
+  inBackups,
+  type RecordCodec,
+  rawBytes,
+  single,
+  type TableRow,
+  unhashed,
+} from './table-row.ts';
 
 /**
  * The tables of the replicated state. Keys within a table are strings. For records that belong to a job, they start
@@ -28,11 +38,11 @@ export const tables = {
    * Results of recent commands, to detect repeated ones. Not hashed, because releases may store different numbers of
    * them.
    */
-  remembered: unhashed(8, { encode: encodeRemembered, decode: decodeRemembered }),
+  remembered: unhashed(8, { encode: encodeRemembered, decode: decodeRemembered }, clusterInternals),
   /**
    * Hashes of individual records, by the keys of these records. See record-hashes.ts. Older releases don't store them.
    */
-  recordHashes: unhashed(27, rawBytes),
+  recordHashes: unhashed(27, rawBytes, derivedData),
   ...jobTables,
   ...runTables,
   ...rerunTables,
@@ -57,10 +67,10 @@ export const SINGLES_CODE = 1;
 /** Records that exist only once, by key. */
 export const singles = {
   /** Index of the last applied log entry. Not hashed. */
-  applied: field(amount<LogIndex>()),
-  counters: { encode: encodeMeta, decode: decodeMeta },
+  applied: single(field(amount<LogIndex>()), clusterInternals),
+  counters: single({ encode: encodeMeta, decode: decodeMeta }, inBackups),
   /** The command level of the rules that are in force. See the command `adoptRules`. */
-  ruleLevel: field(count()),
+  ruleLevel: single(field(count()), clusterInternals),
   ...jobSingles,
   ...runSingles,
   ...accessSingles,

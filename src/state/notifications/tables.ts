@@ -1,11 +1,11 @@
-import { fields, table } from '../machine/table-row.ts';
+import { clusterInternals, fields, inBackups, single, table } from '../machine/table-row.ts';
 import { namedWebhook, notifiedMark, runSummary } from './records.ts';
 
 export const notificationTables = {
-  webhooks: table(54, fields(namedWebhook)),
-  runSummaries: table(73, fields(runSummary)),
+  webhooks: table(54, fields(namedWebhook), inBackups),
+  runSummaries: table(73, fields(runSummary), inBackups),
 } as const;
 
 export const notificationSingles = {
-  notified: fields(notifiedMark),
+  notified: single(fields(notifiedMark), clusterInternals),
 } as const;

@@ -3,7 +3,7 @@ import { type SelectableJob, selectsJob } from '../jobs/job-selector.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import type { PausedJob, SchedulePause } from './records.ts';
 
-const keyOf = ({ id }: Pick<SchedulePause, 'id'>, job: JobName): string => `${id}\0${job}`;
+export const pausedJobKey = ({ id }: Pick<SchedulePause, 'id'>, job: JobName): string => `${id}\0${job}`;
 
 /** Stores the pauses and the jobs that were due during each of them. */
 export class PauseLedger {
@@ -45,21 +45,21 @@ export class PauseLedger {
   }
 
   pausedJob(pause: SchedulePause, job: JobName): PausedJob | undefined {
-    return this.#jobs.get(keyOf(pause, job));
+    return this.#jobs.get(pausedJobKey(pause, job));
   }
 
   putPausedJob(pause: SchedulePause, job: JobName, paused: PausedJob): void {
-    this.#jobs.put(keyOf(pause, job), paused);
+    this.#jobs.put(pausedJobKey(pause, job), paused);
   }
 
   deletePausedJob(pause: SchedulePause, job: JobName): void {
-    this.#jobs.delete(keyOf(pause, job));
+    this.#jobs.delete(pausedJobKey(pause, job));
   }
 
   /** Returns up to `limit` jobs that were due during the pause and haven't been resumed yet. */
   pausedJobs(pause: SchedulePause, limit: number): readonly { readonly job: JobName; readonly paused: PausedJob }[] {
     const found: { readonly job: JobName; readonly paused: PausedJob }[] = [];
-    const prefix = keyOf(pause, '' as JobName);
+    const prefix = pausedJobKey(pause, '' as JobName);
     this.#jobs.visit(prefix, (key, paused) => {
       found.push({ job: key.slice(prefix.length) as JobName, paused });
       return found.length < limit;

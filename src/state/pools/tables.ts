@@ -1,6 +1,6 @@
-import { fields, table } from '../machine/table-row.ts';
+import { fields, inBackups, table } from '../machine/table-row.ts';
 import { poolRecord } from './records.ts';
 
 export const poolTables = {
-  pools: table(12, fields(poolRecord)),
+  pools: table(12, fields(poolRecord), inBackups),
 } as const;

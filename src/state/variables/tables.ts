@@ -1,6 +1,6 @@
-import { fields, table } from '../machine/table-row.ts';
+import { fields, inBackups, table } from '../machine/table-row.ts';
 import { variableRecord } from './records.ts';
 
 export const variableTables = {
-  variables: table(80, fields(variableRecord)),
+  variables: table(80, fields(variableRecord), inBackups),
 } as const;

@@ -2,7 +2,7 @@ import { request } from '../../../api/client.ts';
 
 /**
  * Imports jobs from a file that was created by `GET /v1/jobs` or as a backup. Throws an error that lists the rejected
- * jobs.
+ * jobs, or the keys that the secrets lack.
  */
 export async function importJobs(file: File): Promise<void> {
   const form = new FormData();
@@ -10,6 +10,10 @@ export async function importJobs(file: File): Promise<void> {
   const { body } = await request('POST /v1/restore', { form });
   const failed = failures(body);
   if (failed.length > 0) throw new Error(`Not imported: ${failed.join(', ')}`);
+  if (typeof body !== 'string' && body.missing_keys !== undefined)
+    throw new Error(
+      `The backup was restored, but this server lacks the key of its secrets (${body.missing_keys.join(', ')}). Add the old secrets.key to each server, or set the secrets again.`,
+    );
 }
 
 /**

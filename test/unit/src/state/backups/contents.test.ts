@@ -1,0 +1,155 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { jobName, nodeName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
+import { isPausedByFailures } from '../../../../../src/state/jobs/records.ts';
+import { release06Level } from '../../../../../src/state/machine/command-levels.ts';
+import type { Command } from '../../../../../src/state/machine/commands.ts';
+import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
+import { type Single, singles, type Table, tables } from '../../../../../src/state/machine/tables.ts';
+import { readPlannedRuns } from '../../../../../src/state/runs/planned-runs.ts';
+import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
+import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
+
+const inHours = (hours: number): WallMs => wallMs(T0 + hours * 3_600_000);
+const [report, fragile] = [jobName('report'), jobName('fragile')];
+const pause = {
+  id: 'p1',
+  selector: { ...everyJob, names: [report] },
+  reason: 'upgrade',
+  onResume: 'run-once',
+  by: 'ann',
+  fromMs: T0,
+  untilMs: inHours(2),
+  isEnded: false,
+} as const;
+const token = (name: string) =>
+  ({ hash: name.repeat(16), name, role: 'viewer', jobs: '', createdAtMs: T0, expiresAtMs: null }) as const;
+
+function emptyCluster(nowMs: WallMs): StateHarness {
+  const state = new StateHarness();
+  state.nowMs = nowMs;
+  state.adoptRules();
+  return state;
+}
+
+/** Sets up at least one record in each table that belongs in a backup. */
+function setUpEverything(): StateHarness {
+  const state = emptyCluster(T0);
+  const apply = (...commands: readonly Command[]): void => {
+    for (const command of commands) expect(state.apply(command).type, command.type).not.toBe('refused');
+  };
+  state.setJob('old-report');
+  state.setJob(fragile, { pauseAfterFailures: 1 });
+  const summary = {
+    name: 'night',
+    at: '07:00',
+    since: '18:00',
+    timezone: '',
+    owner: '',
+    to: ['mail:a@b.c'],
+    sentMs: T0,
+  };
+  const acknowledgement = { cause: 'c1', who: 'ann', note: '', atMs: T0, untilMs: null, jobs: 1, prefix: '' };
+  apply(
+    { type: 'renameJob', name: jobName('old-report'), to: report, nowMs: T0 },
+    { type: 'setPool', name: 'tapes', size: 2 },
+    { type: 'setCalendar', nowMs: T0, name: 'holidays', days: { '2030-01-01': '' }, next: [] },
+    { type: 'setVariable', variable: { name: 'region', value: 'north', changedAtMs: T0 } },
+    { type: 'setSecret', name: 'password', sealed: Uint8Array.of(1, 2, 3), changedAtMs: T0, replaces: null },
+    { type: 'setWebhook', webhook: { name: 'chat', url: 'https://chat.example', headers: [], body: '', accepted: '' } },
+    { type: 'setRunSummary', summary },
+    { type: 'setCordon', node: nodeName('n9'), value: { node: nodeName('n9'), by: 'ann', sinceMs: T0 } },
+    { type: 'changeAccess', change: { type: 'setRule', rule: 'everywhere' } },
+    { type: 'changeAccess', change: { type: 'setToken', token: token('ann') } },
+    { type: 'changeAccess', change: { type: 'setToken', token: token('bob') } },
+    { type: 'changeAccess', change: { type: 'revokeToken', hash: token('bob').hash, name: 'bob' } },
+    { type: 'setLoginGroups', groups: [{ group: 'ops', role: 'runner', jobs: '' }] },
+    { type: 'setUntagged', untagged: 'one' },
+    { type: 'acknowledge', cause: 'c1', value: acknowledgement },
+    { type: 'pauseSchedules', pause },
+    { type: 'planRun', run: { atMs: inHours(3), job: report, id: 'r1', input: null, by: 'ann', failure: '' } },
+  );
+  state.launch(report, 60_000);
+  state.launch(fragile, 60_000);
+  state.finish(state.running(fragile)[0]!, 'failed', 'no');
+  return state;
+}
+
+describe('a restore into an empty cluster', () => {
+  let original: StateHarness;
+  beforeEach(() => {
+    original = setUpEverything();
+  });
+
+  function restore(state: StateHarness): StateHarness {
+    restoreBytes(state, backupBytes(original), (command) => state.apply(command));
+    return state;
+  }
+  const backedUp = <Name extends string>(
+    rows: Readonly<Record<Name, { readonly backup: { readonly isIncluded: boolean } }>>,
+  ) => (Object.keys(rows) as Name[]).filter((name) => rows[name].backup.isIncluded);
+
+  it.each(backedUp<Table>(tables))('brings back the table %s', (table) => {
+    // The schedule of a job takes effect at the time of the restore.
+    const comparable = ({ reader }: StateHarness) =>
+      reader
+        .list(table)
+        .map((value) =>
+          table === 'jobs' ? { ...(value as object), effectiveFromMs: 0, scheduleRevision: 0, next: null } : value,
+        );
+    expect(comparable(original), 'add such a record to setUpEverything').not.toEqual([]);
+    expect(comparable(restore(emptyCluster(inHours(1))))).toEqual(comparable(original));
+  });
+
+  it.each(backedUp<Single>(singles))('brings back the record %s', (name) => {
+    const comparable = ({ reader }: StateHarness) =>
+      name === 'counters' ? { ...reader.single(name), lastStamp: 0 } : reader.single(name);
+    expect(original.reader.single(name), 'add this record to setUpEverything').toBeDefined();
+    expect(comparable(restore(emptyCluster(inHours(1))))).toEqual(comparable(original));
+  });
+
+  it('keeps a job paused, and runs it once when the pause ends', () => {
+    const state = restore(emptyCluster(inHours(1)));
+    state.launch(report, 60_000);
+    expect(state.running(report)).toEqual([]);
+    state.apply({ type: 'resumeSchedules', id: 'p1', nowNs: wallNsOf(inHours(2)), jobs: 10 });
+    expect(state.assignAll()).toBe(1);
+  });
+
+  it('keeps a job paused after its failures', () => {
+    expect(isPausedByFailures(restore(emptyCluster(inHours(1))).job(fragile))).toBe(true);
+  });
+
+  it('starts nothing whose time has passed since the backup, and lists the planned run once as not started', () => {
+    const state = restore(restore(emptyCluster(inHours(4))));
+    expect([state.reader.list('schedulePauses'), state.reader.list('plannedRuns'), state.assignAll()]).toEqual([
+      [],
+      [],
+      0,
+    ]);
+    expect(readPlannedRuns(state.reader)).toMatchObject([
+      { id: 'r1', failure: expect.stringContaining('may already have run') },
+    ]);
+  });
+
+  it('does not restore a former name that would lead in a circle', () => {
+    const state = emptyCluster(inHours(1));
+    state.setJob(report);
+    state.apply({ type: 'renameJob', name: report, to: jobName('old-report'), nowMs: T0 });
+    state.apply({ type: 'deleteJob', name: jobName('old-report') });
+    restore(state);
+    expect(state.reader.get('formerNames', 'old-report')).toBeUndefined();
+  });
+
+  it('needs servers of this release only if the backup contains something that earlier ones would drop', () => {
+    const highestLevel = (from: StateHarness): number => {
+      const levels: number[] = [];
+      restoreBytes(emptyCluster(T0), backupBytes(from), (command) => levels.push(levelOf(command)));
+      return Math.max(...levels);
+    };
+    const plain = emptyCluster(T0);
+    plain.setJob(report);
+    expect(highestLevel(plain)).toBeLessThanOrEqual(release06Level);
+    expect(highestLevel(original)).toBeGreaterThan(release06Level);
+  });
+});
