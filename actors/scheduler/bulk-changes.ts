@@ -10,6 +10,7 @@ import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
+import { planMove } from '../../src/state/schedules/moves.ts';
 import { schedulerLimits } from './core/limits.ts';
 
 /** Interval between two batches, so that they don't delay launches. */
@@ -108,8 +109,21 @@ export class BulkChanges {
       }
       const { job: definition } = result;
       const anchorMs = definition.schedule === job.schedule ? job.anchorMs : nowMs;
-      const next = findNext({ ...definition, anchorMs });
-      items.push({ job: job.name, next, definition, replaces: definitionChecksum(job) });
+      const minutes = change.edit?.moves?.find((move) => move.job === job.name)?.minutes;
+      const move =
+        minutes === undefined || definition.schedule === job.schedule
+          ? null
+          : planMove(this.#rules, job, minutes, nowMs);
+      const timed = { ...definition, anchorMs };
+      const next =
+        move !== null && move.untilMs > nowMs ? this.#rules.next(timed, anchorMs, move.untilMs) : findNext(timed);
+      items.push({
+        job: job.name,
+        next,
+        definition,
+        replaces: definitionChecksum(job),
+        ...(move === null ? {} : { move }),
+      });
       characters += JSON.stringify(definition).length;
     }
     return { items, handledTo };

@@ -38,3 +38,9 @@ export function moveSchedule(schedule: string, byMinutes: number): Moved {
 const isEach = (field: string): boolean => field === '*' || field === '?';
 
 const written = (zone: string, fields: readonly (string | number)[]): Moved => ({ schedule: zone + fields.join(' ') });
+
+/** Returns by how many minutes `moveSchedule` really moves each due time. Whole hours don't change an hourly schedule. */
+export function effectiveMove(movedSchedule: string, byMinutes: number): number {
+  const [hour = ''] = movedSchedule.split(' ').slice(-4);
+  return isEach(hour) ? byMinutes % HOUR_MINUTES : byMinutes;
+}

@@ -2,7 +2,9 @@ import { instantOfMs, type JobName, jobName } from '../../../src/common/units.ts
 import {
   count,
   flag,
+  integer,
   listOf,
+  mapOf,
   nullable,
   objectOf,
   oneOf,
@@ -137,14 +139,25 @@ const changeJobs = route('POST /v1/bulk-changes', {
       ...selected,
       settings: optional({ ...patchSchema, description: `Required for \`change\`. ${patchSchema.description}` }),
       each: optional(eachSchema),
+      moved_minutes: optional({
+        ...mapOf(integer(-1_440, 1_440)),
+        description:
+          'With `each`: by how many minutes the new schedule of a job is later than its old one. The move then takes effect in the next cycle, so that no run is repeated or left out.',
+      }),
     }),
     example: '{"action":"disable","selector":{"owner":"billing"}}',
   },
   invalid: changeInvalid,
   answers: { 202: ['The bulk change, which is now in progress.', changeSchema] },
   errors: ['job_not_found', 'has_dependents', 'limit_reached', 'servers_too_old', ...writeCodes],
-  handle({ body: { action, settings, each, ...jobs }, caller, call }, services: Changing) {
-    if (action === 'change') return begin(call, services, requestedEdit(call, services, { settings, each, ...jobs }));
+  handle({ body: { action, settings, each, moved_minutes = {}, ...jobs }, caller, call }, services: Changing) {
+    const moves = Object.entries(moved_minutes).map(([job, minutes]) => ({ job: jobName(job), minutes }));
+    const stray = moves.find(({ job }) => each === undefined || !Object.hasOwn(each, job));
+    if (stray !== undefined) reject('moved_minutes', `moved_minutes contains ${stray.job}, which must also be in each`);
+    if (action === 'change') {
+      const change = requestedEdit(call, services, { settings, each, ...jobs });
+      return begin(call, services, moves.length === 0 ? change : { ...change, edit: { ...change.edit, moves } });
+    }
     if (settings !== undefined || each !== undefined) reject('settings', `"${action}" can't change settings`);
     const { selector, names } = jobs;
     if ((selector === undefined) === (names === undefined))
@@ -189,7 +202,10 @@ const undoBulkChange = route('POST /v1/bulk-changes/:change/undo', {
     if (!change.isComplete) refuse(changeRunning);
     const { id, selector, names, named } = change;
     const action = bulkActions[change.action].undo ?? refuse(changeInvalid, `"${change.action}" can't be undone`);
-    const edit = change.edit && { edit: { ...change.edit, secrets: prefixesFor(caller, 'operator') } };
+    const moves = change.edit?.moves?.map(({ job, minutes }) => ({ job, minutes: -minutes }));
+    const edit = change.edit && {
+      edit: { ...change.edit, ...(moves && { moves }), secrets: prefixesFor(caller, 'operator') },
+    };
     return begin(call, services, { action, selector, names, named, undoes: id, ...edit });
   },
 });

@@ -11,9 +11,10 @@ import {
   rehearse,
   rehearsedDays,
 } from '../../../src/state/jobs/rehearsal.ts';
+import { describeTransition } from '../../../src/state/jobs/schedule-transition.ts';
 import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { LocalTimes, startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
 import { jsonOf } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -117,8 +118,32 @@ function* rehearseBoth(
     after: runsJson(after),
     known_durations: durationsMs.length,
     needs_confirmation: needsConfirmation(before, after),
-    effects: [...describeRehearsal({ before, after, job, poolSize })],
+    effects: [...describeRehearsal({ before, after, job, poolSize }), ...transitionOf(services, stored, job, anchorMs)],
   };
+}
+
+function transitionOf(
+  { rules, nowMs }: Pick<Services, 'rules' | 'nowMs'>,
+  stored: JobRecord | undefined,
+  job: SubmittedJob,
+  anchorMs: WallMs,
+): readonly string[] {
+  if (stored === undefined || stored.highWaterMs === 0) return [];
+  if ([stored, job].some((one) => one.disabled || !hasSchedule(one))) return [];
+  if (stored.schedule === job.schedule && stored.timezone === job.timezone) return [];
+  // The first interval of `@every` begins with the change, so it has no time of day that could move.
+  if (job.schedule.includes('@every')) return [];
+  const [nextMs] = rules.dueTimes(stored, stored.anchorMs, wallMs(Math.max(nowMs(), stored.movedUntilMs)));
+  if (nextMs === undefined) return [];
+  const times = new LocalTimes(zoneOfJob(rules, job), nowMs(), 'minute');
+  const sentence = describeTransition({
+    nowMs: nowMs(),
+    lastMs: stored.highWaterMs,
+    nextMs,
+    dueAfter: (afterMs) => rules.dueTimes(job, anchorMs, afterMs),
+    describe: (atMs) => times.at(atMs),
+  });
+  return sentence === null ? [] : [sentence];
 }
 
 function* rehearseOne(

@@ -14,7 +14,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { moveSchedule } from '../../../src/schedule/moved-schedule.ts';
+import { effectiveMove, moveSchedule } from '../../../src/schedule/moved-schedule.ts';
 import { type PlannedChain, type PlannedLoad, spreadChains } from '../../../src/state/schedules/planned-load.ts';
 import { type Caller, mayAccessJob } from '../server/authentication.ts';
 import { describeError } from '../server/errors.ts';
@@ -200,6 +200,10 @@ const planSchema = objectOf({
     ...mapOf(objectOf({ schedule: text })),
     description: 'The new schedules, as `each` for `POST /v1/bulk-changes` with the action `change`.',
   },
+  moved_minutes: {
+    ...mapOf(integer()),
+    description: 'Pass this to `POST /v1/bulk-changes` together with `each`, so that no run is repeated or left out.',
+  },
   moves: listOf(objectOf({ job: text, minutes: integer(), before: text, after: text })),
   problems: { ...listOf(objectOf({ job: text, problem: text })), description: 'Jobs that cannot be moved, and why.' },
 });
@@ -255,6 +259,9 @@ const planLoad = route('POST /v1/forecast/plan', {
             before,
             after: loadJson(services, forecast, forecast.load),
             each: Object.fromEntries(changed.map(({ job, after: schedule }) => [job, { schedule }])),
+            moved_minutes: Object.fromEntries(
+              changed.map(({ job, minutes, after }) => [job, effectiveMove(after, minutes)]),
+            ),
             moves: changed,
             problems,
           });

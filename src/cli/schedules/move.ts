@@ -75,7 +75,12 @@ async function moveJobs(names: readonly string[], options: MoveOptions, host: Cl
   if (dryRun || moves.length === 0) return;
   const question = `Move ${moves.length === 1 ? '1 job' : `${moves.length} jobs`}?`;
   if (!yes && !(await answersYes(question, host))) return;
-  await requestBulkChange('v1/bulk-changes', JSON.stringify({ action: 'change', each: plan.each }), options, host);
+  await requestBulkChange(
+    'v1/bulk-changes',
+    JSON.stringify({ action: 'change', each: plan.each, moved_minutes: plan.moved_minutes }),
+    options,
+    host,
+  );
 }
 
 const peakOf = (load: unknown): number =>

@@ -3,6 +3,7 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { startRequestedRun } from '../runs/requested-runs.ts';
+import { keepRuns } from '../schedules/moves.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
 import type { BulkChangeItem, ContinueBulkChange } from './command-fields.ts';
@@ -85,7 +86,7 @@ type ItemResult = 'changed' | 'unneeded' | { readonly problem: string };
 function changeJob(
   ledger: Ledger,
   change: BulkChange,
-  { job: name, next, position, definition, problem }: BulkChangeItem & { readonly position: number },
+  { job: name, next, position, definition, problem, move }: BulkChangeItem & { readonly position: number },
   nowMs: WallMs,
   out: Change[],
   index: LogIndex,
@@ -114,8 +115,12 @@ function changeJob(
     if (problem !== undefined) return { problem };
     if (definition === undefined) return 'unneeded';
     if (!ledger.changes.canKeep(job)) return { problem: 'the previous settings are too long to be stored' };
+    const notKept = move === undefined ? null : keepRuns(ledger, job, move, change);
+    if (notKept !== null) return { problem: `its next run can't keep its time: ${notKept.message}` };
     const result = applySetJob(ledger, { nowMs, job: definition, next }, out, index);
     if (result.type === 'refused') return { problem: result.message };
+    const moved = ledger.job(name);
+    if (move !== undefined && moved !== undefined) ledger.putJob({ ...moved, movedUntilMs: move.untilMs });
     ledger.changes.changed(index, change.by, { job, id: '' }, ledger.job(name), change.id);
     return 'changed';
   }

@@ -183,6 +183,7 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     anchorMs: textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
     highWaterMs: stored?.highWaterMs ?? wallMs(0),
     recordedAhead: stored?.recordedAhead ?? [],
+    movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
     parentEnds: retainParentEnds(job.after, stored),
     next: recompute
       ? (command.next ?? ZERO_INSTANT)

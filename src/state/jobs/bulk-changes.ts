@@ -1,5 +1,5 @@
 import type { JobName } from '../../common/units.ts';
-import { count, flag, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, count, flag, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { requester } from '../access/records.ts';
 import { describeSelector, jobSelector, selectsJob } from './job-selector.ts';
 import type { JobRecord } from './records.ts';
@@ -44,6 +44,8 @@ const settingsEdit = record({
   patches: listOf(text()),
   /** Prefixes of the names of secrets that the user may use in jobs. An empty prefix stands for all secrets. */
   secrets: listOf(text()),
+  /** The jobs whose new schedule is the old one, moved by these minutes. See `src/state/schedules/moves.ts`. */
+  moves: later(listOf(record({ job: text<JobName>(), minutes: amount() }))),
 });
 export type SettingsEdit = Static<typeof settingsEdit>;
 

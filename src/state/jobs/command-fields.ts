@@ -1,8 +1,9 @@
 import { FieldReader } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Shape, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release05Level, release06Level } from '../machine/command-levels.ts';
+import { oldestLevel, release05Level, release06Level, release07Level } from '../machine/command-levels.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
+import { moveEffects } from '../schedules/records.ts';
 import { plainSubmittedJob, readSubmittedJob } from './job-codec.ts';
 import type { SubmittedJob } from './records.ts';
 
@@ -34,6 +35,8 @@ const bulkChangeItem = record({
   replaces,
   /** Why the job can't be changed. */
   problem: later(text()),
+  /** Only if the new definition moves the job to another time. */
+  move: later(moveEffects),
 });
 export type BulkChangeItem = Static<typeof bulkChangeItem>;
 
@@ -55,13 +58,16 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export function jobLevel({ notify, pauseAfterFailures, priority }: SubmittedJob): number {
+export function jobLevel({ schedule, notify, pauseAfterFailures, priority }: SubmittedJob): number {
+  // An older leader couldn't parse this schedule, so the job would never run.
+  if (schedule.includes('@after ')) return release07Level;
   if ((notify?.fasterThan ?? notify?.afterFailures ?? pauseAfterFailures ?? priority ?? null) !== null)
     return release06Level;
   return hasNotificationFor(notify, 'stopped') ? release05Level : oldestLevel;
 }
 
-export function bulkChangeItemLevel({ definition, problem }: BulkChangeItem): number {
+export function bulkChangeItemLevel({ definition, problem, move }: BulkChangeItem): number {
+  if (move !== undefined) return release07Level;
   if (definition !== undefined) return Math.max(release06Level, jobLevel(definition));
   return problem === undefined ? oldestLevel : release06Level;
 }

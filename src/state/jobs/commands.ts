@@ -1,6 +1,6 @@
 import { later, oneOf, record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release06Level } from '../machine/command-levels.ts';
+import { oldestLevel, release06Level, release07Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyBeginBulkChange, applyContinueBulkChange } from './apply-bulk-change.ts';
@@ -21,7 +21,7 @@ export const jobCommands = {
   setJob: command({
     code: 1,
     fields: setJobFields,
-    level: ({ job, jobId }) => (jobId === undefined ? jobLevel(job) : release06Level),
+    level: ({ job, jobId }) => Math.max(jobLevel(job), jobId === undefined ? oldestLevel : release06Level),
     purpose: 'change',
     jobs: ({ job }) => [job.name],
     audit: ({ job }) => ({ action: 'job_set', about: job.name }),
@@ -55,7 +55,10 @@ export const jobCommands = {
   beginBulkChange: command({
     code: 35,
     fields: record({ change: bulkChange }),
-    level: ({ change }) => (change.action === 'change' || change.action === 'revert' ? release06Level : oldestLevel),
+    level({ change }) {
+      if (change.edit?.moves !== undefined) return release07Level;
+      return change.action === 'change' || change.action === 'revert' ? release06Level : oldestLevel;
+    },
     purpose: 'change',
     audit: ({ change }) => ({
       action: change.undoes === '' ? bulkActions[change.action].audit : 'bulk_change_undone',

@@ -189,14 +189,17 @@ type Waiting = Pick<
 >;
 
 /** These fields are omitted while they have their default values, which keeps most records short. */
-function plainRareFields(job: Waiting & Pick<JobRecord, 'recordedAhead' | 'parentEnds' | 'failuresInRow'>): Plain[] {
+function plainRareFields(
+  job: Waiting & Pick<JobRecord, 'recordedAhead' | 'parentEnds' | 'failuresInRow' | 'movedUntilMs'>,
+): Plain[] {
   const { runsWaiting, executionsWaiting, executionsWaitingForNode, recordedAhead } = job;
   const waiting = [runsWaiting, executionsWaiting, executionsWaitingForNode];
   const ahead = recordedAhead.map(({ fromMs, toMs }) => [fromMs, toMs]);
-  if (job.parentEnds.length > 0 || job.failuresInRow > 0) {
+  if (job.parentEnds.length > 0 || job.failuresInRow > 0 || job.movedUntilMs > 0) {
     const ends = job.parentEnds.map(plainParentEnd);
-    const failures = job.failuresInRow > 0 ? [job.failuresInRow] : [];
-    return [...waiting, ahead, job.executionsWaitingForPool, ends, ...failures];
+    const last =
+      job.movedUntilMs > 0 ? [job.failuresInRow, job.movedUntilMs] : job.failuresInRow > 0 ? [job.failuresInRow] : [];
+    return [...waiting, ahead, job.executionsWaitingForPool, ends, ...last];
   }
   if (job.executionsWaitingForPool > 0) return [...waiting, ahead, job.executionsWaitingForPool];
   if (recordedAhead.length > 0) return [...waiting, ahead];
@@ -275,8 +278,9 @@ export function readJobRecord(reader: FieldReader): JobRecord {
   const executionsWaitingForPool = reader.remaining === 0 ? 0 : reader.number();
   const parentEnds = reader.remaining === 0 ? [] : reader.list(readParentEnd);
   const failuresInRow = reader.remaining === 0 ? 0 : reader.number();
+  const movedUntilMs = wallMs(reader.remaining === 0 ? 0 : reader.number());
   const allCounts = { ...counts, executionsWaitingForPool, failuresInRow };
-  return jobRecordOf(definition, computed, { ...timing, recordedAhead, parentEnds }, allCounts);
+  return jobRecordOf(definition, computed, { ...timing, recordedAhead, movedUntilMs, parentEnds }, allCounts);
 }
 
 /** Number of definition fields up to and including `expiresAt`. */

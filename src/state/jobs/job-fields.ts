@@ -558,7 +558,14 @@ export type JobResults = Pick<
 
 export type JobTiming = Pick<
   JobRecord,
-  'next' | 'scheduleRevision' | 'effectiveFromMs' | 'anchorMs' | 'highWaterMs' | 'recordedAhead' | 'parentEnds'
+  | 'next'
+  | 'scheduleRevision'
+  | 'effectiveFromMs'
+  | 'anchorMs'
+  | 'highWaterMs'
+  | 'recordedAhead'
+  | 'movedUntilMs'
+  | 'parentEnds'
 >;
 
 type JobCounts = Omit<JobRecord, keyof JobDefinition | keyof JobResults | keyof JobTiming>;
@@ -632,6 +639,7 @@ export function jobRecordOf(
     executionsWaitingForPool: counts.executionsWaitingForPool,
     recordedAhead: timing.recordedAhead,
     parentEnds: timing.parentEnds,
+    movedUntilMs: timing.movedUntilMs,
   };
 }
 

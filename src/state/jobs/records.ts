@@ -199,6 +199,11 @@ export interface JobRecord extends JobDefinition {
    */
   readonly recordedAhead: readonly TimeRange[];
   /**
+   * After the job was moved to a later time, due times up to this one are skipped, because the job has already run at
+   * their former times. 0 if the schedule was last changed in another way.
+   */
+  readonly movedUntilMs: WallMs;
+  /**
    * Finished runs of its parents that haven't triggered a run yet, oldest first. Only used if the job waits for all of
    * several parents.
    */

@@ -57,7 +57,7 @@ import {
   tooManyRuns,
 } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { cordonedReason, manualRunWords, noTargets } from './note-reasons.ts';
+import { cordonedReason, manualRunWords, movedReason, noTargets } from './note-reasons.ts';
 import type { ExecutionRecord, OpenRun, RunInput, RunNote, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
 import { findRunOfKey, storeRunKey } from './run-keys.ts';
 import { earlyLaunchMs } from './start-delay.ts';
@@ -95,6 +95,10 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   ledger.putJob(job);
   const { name, scheduledAtMs, targets } = item;
   const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
+  if (scheduledAtMs <= job.movedUntilMs) {
+    recordSkippedRun(ledger, name, scheduledAtMs, movedReason, out);
+    return;
+  }
   if (skipIfPaused(ledger, job, due, out, wallMsOf(nowNs))) return;
   const absent = item.absentNodes ?? [];
   const hasNode = targets.length + absent.length > 0 || item.awaitsNode === true;

@@ -30,6 +30,9 @@ export const isPausedReason = (reason: string): boolean => reasonOfPause(reason)
 export const cordonedReason = (node: NodeName): string => `node_cordoned: ${node}`;
 export const isCordonedReason = (reason: string): boolean => /(?:^|: )node_cordoned: /.test(reason);
 
+/** The stored reason of a due time that was skipped, because the job had run at its former time before it was moved. */
+export const movedReason = 'schedule_moved';
+
 /** The stored reason of a run that a user has stopped before it could start. The details are the name of the user. */
 export const runStoppedReason = (who: string): string => (who === '' ? 'run_stopped' : `run_stopped: ${who}`);
 export const isRunStoppedReason = (reason: string): boolean => /(?:^|: )run_stopped(?:: |$)/.test(reason);
@@ -83,6 +86,7 @@ const notStartedOn = (leftOut = ''): string => `not started on ${leftOut} more $
 const sentences: Readonly<Record<string, (details: string) => string>> = {
   node_cordoned: (node) => `the node ${node} was cordoned, so it started no new runs`,
   schedule_paused: (reason) => (reason === '' ? 'schedule paused' : `schedule paused: ${reason}`),
+  schedule_moved: () => 'the job had already run at its former time, before it was moved',
   run_stopped: (who) => `stopped${who === '' ? '' : ` by ${who}`} before it had started`,
   rollout_stopped(numbers) {
     const [failed, leftOut] = numbers.split(' ');

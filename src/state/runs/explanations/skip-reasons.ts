@@ -10,7 +10,7 @@ import {
   tooManyRuns,
 } from '../launch-rules.ts';
 import { runLimits } from '../limits.ts';
-import { describeNoteReason, isCordonedReason, manualPrefix, reasonOfPause } from '../note-reasons.ts';
+import { describeNoteReason, isCordonedReason, manualPrefix, movedReason, reasonOfPause } from '../note-reasons.ts';
 
 interface SkipText {
   /** Continues the sentence `Skipped: …` or `Missed: …`. */
@@ -24,6 +24,7 @@ const fixedTexts: ReadonlyMap<string, SkipText> = new Map([
   [replacedReason, { text: 'the next run replaced it before it had started', kind: 'overlap' }],
   [disabledReason, { text: 'the job was disabled before the run could start', kind: 'disabled' }],
   [notStartedReason, { text: 'the schedule of the job had not taken effect yet', kind: 'period' }],
+  [movedReason, { text: describeNoteReason(movedReason), kind: 'period' }],
   [expiredReason, { text: 'the job had expired', kind: 'period' }],
   [
     rolledBackReason,

@@ -121,7 +121,15 @@ export default function PlanPage() {
               <ActionButton
                 className="button main"
                 disabled={isBusy || !isCurrent || moved === 0}
-                onClick={() => plan && finish(changeJobs({ action: 'change', each: plan.each }, () => undefined))}
+                onClick={() =>
+                  plan &&
+                  finish(
+                    changeJobs(
+                      { action: 'change', each: plan.each, moved_minutes: plan.moved_minutes },
+                      () => undefined,
+                    ),
+                  )
+                }
               >
                 Move {countText(moved, 'job')}
               </ActionButton>
