@@ -286,6 +286,13 @@ export const flagTable = [
     'address',
     'OpenTelemetry collector that receives traces of runs: `host:4317` (gRPC), or `http://host:4318`.',
   ),
+  int(
+    'agent-run-max-retries',
+    3,
+    'Accepted for compatibility with Dkron; Carillon repeats a start until the node confirms it or is lost.',
+  ),
+  duration('agent-run-retry-initial-interval', '1s', 'Accepted for compatibility with Dkron; has no effect.'),
+  duration('agent-run-retry-max-interval', '30s', 'Accepted for compatibility with Dkron; has no effect.'),
   bool('disable-usage-stats', false, 'Accepted for compatibility with Dkron; Carillon never reports usage.'),
   choice(
     'threads',

@@ -342,7 +342,8 @@ export interface CronFields {
 /** A parsed schedule. `zoneName` is the time zone in its `TZ=` prefix, or null if it has none. */
 export type ParsedSpec =
   | { readonly type: 'manually' }
-  | { readonly type: 'at'; readonly at: Instant }
+  /** `graceMs`: for `@after`, how long after `at` a new job still runs. */
+  | { readonly type: 'at'; readonly at: Instant; readonly graceMs?: number }
   | { readonly type: 'every'; readonly periodSeconds: number; readonly zoneName: string | null }
   /** Due whenever one of the `fields` matches. */
   | {
@@ -371,10 +372,11 @@ const done = <Value>(value: Value): SpecResult<Value> => ({ ok: true, value });
 
 /** Parses a schedule after all `~` have been replaced. Grammar and error messages are the same as in Dkron. */
 export function parseSpec(spec: string, options: ParseOptions): SpecResult<ParsedSpec> {
-  // `@manually`, `@minutely` and `@at` can't have a time zone prefix.
+  // `@manually`, `@minutely`, `@at` and `@after` can't have a time zone prefix.
   if (spec === '@manually') return done({ type: 'manually' });
   if (spec === '@minutely') return parseCron('0 * * * * *', null, options);
   if (spec.startsWith('@at ')) return parseAt(spec);
+  if (spec.startsWith('@after ')) return parseAfter(spec);
   if (spec === '') return fail('empty spec string');
   if (!spec.startsWith('TZ=') && !spec.startsWith('CRON_TZ=')) return parseUnzoned(spec, null, options);
   const blankAt = spec.indexOf(' ');
@@ -389,6 +391,25 @@ export function parseSpec(spec: string, options: ParseOptions): SpecResult<Parse
 function parseAt(spec: string): SpecResult<ParsedSpec> {
   const parsed = parseRfc3339(spec.slice('@at '.length));
   return parsed.ok ? done({ type: 'at', at: parsed.instant }) : fail(`failed to parse date ${spec}: ${parsed.error}`);
+}
+
+const isoDuration = /^P(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/;
+/** As in Dkron, a year has 365 days, and a month 30. */
+const isoUnitSeconds = [365 * 86_400, 30 * 86_400, 86_400, 3_600, 60, 1];
+
+function parseAfter(spec: string): SpecResult<ParsedSpec> {
+  const [date = '', grace, ...others] = splitAtBlanks(spec.slice('@after '.length));
+  if (grace === undefined || others.length > 0)
+    return fail(`@after requires format: @after <RFC3339 datetime> <ISO8601 duration>, got: ${spec}`);
+  const parsed = parseRfc3339(date);
+  if (!parsed.ok) return fail(`failed to parse date in @after: ${date}: ${parsed.error}`);
+  if (!grace.startsWith('<')) return fail(`grace period must start with '<', got: ${grace}`);
+  const duration = grace.slice(1);
+  const amounts = isoDuration.exec(duration)?.slice(1) ?? [];
+  const seconds = amounts.reduce((sum, amount = '0', at) => sum + Number(amount) * (isoUnitSeconds[at] ?? 0), 0);
+  if (seconds === 0)
+    return fail(`failed to parse grace period in @after: ${duration}: expected an ISO 8601 duration such as PT2H`);
+  return done({ type: 'at', at: parsed.instant, graceMs: seconds * 1_000 });
 }
 
 /** Descriptors, with the cron expression that has the same meaning. */

@@ -19,7 +19,7 @@ export const limits = {
 /** A compiled schedule. It is immutable and shared by all jobs with the same schedule. */
 export type Schedule =
   | { readonly type: 'manually' }
-  | { readonly type: 'at'; readonly at: Instant }
+  | Extract<ParsedSpec, { readonly type: 'at' }>
   | { readonly type: 'every'; readonly periodSeconds: number }
   | { readonly type: 'cron'; readonly table: CronTable; readonly zone: ZoneTable }
   /**
@@ -47,7 +47,8 @@ export type Schedule =
  * `anchorMs`, so that a job keeps its rhythm even if it was changed while the clock was ahead.
  */
 export function nextInstant(schedule: Schedule, afterMs: WallMs, anchorMs: WallMs): Instant | null {
-  if (schedule.type === 'at') return compareInstants(schedule.at, instantOfMs(afterMs)) > 0 ? schedule.at : null;
+  if (schedule.type === 'at' && schedule.graceMs === undefined)
+    return compareInstants(schedule.at, instantOfMs(afterMs)) > 0 ? schedule.at : null;
   const dueMs = nextDueMs(schedule, afterMs, anchorMs);
   return dueMs === null ? null : instantOfMs(dueMs);
 }
@@ -58,7 +59,11 @@ export function nextDueMs(schedule: Schedule, afterMs: WallMs, anchorMs: WallMs)
     case 'manually':
       return null;
     case 'at': {
-      const atMs = wallMsOfInstant(schedule.at);
+      const plannedMs = wallMsOfInstant(schedule.at);
+      // If `@after` was set within its grace period, the job is due right after that.
+      const isInGrace =
+        schedule.graceMs !== undefined && plannedMs <= anchorMs && anchorMs <= plannedMs + schedule.graceMs;
+      const atMs = isInGrace ? wallMs(anchorMs + 1) : plannedMs;
       return atMs > afterMs ? atMs : null;
     }
     case 'every': {

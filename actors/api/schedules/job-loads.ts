@@ -132,7 +132,7 @@ export class JobLoads {
     const usual = usualMs(latest) ?? 0;
     const durations = usual < LONG_MS ? [] : durationsOf(this.#state.latestExecutions(name, TREND_RUNS));
     // The only due time of the job has passed.
-    const isOver = schedule.includes('@at ') && job.next[0] === ZERO_INSTANT[0];
+    const isOver = /@at |@after /.test(schedule) && job.next[0] === ZERO_INSTANT[0];
     // A paused schedule continues after a success, which can't be predicted.
     const isIdle = job.disabled || job.quarantine !== null || isPausedByFailures(job);
     const timing = isIdle || isOver ? '' : timingText(job);

@@ -178,6 +178,6 @@ export function computeNextRun(
   job: SubmittedJob,
 ): Instant | null {
   const now = nowMs();
-  const stored = job.schedule.includes('@every') ? state.job(job.name) : undefined;
+  const stored = /@every|@after/.test(job.schedule) ? state.job(job.name) : undefined;
   return rules.next(job, stored?.schedule === job.schedule ? stored.anchorMs : now, now);
 }

@@ -53,7 +53,7 @@ export function specWords(schedule: string): string | null {
   if (pause !== undefined) return `Every ${pauseWords(pause)} from ${from}${to === undefined ? '' : ` to ${to}`}`;
   const [, every] = /^@every\s+(\S+)$/i.exec(spec) ?? [];
   if (every !== undefined) return `Every ${pauseWords(every)}`;
-  const [, at] = /^@at\s+(\S+)$/i.exec(spec) ?? [];
+  const [, at] = /^@(?:at|after)\s+(\S+)(?:\s+<P\S*)?$/i.exec(spec) ?? [];
   if (at !== undefined) return `Once, on ${instantWords(at)}`;
   return cronWords(spec);
 }

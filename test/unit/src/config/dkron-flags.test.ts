@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest';
 import { fileOnlyKeys, flags } from '../../../../src/config/flag-table.ts';
 
-/** The flags in the output of `dkron agent --help` in version 4, with their types and defaults. */
+/** The flags in the output of `dkron agent --help` in version 4.1, with their types and defaults. */
 const ofDkron = `
 --advertise-addr string
 --advertise-rpc-port int
+--agent-run-max-retries int 3
+--agent-run-retry-initial-interval duration 1s
+--agent-run-retry-max-interval duration 30s
 --bind-addr string {{ GetPrivateIP }}:8946
 --bootstrap-expect int 0
 --config string
