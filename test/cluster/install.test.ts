@@ -51,7 +51,9 @@ describe('the npm package', { timeout: 600_000 }, () => {
     const [packed] = JSON.parse(await npm('packed', 'pack', repository, '--json', `--pack-destination=${folder.path}`));
     const names: readonly string[] = packed.files.map((file: { readonly path: string }) => file.path);
     const others = names.filter(
-      (name) => !/^(?:dist\/(?:actors|bundle|src|web)\/(?!code\/|\.)|docs\/(?!images\/))/.test(name),
+      (name) =>
+        !/^(?:dist\/(?:actors|bundle|src|web)\/(?!code\/|\.)|docs\/(?!images\/))/.test(name) &&
+        !/^src\/packaging\/(?:ansible|kubernetes|observability)\//.test(name),
     );
     expect(others.sort()).toEqual(['README.md', 'bin/carillon.cjs', 'package.json']);
     expect(names).toEqual(expect.arrayContaining(['dist/bundle/actors/main.js', 'docs/api/jobs.md']));

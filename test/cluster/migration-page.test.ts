@@ -20,8 +20,8 @@ const crontab = `MAILTO=ann@example.com
 const aptGet = `#!/bin/sh
 [ "$1" = install ] && [ "$2" = './carillon_*.deb' ] || exit 1
 mkdir -p /etc/carillon /run/units
-cp '${repository}/bin/debian/carillon.yml' /etc/carillon/
-cp '${repository}/bin/debian/carillon.service' /run/units/
+cp '${repository}/src/packaging/debian/carillon.yml' /etc/carillon/
+cp '${repository}/src/packaging/debian/carillon.service' /run/units/
 `;
 
 /**

@@ -100,7 +100,7 @@ describe('notifications and telemetry of a node', () => {
 
   it('a node has every metric that the documented alerts and the dashboard use', async () => {
     const { text } = await node.request({ method: 'GET', path: '/metrics' });
-    const folder = new URL('../../src/packaging/observability/', import.meta.url);
+    const folder = new URL('../../docs/observability/', import.meta.url);
     const used = ['alerts.yml', 'dashboard.json', 'README.md'].flatMap(
       (file) => readFileSync(new URL(file, folder), 'utf8').match(/\b(?:carillon|process)_[a-z_]+[a-z]\b/g) ?? [],
     );
