@@ -16,7 +16,8 @@ here=$(dirname "$0")/..
 echo "$*" >>"$here/calls"
 case "$*" in
   *is-active*) [ "$(cat "$here/service")" = active ] ;;
-  start*) echo active >"$here/service" ;;
+  *is-enabled*) grep enabled "$here/unit" ;;
+  *start*) echo active >"$here/service" ;;
   *disable*) echo disabled >"$here/service" ;;
   stop*)
     if [ -s "$here/interrupted" ]; then
@@ -78,6 +79,7 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     execFileSync('rm', [path.join(folder.path, 'root/var/lib/dpkg/updates/.keep')]);
     folder.write('interrupted', '');
     folder.write('service', 'inactive');
+    folder.write('unit', 'enabled');
     expect(dpkg('--install', build('1'))).toBe(0);
     folder.write('service', 'active');
   });
@@ -87,9 +89,27 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
   it('the package scripts stop the service before an upgrade, and start it again afterwards', () => {
     expect(dpkg('--install', build('2'))).toBe(0);
     expect(read('service')).toBe('active');
-    expect(read('calls')).toMatch(/stop carillon[\s\S]*start carillon$/);
+    expect(read('calls')).toMatch(/stop carillon[\s\S]*start carillon.service$/);
     expect(read('calls')).not.toContain('disable');
   });
+
+  it('the package scripts also start the service again if it was running without being enabled', () => {
+    folder.write('unit', 'disabled');
+    expect(dpkg('--install', build('2'))).toBe(0);
+    expect(read('calls')).toContain('stop carillon');
+    expect(read('service')).toBe('active');
+  });
+
+  it.each(['enabled', 'disabled'])(
+    'the package scripts neither stop nor start a service that is %s if policy-rc.d forbids it',
+    (unit) => {
+      folder.write('unit', unit);
+      folder.write('root/usr/sbin/policy-rc.d', '#!/bin/sh\nexit 101\n');
+      execFileSync('chmod', ['755', path.join(folder.path, 'root/usr/sbin/policy-rc.d')]);
+      expect([dpkg('--install', build('2')), dpkg('--remove', 'carillon')]).toEqual([0, 0]);
+      expect(read('calls')).not.toMatch(/stop|start|--now/);
+    },
+  );
 
   it('the package scripts complete an upgrade even if the first attempt to stop the service was interrupted', () => {
     folder.write('interrupted', 'once\n');

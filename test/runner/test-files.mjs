@@ -39,6 +39,7 @@ export const guarantees = filesIn('test/cluster', [
 export const notInSample = [
   ...guarantees,
   ...filesIn('test/cluster', [
+    'ansible-role',
     'bench-smoke',
     'brokers',
     'compose',

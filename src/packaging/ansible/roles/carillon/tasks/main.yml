@@ -38,18 +38,8 @@
 - name: Install and configure Carillon
   when: not (ansible_check_mode and carillon_copy is changed)
   block:
-    - name: Install the Debian package
-      ansible.builtin.apt:
-        deb: "{{ carillon_copy.dest }}"
-      when: ansible_facts.pkg_mgr == 'apt'
-      notify: "{{ ['Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
-
-    - name: Install the RPM package
-      ansible.builtin.dnf:
-        name: "{{ carillon_copy.dest }}"
-        disable_gpg_check: true
-      when: ansible_facts.pkg_mgr != 'apt'
-      notify: "{{ ['Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
+    - name: Install the package
+      ansible.builtin.include_tasks: package.yml
 
     - name: Create or renew the join token
       ansible.builtin.include_tasks: token.yml

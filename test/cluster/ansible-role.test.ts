@@ -1,0 +1,52 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { describe, expect, it } from 'vitest';
+import { TemporaryFolder } from '../support/temporary-folder.ts';
+
+const tasks = path.resolve(import.meta.dirname, '../../src/packaging/ansible/roles/carillon/tasks/package.yml');
+const hasAnsible = spawnSync('sh', ['-c', 'command -v ansible-playbook']).status === 0;
+
+/** A package is a file with its version. This machine has no Python module for dnf, as a new Python on RHEL 8. */
+const programs = {
+  rpm: '#!/bin/sh\nfor last; do :; done\nif [ "$last" = carillon ]; then cat "$HOME/installed"; else cat "$last"; fi\n',
+  dnf: '#!/bin/sh\nfor last; do :; done\n[ "$1" = install ] && cp "$last" "$HOME/installed" && echo "$1" >>"$HOME/calls"\n',
+};
+
+describe.skipIf(!hasAnsible)('the Ansible role on a host with dnf', () => {
+  it.each([
+    ['installs the package', null, true],
+    ['goes back to an earlier version', 'carillon-3-1.x86_64', true],
+    ['changes nothing if the version is installed', 'carillon-2-1.x86_64', false],
+  ])('%s', { timeout: 120_000 }, async (_, installed, isChanged) => {
+    const folder = new TemporaryFolder();
+    const file = (name: string): string => path.join(folder.path, name);
+    try {
+      for (const [name, text] of Object.entries(programs)) {
+        folder.write(`bin/${name}`, text);
+        chmodSync(file(`bin/${name}`), 0o755);
+      }
+      if (installed !== null) folder.write('installed', installed);
+      folder.write('carillon.rpm', 'carillon-2-1.x86_64');
+      const vars = {
+        ansible_facts: { pkg_mgr: 'dnf' },
+        carillon_copy: { dest: file('carillon.rpm') },
+        carillon_state: { stdout: 'inactive' },
+      };
+      const play = { hosts: 'localhost', gather_facts: false, vars, tasks: [{ import_tasks: tasks }] };
+      folder.write('play.yml', JSON.stringify([play]));
+      const env = { HOME: folder.path, PATH: `${file('bin')}:${process.env.PATH}`, LC_ALL: 'C.UTF-8' };
+      // Ansible refuses to write to the non-blocking pipes of Node.js.
+      const command = 'ansible-playbook play.yml </dev/null >log 2>&1; cat log';
+      const { stdout } = await promisify(execFile)('sh', ['-c', command], { cwd: folder.path, env });
+      expect(stdout).toMatch(new RegExp(`changed=${isChanged ? 1 : 0} +unreachable=0 +failed=0`));
+      expect([readFileSync(file('installed'), 'utf8'), existsSync(file('calls'))]).toEqual([
+        'carillon-2-1.x86_64',
+        isChanged,
+      ]);
+    } finally {
+      folder.remove();
+    }
+  });
+});
