@@ -45,6 +45,14 @@ interface FollowedExecution extends Upload {
   readonly isOutside: boolean;
 }
 
+interface Queue {
+  readonly waiting: Upload[];
+  active: number;
+  /** Failed attempts since the last successful one. */
+  failures: number;
+  isPaused: boolean;
+}
+
 interface OutputArchiveOptions {
   /** A folder in the data directory. */
   readonly folder: string;
@@ -56,7 +64,7 @@ interface OutputArchiveOptions {
 
 /** Pauses after failed attempts. The last one is repeated. */
 const PAUSES_MS = [1_000, 5_000, 25_000, 125_000, 300_000] as const;
-/** Number of outputs that are uploaded concurrently. */
+/** Number of outputs that are uploaded concurrently to one account. */
 const MAX_UPLOADS = 4;
 /** The free disk space is checked each time this much was written. */
 const CHECKED_BYTES = 16 << 20;
@@ -74,12 +82,10 @@ const encoder = new TextEncoder();
 export class OutputArchive {
   readonly #options: OutputArchiveOptions;
   readonly #log: Logger;
-  readonly #waiting: Upload[] = [];
+  /** Each account has its own queue, so that one with a wrong key doesn't delay the others. */
+  readonly #queues = new Map<S3Account | undefined, Queue>();
   /** The files of running executions outside of the nodes. */
   readonly #outside = new Map<string, OutputFile>();
-  #active = 0;
-  #failures = 0;
-  #isPaused = false;
 
   constructor(options: OutputArchiveOptions, log: Logger) {
     this.#options = options;
@@ -90,12 +96,11 @@ export class OutputArchive {
       if (name.endsWith('.json')) this.#resume(path);
       else if (!left.has(name.replace(/log$/, 'json'))) rmSync(path, { force: true });
     }
-    this.#next();
   }
 
   #resume(path: string): void {
     try {
-      this.#waiting.push(JSON.parse(readFileSync(path, 'utf8')) as Upload);
+      this.#add(JSON.parse(readFileSync(path, 'utf8')) as Upload);
     } catch {
       // The node was killed while it was writing this file, so the job had not started yet.
       void rm(path, { force: true });
@@ -152,8 +157,7 @@ export class OutputArchive {
         if (isOutside) attempt(record);
         file.close();
         this.#outside.delete(upload.id);
-        this.#waiting.push(upload);
-        this.#next();
+        this.#add(upload);
         events.ended(result);
       },
     };
@@ -168,39 +172,47 @@ export class OutputArchive {
     rmSync(`${this.#pathOf({ id })}.log`, { force: true });
   }
 
-  #next(): void {
-    while (!this.#isPaused && this.#active < MAX_UPLOADS) {
-      const upload = this.#waiting.shift();
+  #add(upload: Upload): void {
+    const account = findS3Account(this.#options.accounts, upload.settings);
+    const queue = this.#queues.get(account) ?? { waiting: [], active: 0, failures: 0, isPaused: false };
+    this.#queues.set(account, queue);
+    queue.waiting.push(upload);
+    this.#next(queue);
+  }
+
+  #next(queue: Queue): void {
+    while (!queue.isPaused && queue.active < MAX_UPLOADS) {
+      const upload = queue.waiting.shift();
       if (upload === undefined) return;
-      this.#active += 1;
+      queue.active += 1;
       void this.#upload(upload).then((failure) => {
-        this.#active -= 1;
-        if (failure !== null) this.#failed(upload, failure);
-        else if (this.#failures > 0) {
-          this.#failures = 0;
+        queue.active -= 1;
+        if (failure !== null) this.#failed(queue, upload, failure);
+        else if (queue.failures > 0) {
+          queue.failures = 0;
           this.#log.info('outputs can be stored in S3 again');
         }
-        this.#next();
+        this.#next(queue);
       });
     }
   }
 
-  #failed(upload: Upload, reason: string): void {
-    this.#waiting.push(upload);
-    const pauseMs = PAUSES_MS[Math.min(this.#failures, PAUSES_MS.length - 1)] ?? 0;
+  #failed(queue: Queue, upload: Upload, reason: string): void {
+    queue.waiting.push(upload);
+    const pauseMs = PAUSES_MS[Math.min(queue.failures, PAUSES_MS.length - 1)] ?? 0;
     // While the storage is down, the same error would be logged for each output.
-    if (this.#failures === 0)
+    if (queue.failures === 0)
       this.#log.error('an output could not be stored in S3. The node tries again until it succeeds', {
         job: upload.job,
         id: upload.id,
         reason,
       });
-    this.#failures += 1;
-    if (this.#isPaused) return;
-    this.#isPaused = true;
+    queue.failures += 1;
+    if (queue.isPaused) return;
+    queue.isPaused = true;
     this.#options.timers.after(pauseMs, () => {
-      this.#isPaused = false;
-      this.#next();
+      queue.isPaused = false;
+      this.#next(queue);
     });
   }
 

@@ -33,6 +33,10 @@ export interface Accounts {
 
 const FLUENT_PORT = 24_224;
 
+/** The endpoints of Alibaba, Tencent and Huawei, which refuse requests with the bucket in the path. */
+const needsBucketInHost =
+  /^(?:(?:s3\.)?oss-[^.]+\.aliyuncs\.com|cos\.[^.]+\.myqcloud\.com|obs\.[^.]+\.myhuaweicloud\.(?:com|eu))$/;
+
 type Entry = ReadonlyMap<string, string>;
 
 /**
@@ -72,23 +76,40 @@ export class AccountFiles {
         username: textOf(entry, 'username'),
         password: textOf(entry, 'password'),
       })),
-      s3: this.#file('s3', ['bucket', 'access_key', 'secret_key'], (entry) => {
-        const region = textOf(entry, 'region', 'us-east-1');
-        const endpoint = textOf(entry, 'endpoint', `https://s3.${region}.amazonaws.com`);
-        if (!isWebUrl(endpoint))
-          this.problems.push(
-            `carillon-processor-s3.yml: the endpoint ${endpoint} is not a URL such as https://s3.example.com`,
-          );
-        return {
-          endpoint,
-          region,
-          bucket: textOf(entry, 'bucket'),
-          prefix: textOf(entry, 'prefix'),
-          accessKey: textOf(entry, 'access_key'),
-          secretKey: textOf(entry, 'secret_key'),
-        };
-      }),
+      s3: this.#file('s3', ['bucket'], (entry) => this.#s3Account(entry)),
       fluent: this.#fluent(),
+    };
+  }
+
+  #s3Account(entry: Entry): S3Account {
+    const refuse = (problem: string): void => void this.problems.push(`carillon-processor-s3.yml: ${problem}`);
+    const [bucket, region] = [textOf(entry, 'bucket'), textOf(entry, 'region', 'us-east-1')];
+    const endpoint = textOf(entry, 'endpoint', `https://s3.${region}.amazonaws.com`);
+    const host = isWebUrl(endpoint) ? new URL(endpoint).hostname : null;
+    if (host === null) refuse(`the endpoint ${endpoint} is not a URL such as https://s3.example.com`);
+    const style = textOf(entry, 'addressing_style', needsBucketInHost.test(host ?? '') ? 'virtual' : 'path');
+    if (style !== 'path' && style !== 'virtual') refuse(`addressing_style is ${style}; expected path or virtual`);
+    if (
+      style === 'virtual' &&
+      host !== null &&
+      !(/^[a-z0-9.-]+$/.test(bucket) && URL.canParse(`http://${bucket}.${host}`))
+    )
+      refuse(`${bucket}.${host} is not a host name; check the bucket, or set addressing_style: path`);
+    const credentials = {
+      accessKey: textOf(entry, 'access_key'),
+      secretKey: textOf(entry, 'secret_key'),
+      sessionToken: textOf(entry, 'session_token'),
+    };
+    const hasKeys = Object.values(credentials).some((value) => value !== '');
+    if (hasKeys && (credentials.accessKey === '' || credentials.secretKey === ''))
+      refuse(`set both access_key and secret_key for the bucket ${bucket}, or neither to use the role of the machine`);
+    return {
+      endpoint,
+      region,
+      bucket,
+      prefix: textOf(entry, 'prefix'),
+      isBucketInHost: style === 'virtual',
+      credentials: hasKeys ? credentials : null,
     };
   }
 

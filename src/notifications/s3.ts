@@ -1,4 +1,5 @@
 import { createHash, createHmac } from 'node:crypto';
+import type { S3Credentials } from './s3-credentials.ts';
 import type { S3Account } from './settings.ts';
 
 /*
@@ -15,7 +16,9 @@ export interface S3Request {
   readonly bodyHash?: string;
 }
 
-type Keys = Pick<S3Account, 'region' | 'accessKey' | 'secretKey'>;
+export interface SigningKeys extends S3Credentials {
+  readonly region: string;
+}
 
 const UNSIGNED = 'UNSIGNED-PAYLOAD';
 const ALGORITHM = 'AWS4-HMAC-SHA256';
@@ -30,11 +33,11 @@ const sha256 = (text: string): string => createHash('sha256').update(text).diges
 /** Returns the time in the form `20130524T000000Z`. */
 const stampOf = (nowMs: number): string => new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '');
 
-const scopeOf = ({ region }: Keys, stamp: string): string => `${stamp.slice(0, 8)}/${region}/s3/aws4_request`;
+const scopeOf = ({ region }: SigningKeys, stamp: string): string => `${stamp.slice(0, 8)}/${region}/s3/aws4_request`;
 
 function signatureOf(
   { method, url, headers }: S3Request,
-  keys: Keys,
+  keys: SigningKeys,
   { stamp, bodyHash }: { readonly stamp: string; readonly bodyHash: string },
 ): string {
   const names = Object.keys(headers).sort();
@@ -54,10 +57,11 @@ function signatureOf(
 }
 
 /** Returns all headers of the request except `host`, which the HTTP client adds. */
-export function signRequest(request: S3Request, keys: Keys, nowMs: number): Readonly<Record<string, string>> {
+export function signRequest(request: S3Request, keys: SigningKeys, nowMs: number): Readonly<Record<string, string>> {
   const { url, headers, bodyHash = UNSIGNED } = request;
   const stamp = stampOf(nowMs);
-  const sent = { ...headers, 'x-amz-content-sha256': bodyHash, 'x-amz-date': stamp };
+  const token = keys.sessionToken === '' ? {} : { 'x-amz-security-token': keys.sessionToken };
+  const sent = { ...headers, ...token, 'x-amz-content-sha256': bodyHash, 'x-amz-date': stamp };
   const signed = { ...sent, host: url.host };
   const signature = signatureOf({ ...request, headers: signed }, keys, { stamp, bodyHash });
   const names = Object.keys(signed).sort().join(';');
@@ -69,7 +73,7 @@ export function signRequest(request: S3Request, keys: Keys, nowMs: number): Read
 }
 
 /** Returns a URL with which anyone can read the object for some time. */
-export function createReadUrl(object: URL, keys: Keys, nowMs: number, seconds: number): string {
+export function createReadUrl(object: URL, keys: SigningKeys, nowMs: number, seconds: number): string {
   const url = new URL(object);
   const stamp = stampOf(nowMs);
   const parameters = {
@@ -78,6 +82,7 @@ export function createReadUrl(object: URL, keys: Keys, nowMs: number, seconds: n
     'X-Amz-Date': stamp,
     'X-Amz-Expires': String(seconds),
     'X-Amz-SignedHeaders': 'host',
+    ...(keys.sessionToken === '' ? {} : { 'X-Amz-Security-Token': keys.sessionToken }),
   };
   for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value);
   const request = { method: 'GET', url, headers: { host: url.host } } as const;
@@ -86,10 +91,16 @@ export function createReadUrl(object: URL, keys: Keys, nowMs: number, seconds: n
 }
 
 /** Returns the URL of the object that contains the output of an execution. */
-export function outputUrl({ endpoint, bucket, prefix }: S3Account, job: string, executionId: string): URL {
+export function outputUrl(
+  { endpoint, bucket, isBucketInHost, prefix }: S3Account,
+  job: string,
+  executionId: string,
+): URL {
   const folder = prefix.split('/').filter((part) => part !== '');
-  const path = [bucket, ...folder, job, `${executionId}.log`].map(encode).join('/');
-  return new URL(`${endpoint.replace(/\/+$/, '')}/${path}`);
+  const path = [...(isBucketInHost ? [] : [bucket]), ...folder, job, `${executionId}.log`].map(encode).join('/');
+  const url = new URL(`${endpoint.replace(/\/+$/, '')}/${path}`);
+  if (isBucketInHost) url.hostname = `${bucket}.${url.hostname}`;
+  return url;
 }
 
 /** Returns the account that the processor's settings select. Without a name, it is the first one. */

@@ -1,3 +1,5 @@
+import type { S3Credentials } from './s3-credentials.ts';
+
 /**
  * A webhook. `payload` is a template for the request body. If it is empty, the body is JSON with the details of the
  * run.
@@ -71,8 +73,10 @@ export interface S3Account {
   readonly bucket: string;
   /** The folder for outputs. Empty for none. */
   readonly prefix: string;
-  readonly accessKey: string;
-  readonly secretKey: string;
+  /** Whether requests go to `BUCKET.HOST/…` instead of `HOST/BUCKET/…`. */
+  readonly isBucketInHost: boolean;
+  /** Null to use the credentials of the machine. */
+  readonly credentials: S3Credentials | null;
 }
 
 export interface ElasticCluster {

@@ -25,10 +25,13 @@ export const createOutputFinder =
     if (account === undefined) return { problem: `On this server, ${unknownS3Account(settings.config)}` };
     const url = outputUrl(account, job, execution);
     try {
-      const { status } = await send({ method: 'HEAD', url, headers: {} }, account, { timeoutMs: REQUEST_MS });
-      if (status === 200) return { url: createReadUrl(url, account, Date.now(), LINK_SECONDS) };
-      if (status !== 404) return { problem: `The storage responded with status ${status}` };
-      return { problem: 'The storage does not have this output. It is uploaded when the run has ended' };
+      const { status, keys } = await send({ method: 'HEAD', url, headers: {} }, account, { timeoutMs: REQUEST_MS });
+      if (status === 200) return { url: createReadUrl(url, keys, Date.now(), LINK_SECONDS) };
+      if (status === 404)
+        return { problem: "Not uploaded yet. The node uploads it when the run has ended, and logs why if it can't" };
+      return {
+        problem: `Not uploaded yet, or not readable: ${status}. Check the account in carillon-processor-s3.yml`,
+      };
     } catch (error) {
       return { problem: `The storage can't be reached: ${error instanceof Error ? error.message : String(error)}` };
     }

@@ -14,7 +14,8 @@ import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
-const keys = { region: 'eu-1', accessKey: 'key', secretKey: 'secret' };
+const credentials = { accessKey: 'key', secretKey: 'secret', sessionToken: '' };
+const keys = { ...credentials, region: 'eu-1' };
 let folder: TemporaryFolder;
 let server: Server;
 let account: S3Account;
@@ -37,24 +38,31 @@ beforeEach(async () => {
       'x-amz-date': date = '',
       authorization,
       'content-length': length,
+      'content-md5': checksum = '',
     } = request.headers;
     const atMs = Date.parse(String(date).replace(/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z/, '$1-$2-$3T$4:$5:$6Z'));
-    const expected = signRequest({ method: 'PUT', url, headers: { 'content-type': type } }, keys, atMs);
-    const [hash, size] = [createHash('sha256'), { bytes: 0 }];
+    const expected = signRequest(
+      { method: 'PUT', url, headers: { 'content-type': type, 'content-md5': String(checksum) } },
+      keys,
+      atMs,
+    );
+    const [hash, size] = [createHash('md5'), { bytes: 0 }];
     request.on('data', (chunk: Buffer) => {
       hash.update(chunk);
       size.bytes += chunk.length;
     });
     request.on('end', () => {
       const isSigned = request.method === 'PUT' && expected.authorization === authorization;
-      const status = answers.shift() ?? (isSigned && Number(length) === size.bytes ? 200 : 403);
-      if (status === 200) objects.set(url.pathname, `${size.bytes} ${hash.digest('hex')}`);
+      // Like a bucket with Object Lock, this one requires a checksum.
+      const isIntact = Number(length) === size.bytes && hash.digest('base64') === checksum;
+      const status = answers.shift() ?? (isSigned && isIntact ? 200 : 403);
+      if (status === 200) objects.set(url.pathname, `${size.bytes} ${checksum}`);
       response.writeHead(status).end(status === 200 ? '' : 'SlowDown');
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  account = { ...keys, endpoint, bucket: 'logs', prefix: 'jobs' };
+  account = { endpoint, region: keys.region, bucket: 'logs', prefix: 'jobs', isBucketInHost: false, credentials };
 });
 
 afterEach(async () => {
@@ -96,7 +104,7 @@ function run(archive: OutputArchive, id: string, chunks: readonly string[], resu
 }
 
 const describeObject = (text: string): string =>
-  `${Buffer.byteLength(text)} ${createHash('sha256').update(text).digest('hex')}`;
+  `${Buffer.byteLength(text)} ${createHash('md5').update(text).digest('base64')}`;
 
 const isEmpty = (): boolean => readdirSync(join(folder.path, 'uploads')).length === 0;
 
@@ -132,6 +140,28 @@ it('repeats failed uploads after increasing pauses, and logs the failure once', 
     'the storage responded with 503: SlowDown',
     'outputs can be stored in S3 again',
   ]);
+});
+
+it.each([
+  ['a wrong key', () => ({ ...account, credentials: { ...credentials, secretKey: 'wrong' } })],
+  ["a storage that can't be reached", () => ({ ...account, endpoint: 'http://127.0.0.1:1' })],
+])('an account with %s does not delay the others', async (_, broken) => {
+  const accounts = { broken: broken(), main: account };
+  // The pause of the broken account never ends.
+  const timers = {
+    after: (delayMs: number) => {
+      pauses.push(delayMs);
+      return systemTimers.after(0, () => undefined);
+    },
+  };
+  const options = { folder: join(folder.path, 'uploads'), accounts, send: sendToS3, nowMs: () => Date.now(), timers };
+  const archive = new OutputArchive(options, harness.context.log);
+  const events = { output: () => undefined, ended: () => undefined };
+  archive.follow({ job: 'a', id: '1-n', settings: {}, isOutside: false }, events).ended(succeeded);
+  await waitUntil(() => pauses.length > 0, { what: 'the first upload has failed' });
+  archive.follow({ job: 'b', id: '2-n', settings: { config: 'main' }, isOutside: false }, events).ended(succeeded);
+  await waitUntil(() => readdirSync(options.folder).length === 2, { what: 'the second output is uploaded' });
+  expect([...objects.keys()]).toEqual(['/logs/jobs/b/2-n.log']);
 });
 
 it('uploads the outputs that were left when the node was stopped', async () => {

@@ -88,6 +88,33 @@ describe('accounts for notifications and processors', () => {
     expect(accounts.elastic.es1).toMatchObject({ urls: ['http://localhost:9200'], indexDateFormat: '2006-01-02' });
   });
 
+  const s3Account = async (keys: string) =>
+    (await load({}, { '/etc/dkron/carillon-processor-s3.yml': `a: { bucket: logs, ${keys} }\n` })).accounts.s3.a;
+
+  it.each([
+    ['endpoint: https://oss-cn-hangzhou.aliyuncs.com', true],
+    ['endpoint: https://cos.ap-guangzhou.myqcloud.com', true],
+    ['endpoint: https://obs.cn-north-4.myhuaweicloud.com', true],
+    ['endpoint: https://mine.oss-cn-hangzhou.aliyuncs.com', false],
+    ['endpoint: https://minio.example.com', false],
+    ['endpoint: https://minio.example.com, addressing_style: virtual', true],
+  ])('decides where the bucket belongs for %s', async (keys, isBucketInHost) => {
+    expect(await s3Account(keys)).toMatchObject({ isBucketInHost, credentials: null });
+  });
+
+  it('reads temporary keys for S3', async () => {
+    const account = await s3Account('access_key: a, secret_key: b, session_token: c');
+    expect(account?.credentials).toEqual({ accessKey: 'a', secretKey: 'b', sessionToken: 'c' });
+  });
+
+  it.each([
+    ['access_key: a', 'set both access_key and secret_key for the bucket logs, or neither'],
+    ['addressing_style: host', 'addressing_style is host; expected path or virtual'],
+    ['endpoint: "http://10.0.0.1", addressing_style: virtual', 'logs.10.0.0.1 is not a host name'],
+  ])('refuses an S3 account with %s', async (keys, problem) => {
+    await expect(s3Account(keys)).rejects.toThrow(problem);
+  });
+
   it("a node doesn't start if the settings of an account are incomplete", async () => {
     const file = '/etc/dkron/dkron-processor-slack.yml';
     await expect(load({}, { [file]: 'team1: { bot: x }\n' })).rejects.toThrow(`${file}: team1 is missing webhook_url`);

@@ -6,6 +6,7 @@ const keys = {
   region: 'us-east-1',
   accessKey: 'AKIAIOSFODNN7EXAMPLE',
   secretKey: 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY',
+  sessionToken: '',
 };
 const atMs = Date.UTC(2013, 4, 24);
 const nothing = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
@@ -41,7 +42,29 @@ it('creates a URL that is valid for a day', () => {
   expect(url).toContain('X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404');
 });
 
+it('signs the token of temporary credentials', () => {
+  const [url, temporary] = [new URL('https://s3/a'), { ...keys, sessionToken: 'a+b/c=' }];
+  const headers = signRequest({ method: 'GET', url, headers: {} }, temporary, atMs);
+  expect(headers['x-amz-security-token']).toBe('a+b/c=');
+  expect(headers.authorization).toContain('x-amz-date;x-amz-security-token,');
+  expect(createReadUrl(url, temporary, atMs, 60)).toContain('&X-Amz-Security-Token=a%2Bb%2Fc%3D&');
+});
+
+const account = {
+  endpoint: 'http://s3:9000/',
+  region: 'eu-1',
+  bucket: 'logs',
+  prefix: '/jobs/eu/',
+  isBucketInHost: false,
+  credentials: null,
+};
+
+it('can put the bucket into the host name', () => {
+  expect(outputUrl({ ...account, isBucketInHost: true }, 'a', '1-n').href).toBe(
+    'http://logs.s3:9000/jobs/eu/a/1-n.log',
+  );
+});
+
 it('the name of an object can contain any characters', () => {
-  const account = { ...keys, endpoint: 'http://s3:9000/', bucket: 'logs', prefix: '/jobs/eu/' };
   expect(outputUrl(account, 'a b*ü', '17-x/1').href).toBe('http://s3:9000/logs/jobs/eu/a%20b%2A%C3%BC/17-x%2F1.log');
 });
