@@ -27,6 +27,7 @@ import type { LogCommand } from '../log/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand, StateTextEvent } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
+import { TokenRateLimiter } from './access/authentication.ts';
 import type { LoginProvider } from './access/sso/provider.ts';
 import { Sessions } from './access/sso/sessions.ts';
 import { OwnToken, TokenRequirement, type TokenSecretStore } from './access/token-requirement.ts';
@@ -37,6 +38,7 @@ import { JobJsonCache } from './jobs/job-json-cache.ts';
 import { ActorRequests } from './nodes/cluster-requests.ts';
 import { KnownCluster, LeaderClient, SecretKeyWatch, Timers } from './nodes/cluster-view.ts';
 import { SummarySchedule } from './notifications/summaries.ts';
+import { OutputSubscription } from './outputs/followers.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
 import { FailureReader } from './problems/failures.ts';
@@ -48,7 +50,6 @@ import { ExecutionWaiters, RunWaiters } from './runs/waiting-requests.ts';
 import { DueForecast } from './schedules/due-forecast.ts';
 import { JobLoads } from './schedules/job-loads.ts';
 import { SecretKeySharing } from './secrets/secret-key-sharing.ts';
-import { TokenRateLimiter } from './server/authentication.ts';
 import { Consistency } from './server/consistency.ts';
 import { EventHub } from './server/events/event-hub.ts';
 import type {
@@ -62,7 +63,7 @@ import type {
 } from './server/http.ts';
 import type { Services, WebFile } from './server/services.ts';
 import { PacedReads } from './server/shared-reads.ts';
-import { OutputSubscription, StateSubscription } from './server/subscriptions.ts';
+import { StateSubscription } from './server/state-subscription.ts';
 import { ActorWrites } from './server/writes.ts';
 
 export const limits = {

@@ -4,6 +4,7 @@ import { auditRoutes } from './access/audit.ts';
 import { loginRoutes } from './access/login.ts';
 import { tokenRoutes } from './access/tokens.ts';
 import { backupRoutes } from './backups/backup.ts';
+import { takeOverRoutes } from './backups/take-over.ts';
 import { calendarRoutes } from './calendars/calendars.ts';
 import { crontabRoutes } from './crontabs/routes.ts';
 import { bulkChangeRoutes } from './jobs/bulk-changes.ts';
@@ -13,29 +14,41 @@ import { jobNameRoutes } from './jobs/job-names.ts';
 import { jobRoutes } from './jobs/jobs.ts';
 import { latestJobChangeRoutes } from './jobs/latest-job-changes.ts';
 import { rehearsalRoutes } from './jobs/rehearsals.ts';
-import { clusterRoutes } from './nodes/cluster.ts';
+import { submissionPauseRoutes } from './jobs/submission-pause.ts';
 import { cordonRoutes } from './nodes/cordons.ts';
+import { drainRoutes } from './nodes/drains.ts';
 import { encryptionKeyRoutes } from './nodes/encryption-keys.ts';
+import { nodeLoadRoutes } from './nodes/load.ts';
+import { memberRoutes } from './nodes/members.ts';
+import { serverRoutes } from './nodes/servers.ts';
+import { statusRoutes } from './nodes/status.ts';
 import { runSummaryRoutes } from './notifications/run-summaries.ts';
 import { webhookRoutes } from './notifications/webhooks.ts';
 import { comparisonRoutes } from './outputs/comparison.ts';
+import { outputRoutes } from './outputs/output.ts';
 import { outputLineRoutes } from './outputs/output-lines.ts';
 import { outputSearchRoutes } from './outputs/output-search.ts';
 import { storedOutputRoutes } from './outputs/stored-outputs.ts';
 import { schedulePauseRoutes } from './pauses/schedule-pauses.ts';
 import { poolRoutes } from './pools/pools.ts';
-import { overviewRoutes } from './problems/overview.ts';
+import { acknowledgementRoutes } from './problems/acknowledgements.ts';
+import { problemRoutes } from './problems/routes.ts';
 import { backfillRoutes } from './reruns/backfill.ts';
 import { rerunRoutes } from './reruns/reruns.ts';
+import { busyRoutes } from './runs/busy.ts';
 import { chainRoutes } from './runs/chains.ts';
 import { executionRoutes } from './runs/executions.ts';
+import { launchRoutes } from './runs/launches.ts';
 import { plannedRunRoutes } from './runs/planned-runs.ts';
 import { runReportRoutes } from './runs/report/routes.ts';
 import { runDetailRoutes } from './runs/run-details.ts';
 import { runRoutes } from './runs/runs.ts';
+import { statsRoutes } from './runs/stats.ts';
 import { whyRoutes } from './runs/why/routes.ts';
 import { agendaRoutes } from './schedules/agenda-routes.ts';
+import { forecastRoutes } from './schedules/forecast-routes.ts';
 import { loadRoutes } from './schedules/load-routes.ts';
+import { previewRoutes } from './schedules/preview.ts';
 import { secretRoutes } from './secrets/secrets.ts';
 import { eventRoutes } from './server/events/routes.ts';
 import { metricsRoutes } from './server/metrics.ts';
@@ -75,9 +88,14 @@ const getOpenApi = route('GET /v1/openapi.json', {
 export const routes: readonly Route[] = [
   ...pageRoutes,
   ...metricsRoutes,
-  ...clusterRoutes,
+  ...statusRoutes,
+  ...memberRoutes,
+  ...drainRoutes,
+  ...serverRoutes,
+  ...nodeLoadRoutes,
   ...cordonRoutes,
   ...jobRoutes,
+  ...submissionPauseRoutes,
   ...runRoutes,
   ...jobChangeRoutes,
   ...jobNameRoutes,
@@ -85,20 +103,28 @@ export const routes: readonly Route[] = [
   ...latestJobChangeRoutes,
   ...whyRoutes,
   ...backfillRoutes,
+  ...busyRoutes,
   ...plannedRunRoutes,
   ...executionRoutes,
   ...comparisonRoutes,
   ...crontabRoutes,
+  ...outputRoutes,
   ...outputLineRoutes,
   ...storedOutputRoutes,
   ...outputSearchRoutes,
   ...backupRoutes,
+  ...takeOverRoutes,
   ...rerunRoutes,
   ...rehearsalRoutes,
   ...runReportRoutes,
   ...runDetailRoutes,
   ...chainRoutes,
-  ...overviewRoutes,
+  ...statsRoutes,
+  ...launchRoutes,
+  ...problemRoutes,
+  ...acknowledgementRoutes,
+  ...previewRoutes,
+  ...forecastRoutes,
   ...agendaRoutes,
   ...loadRoutes,
   ...encryptionKeyRoutes,

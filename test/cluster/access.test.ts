@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { request } from 'node:http';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { limits } from '../../actors/api/server/authentication.ts';
+import { limits } from '../../actors/api/access/authentication.ts';
 import { roles } from '../../src/state/access/records.ts';
 import type { DocumentedOperation, OpenApiDocument } from '../support/api/openapi.ts';
 import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';

@@ -9,6 +9,12 @@ import {
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
+import type { Call } from '../server/call.ts';
+import { setCookie } from '../server/documentation.ts';
+import { describeError } from '../server/errors.ts';
+import { Refusal, reject } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
 import {
   type AuthServices,
   type Caller,
@@ -18,13 +24,7 @@ import {
   lackOfRole,
   SESSION_COOKIE,
   secretIn,
-} from '../server/authentication.ts';
-import type { Call } from '../server/call.ts';
-import { setCookie } from '../server/documentation.ts';
-import { describeError } from '../server/errors.ts';
-import { Refusal, reject } from '../server/refusals.ts';
-import { route } from '../server/route.ts';
-import type { Services } from '../server/services.ts';
+} from './authentication.ts';
 import { loginLimits } from './limits.ts';
 import { jobsSchema, roleSchema } from './tokens.ts';
 

@@ -12,7 +12,6 @@ import {
 import type { LoginGroup } from '../../../src/state/access/records.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { escapeHtml, htmlAnswer, redirect } from '../server/answers.ts';
-import { mayAccessJob } from '../server/authentication.ts';
 import type { Call } from '../server/call.ts';
 import { failures, htmlContent, location, setCookie, writeCodes } from '../server/documentation.ts';
 import { type ApiError, errorHeader, statusOf } from '../server/errors.ts';
@@ -24,6 +23,7 @@ import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { publicUrlOf, sessionCookie } from './access.ts';
+import { mayAccessJob } from './authentication.ts';
 import { loginLimits } from './limits.ts';
 import type { LoginAttempt } from './sso/provider.ts';
 import type { StartedSession } from './sso/sessions.ts';

@@ -6,9 +6,9 @@ import type { Context } from '../../../src/runtime/types.ts';
 import { type AccessReads, ownTokenName } from '../../../src/state/access/access.ts';
 import type { TokenRule } from '../../../src/state/access/records.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
-import { type AccessView, hashOf, isOwnHost } from '../server/authentication.ts';
 import type { Consistency } from '../server/consistency.ts';
 import type { Writes } from '../server/writes.ts';
+import { type AccessView, hashOf, isOwnHost } from './authentication.ts';
 
 interface AccessConfig {
   readonly httpAddress: { readonly host: string };

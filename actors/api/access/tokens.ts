@@ -14,11 +14,11 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { type AccessToken, roles } from '../../../src/state/access/records.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
-import { type Caller, hashOf, mayAccessJob } from '../server/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { type Caller, hashOf, mayAccessJob } from './authentication.ts';
 
 const limits = {
   /** Maximum number of API tokens. Creating one reads all of them. */

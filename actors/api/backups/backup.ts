@@ -30,20 +30,20 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { local } from '../access/authentication.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';
-import { local } from '../server/authentication.ts';
 import { answered, fileContent, writeCodes } from '../server/documentation.ts';
 import type { ApiErrorCode } from '../server/errors.ts';
 import { sendChunks } from '../server/long-answers.ts';
 import type { Failure } from '../server/outcomes.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { reference } from '../server/schemas.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { importBatches } from './import-batches.ts';
 import { type ListServices, restoreJobList } from './job-list.ts';
 import { restoreLimits } from './limits.ts';
+import { restoredSchema } from './restored-schema.ts';
 
 export const limits = {
   /** Maximum number of parts in a multipart form that uploads a backup, as in Go. */
@@ -413,7 +413,7 @@ const restore = route('POST /v1/restore', {
   answers: {
     200: [
       'For a backup made by Carillon: the number of restored records. For a list of jobs: a string that contains a JSON list with the result for each job.',
-      { oneOf: [reference('Restored'), text] },
+      { oneOf: [restoredSchema, text] },
     ],
   },
   emptyErrors: ['restore_file_missing', 'restore_file_invalid', 'job_too_large', 'servers_too_old', ...writeCodes],

@@ -26,7 +26,7 @@ import { everyJob, givenSelector, type JobSelector, selectorSchema } from '../..
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { type Caller, jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
+import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';

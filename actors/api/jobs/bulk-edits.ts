@@ -20,7 +20,7 @@ import { definitionFields } from '../../../src/state/jobs/job-fields.ts';
 import { type JobSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
-import { jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
+import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import type { Services } from '../server/services.ts';

@@ -6,9 +6,9 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RunResult } from '../../../src/state/runs/run-results.ts';
 import { groupRuns, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
-import { zoneOfTexts } from '../server/time-zone.ts';
 import { changedKeys, changesOf } from './job-changes.ts';
 
 const limits = {

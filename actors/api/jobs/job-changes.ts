@@ -1,5 +1,5 @@
 import { type JobName, jobName } from '../../../src/common/units.ts';
-import { listOf } from '../../../src/encoding/json-schema.ts';
+import { flag, listOf, named, objectOf, text, time } from '../../../src/encoding/json-schema.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import type { AuditReads } from '../../../src/state/access/access.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
@@ -9,16 +9,41 @@ import { readVersion } from '../../../src/state/jobs/job-changes.ts';
 import { definitionFields, keyOf, namedFields } from '../../../src/state/jobs/job-fields.ts';
 import type { JobDefinition, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { JobChange, StateReads } from '../../../src/state/machine/reads.ts';
+import type { Caller } from '../access/authentication.ts';
 import { timeJson } from '../server/answers.ts';
-import type { Caller } from '../server/authentication.ts';
 import { changeId, jobWriteCodes } from '../server/documentation.ts';
 import type { Header } from '../server/http.ts';
 import { type Done, retryWhileChanged } from '../server/outcomes.ts';
 import { refuse } from '../server/refusals.ts';
 import { type Input, type Reply, route } from '../server/route.ts';
-import { reference } from '../server/schemas.ts';
 import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
 import { refuseDraft } from './job-checks.ts';
+import { jobSchema } from './job-schemas.ts';
+
+export const changedSettings = listOf(
+  objectOf({
+    key: { ...text, description: 'Name of the setting, such as `executor_config.command`.' },
+    before: { type: ['string', 'null'], description: 'Null if not set. Secrets are hidden.' },
+    after: { type: ['string', 'null'] },
+  }),
+);
+
+export const jobChangeSchema = named(
+  'JobChange',
+  objectOf({
+    id: text,
+    type: {
+      type: 'string',
+      enum: ['created', 'changed', 'deleted', 'not_kept'],
+      description: '`not_kept`: older changes are no longer stored, so it is unknown who made these settings.',
+    },
+    at: { ...time, type: ['string', 'null'] },
+    who: { type: ['string', 'null'], description: 'Name of the token.' },
+    from: { type: ['string', 'null'], description: 'IP address of the client.' },
+    restorable: { ...flag, description: 'Whether the settings after this change are stored.' },
+    settings: changedSettings,
+  }),
+);
 
 type Version = Omit<SubmittedJob, 'id'>;
 
@@ -123,7 +148,7 @@ const listChanges = route('GET /v1/jobs/:job/changes', {
   id: 'getJobChanges',
   summary: 'List who changed the settings of a job, when, and what was changed. Also works for deleted jobs.',
   access: 'viewer of the job',
-  answers: { 200: ['The stored changes, latest first.', listOf(reference('JobChange'))] },
+  answers: { 200: ['The stored changes, latest first.', listOf(jobChangeSchema)] },
   errors: ['job_not_found'],
   handle({ path, call }, { state, secrets }: Pick<Services, 'state' | 'secrets'>) {
     const changes = changesOf(state, path.job) ?? refuseJob(path.job);
@@ -199,7 +224,7 @@ function findChange({ state }: Pick<Services, 'state'>, { job, change: wanted }:
 
 const changed = {
   access: 'operator of the job',
-  answers: { 200: ['The job.', reference('Job'), changeId] },
+  answers: { 200: ['The job.', jobSchema, changeId] },
 } as const;
 const changeCodes = ['job_not_found', ...jobWriteCodes] as const;
 

@@ -1,7 +1,7 @@
 import type { JobDraft } from '../../../src/state/jobs/definition/job-json.ts';
 import { findJobError, isJobName, type JobError } from '../../../src/state/jobs/definition/job-rules.ts';
+import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import { refusedSecret } from '../secrets/secrets.ts';
-import { type Caller, jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
 import type { Failure } from '../server/outcomes.ts';
 import type { Services } from '../server/services.ts';
 

@@ -5,7 +5,7 @@ import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { childrenOf } from '../../../src/state/jobs/apply-rename.ts';
 import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
-import { isListed } from '../server/authentication.ts';
+import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';

@@ -2,7 +2,7 @@ import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import type { Role } from '../../../src/state/access/records.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import type { JobSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
-import type { Caller } from '../server/authentication.ts';
+import type { Caller } from '../access/authentication.ts';
 import { reject } from '../server/refusals.ts';
 
 /**

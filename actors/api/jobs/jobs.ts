@@ -1,10 +1,9 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
-import { executionId, instantOfMs, type JobName, jobName, wallMs } from '../../../src/common/units.ts';
+import { executionId, type JobName, jobName } from '../../../src/common/units.ts';
 import { InputError, utf8Of } from '../../../src/encoding/input-text.ts';
 import {
   count,
   flag,
-  instant,
   integer,
   listOf,
   objectOf,
@@ -13,7 +12,6 @@ import {
   text,
   unchecked,
 } from '../../../src/encoding/json-schema.ts';
-import { formatInstant, type ZonedInstant } from '../../../src/encoding/json-time.ts';
 import { refuseParent } from '../../../src/state/jobs/apply-job.ts';
 import {
   decodeJob,
@@ -23,19 +21,18 @@ import {
   jobJson,
   submittedJob,
 } from '../../../src/state/jobs/definition/job-json.ts';
-import { isJobName, nameError, type Timing } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import {
   findMailRecipients,
   jobWarnings,
   unknownKeyWarnings,
 } from '../../../src/state/jobs/definition/job-warnings.ts';
-import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
 import { describeLostSecret, HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
+import type { Caller } from '../access/authentication.ts';
 import { runsMembers } from '../runs/execution-texts.ts';
 import { liveTags } from '../runs/running.ts';
-import { type Caller, mayAccessJob } from '../server/authentication.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { codeOf, headerText } from '../server/errors.ts';
 import type { Header, HttpRequest } from '../server/http.ts';
@@ -43,9 +40,8 @@ import { requestLimits } from '../server/limits.ts';
 import { answerList } from '../server/long-answers.ts';
 import { type Done, type Failure, type Result, retryWhileChanged } from '../server/outcomes.ts';
 import { order, page, parseLenientInteger, type Query } from '../server/query.ts';
-import { Refusal, refuse, reject } from '../server/refusals.ts';
+import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
-import { reference } from '../server/schemas.ts';
 import {
   computeNextRun,
   findJob,
@@ -58,6 +54,7 @@ import {
 import { changeHeader } from './job-changes.ts';
 import { refuseDraft } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
+import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts';
 import { jobListLimits } from './limits.ts';
 
 /**
@@ -126,7 +123,7 @@ const listJobs = route('GET /v1/jobs', {
   answers: {
     200: [
       'The jobs of the page.',
-      listOf(reference('ListedJob')),
+      listOf(listedJobSchema),
       { 'Carillon-Warning': { description: 'Secrets are hidden, so the response is not a backup.', schema: text } },
     ],
   },
@@ -273,7 +270,7 @@ const getJob = route('GET /v1/jobs/:job', {
   answers: {
     200: [
       'The job.',
-      reference('ListedJob'),
+      listedJobSchema,
       { 'Carillon-Job-Id': { description: 'The permanent ID of the job. It never changes.', schema: text } },
     ],
   },
@@ -317,15 +314,15 @@ interface SavingInput extends Pick<Input<never, QueryValues<typeof savingParamet
 const saving = {
   query: savingParameters,
   // Dkron's decoder accepts more than JSON Schema can describe, and its error messages are part of the API.
-  rawBody: jsonOf(reference('SubmittedJob')),
+  rawBody: jsonOf(submittedJobSchema),
   needsLatestState: dependsOnStoredState,
   answers: {
     200: [
       'With `check`: the job is valid.',
-      reference('Job'),
+      jobSchema,
       { ...warning, 'Carillon-Warnings': { description: 'All warnings, as a JSON array.', schema: text } },
     ],
-    201: ['The job as it was sent.', reference('Job'), { ...location, ...warning }],
+    201: ['The job as it was sent.', jobSchema, { ...location, ...warning }],
   },
   handle({ path, query, caller, call }: SavingInput, services: Saving): Reply<never> {
     if (services.pause.isPaused) refuse('submissions_paused', 'New job submissions are currently paused');
@@ -510,7 +507,7 @@ const deleteJob = route('DELETE /v1/jobs/:job', {
   summary: 'Delete a job and its executions.',
   access: 'operator of the job',
   query: { stop: { ...flag, description: 'Also stop its running executions.' } },
-  answers: { 200: ['The job.', reference('Job'), { ...warning, ...changeId }] },
+  answers: { 200: ['The job.', jobSchema, { ...warning, ...changeId }] },
   emptyErrors: ['job_not_found', 'has_dependents', ...writeCodes],
   handle({ path, query, caller, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
     const { name } = findJob(services, path.job);
@@ -547,7 +544,7 @@ const toggleJob = route('POST /v1/jobs/:job/toggle', {
   id: 'toggleJob',
   summary: 'Enable a disabled job, or disable an enabled one.',
   access: 'operator of the job',
-  answers: { 200: ['The job.', reference('Job'), { ...location, ...changeId }] },
+  answers: { 200: ['The job.', jobSchema, { ...location, ...changeId }] },
   emptyErrors: ['job_not_found', ...writeCodes],
   handle({ path, caller, call }, services: Pick<Services, 'state' | 'rules' | 'writes' | 'secrets' | 'nowMs'>) {
     const { state, rules, writes, nowMs } = services;
@@ -572,57 +569,6 @@ const toggleJob = route('POST /v1/jobs/:job/toggle', {
   },
 });
 
-const listed = (names = ''): readonly string[] => names.split(',').filter((name) => name !== '');
-
-const previewSchedule = route('GET /v1/schedule/preview', {
-  id: 'previewSchedule',
-  summary: 'Preview the next due times of a schedule or job, including skipped times.',
-  access: 'viewer',
-  isQueryStrict: true,
-  query: {
-    spec: {
-      ...text,
-      description: 'A schedule, in the same format as in a job. Default: the schedule of the job in `name`.',
-    },
-    tz: { ...text, description: "The job's timezone." },
-    n: { ...integer(1, jobLimits.previewedDueTimes), default: 5, description: 'Number of due times.' },
-    from: { ...instant, description: 'Only due times after this time. Default: now.' },
-    name: { ...text, description: "The job's name, which affects ~ and H in schedules." },
-    clock_change: { ...oneOf(['once']), description: "The job's clock_change." },
-    except: { ...text, description: 'Calendars whose days are skipped, separated by commas.' },
-    only: { ...text, description: 'Calendars on whose days the job runs, separated by commas.' },
-    starts_at: { ...instant, description: "The job's starts_at." },
-    expires_at: { ...instant, description: "The job's expires_at." },
-  },
-  answers: { 200: ['The due times. Fewer than `n` if the schedule has no more.', reference('Preview')] },
-  errors: ['query_invalid', 'schedule_invalid'],
-  handle({ query, caller }, { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
-    const { spec: schedule = '', name = '', tz: timezone = '', n: count } = query;
-    const badName = name === '' ? null : nameError(name);
-    if (badName !== null) reject('name', badName);
-    const badZone = rules.timezoneError(timezone);
-    if (badZone !== null) reject('tz', `tz: ${badZone}`);
-    const after = query.from ?? instantOfMs(nowMs());
-    const stored = name !== '' && mayAccessJob(caller, name) ? state.job(jobName(name)) : undefined;
-    const timing: Timing = (schedule === '' ? stored : undefined) ?? {
-      name,
-      schedule,
-      timezone,
-      startsAt: query.starts_at ?? null,
-      clockChange: query.clock_change ?? null,
-      calendars: { except: listed(query.except), only: listed(query.only) },
-    };
-    const expiresAt = timing === stored ? stored.expiresAt : (query.expires_at ?? null);
-    // The first interval of `@every` begins at the stored start, if the stored job has the same schedule.
-    const anchorMs = stored?.schedule === timing.schedule ? stored.anchorMs : wallMs(after[0] * 1_000);
-    const preview = rules.preview(timing, anchorMs, { after, count, expiresAt });
-    if (!preview.ok) throw new Refusal({ code: 'schedule_invalid', message: preview.error, field: 'spec' });
-    const timeOf = (time: ZonedInstant): string => formatInstant(time.instant, time.offsetSeconds);
-    const leftOut = preview.leftOut.map((time) => ({ time: timeOf(time), why: time.why }));
-    return { next: preview.dueTimes.map(timeOf), ...(leftOut.length === 0 ? {} : { left_out: leftOut }) };
-  },
-});
-
 export const jobRoutes = [
   listJobs,
   route('POST /v1/jobs', { id: 'createOrUpdateJob', ...creating }),
@@ -632,5 +578,4 @@ export const jobRoutes = [
   deleteJob,
   toggleJob,
   listOwners,
-  previewSchedule,
 ];

@@ -3,7 +3,7 @@ import { flag, listOf, objectOf, oneOf, text, time, type ValueOf } from '../../.
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { AuditRecord } from '../../../src/state/access/records.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
-import { isListed } from '../server/authentication.ts';
+import { isListed } from '../access/authentication.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { changedKeys, changeOfRequest, type ShownChange } from './job-changes.ts';

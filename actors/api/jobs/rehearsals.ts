@@ -14,12 +14,12 @@ import {
 import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
-import { jobNotAllowed, local, mayAccessJob } from '../server/authentication.ts';
+import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import { jsonOf } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { reference } from '../server/schemas.ts';
 import type { Services } from '../server/services.ts';
+import { submittedJobSchema } from './job-schemas.ts';
 import { decodeBody } from './jobs.ts';
 
 const limits = {
@@ -67,7 +67,7 @@ const rehearseChange = route('POST /v1/rehearsals', {
     'Simulate one week with a job definition, without changing anything. Shows how often the job would run and whether runs would overlap, based on the durations of its recent runs. The result is compared with the stored job of the same name.',
   access: 'viewer of their jobs',
   needsLatestState: () => false,
-  rawBody: jsonOf(reference('SubmittedJob')),
+  rawBody: jsonOf(submittedJobSchema),
   answers: { 200: ['The runs in one week, before and after the change.', rehearsalSchema] },
   invalid: 'schedule_invalid',
   errors: ['payload_unreadable'],

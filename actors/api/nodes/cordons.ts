@@ -3,8 +3,8 @@ import type { Cordon } from '../../../src/state/nodes/records.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { findMember } from './cluster.ts';
 import { cordonJson, cordonSchema } from './cordon-json.ts';
+import { findMember } from './members.ts';
 
 type Changing = Pick<Services, 'cluster' | 'writes' | 'nowMs'>;
 

@@ -1,15 +1,38 @@
 import { type ExecutionId, wallMsOf } from '../../../src/common/units.ts';
-import { flag, text } from '../../../src/encoding/json-schema.ts';
+import { count, flag, listOf, named, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
+import { changedSettings, changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
+import { recentExecution } from '../runs/execution-schemas.ts';
 import { findExecution, recentExecutions } from '../runs/executions.ts';
 import { timeJson } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { reference } from '../server/schemas.ts';
 import type { Services } from '../server/services.ts';
+
+const outputLine = objectOf({ line: count, text });
+
+export const comparisonSchema = named(
+  'Comparison',
+  objectOf({
+    good: recentExecution,
+    run: recentExecution,
+    settings: changedSettings,
+    changed_by: {
+      ...listOf(objectOf({ id: text, who: text, at: time })),
+      description: 'Changes of the job between the two executions.',
+    },
+    output: listOf(
+      objectOf({
+        good: optional({ ...outputLine, type: ['object', 'null'] }),
+        run: optional({ ...outputLine, type: ['object', 'null'] }),
+        differs: flag,
+        hidden: optional({ ...listOf(count), description: 'Number of lines omitted from each output.' }),
+      }),
+    ),
+  }),
+);
 
 const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/comparison', {
   id: 'compareExecution',
@@ -24,7 +47,7 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
     },
     times: { ...flag, description: 'Also report lines of the output that only differ in times or durations.' },
   },
-  answers: { 200: ['Both executions and their differences.', reference('Comparison')] },
+  answers: { 200: ['Both executions and their differences.', comparisonSchema] },
   errors: ['job_not_found', 'execution_not_found'],
   handle({ path, query, call }, services: Pick<Services, 'state' | 'rules' | 'secrets' | 'nowMs'>) {
     const { state, secrets } = services;

@@ -5,7 +5,7 @@ import { type OutputEnd, OutputLines } from '../../../src/state/outputs/output-l
 import { encodeText, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Clock } from '../server/clock.ts';
-import { errorBytesOf, storedOutput } from '../server/subscriptions.ts';
+import { errorBytesOf, storedOutput } from './followers.ts';
 import type { OutputSnapshots } from './output-snapshots.ts';
 
 const limits = {

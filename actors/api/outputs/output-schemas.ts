@@ -1,5 +1,27 @@
-import { count, flag, listOf, nullable, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
-import { longerOutput } from '../runs/execution-properties.ts';
+import {
+  count,
+  flag,
+  listOf,
+  nullable,
+  objectOf,
+  optional,
+  type Schema,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
+
+export const droppedBytes: Schema = {
+  ...count,
+  description:
+    'Number of bytes at the beginning of the output that were not stored, because the output was too long. Omitted if it is 0.',
+};
+
+/** Says where a longer part of an output is than Carillon stores. */
+export const longerOutput: Schema = {
+  type: 'string',
+  description:
+    'Where a longer part of the output is. Omitted if the output is complete, or if no processor has received more of it.',
+};
 
 const limits = {
   /** Maximum length of the text that a client can search for in an output. */

@@ -14,10 +14,10 @@ import {
 import { instant, integer, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { textPattern } from '../../../src/state/outputs/output-lines.ts';
+import { type Caller, isListed } from '../access/authentication.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import { stateOf } from '../runs/execution-texts.ts';
 import { runListLimits } from '../runs/limits.ts';
-import { type Caller, isListed } from '../server/authentication.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';

@@ -5,9 +5,9 @@ import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { mayAccessJob } from '../access/authentication.ts';
 import { canSelect, limitSelector, maySelect, withVisibleNames } from '../jobs/job-selection.ts';
-import { problemListLimits } from '../problems/limits.ts';
-import { mayAccessJob } from '../server/authentication.ts';
+import { forecastLimits } from '../schedules/limits.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -39,7 +39,7 @@ const listPausedJobs = route('GET /v1/schedule-pauses/:pause/jobs', {
   id: 'getPausedJobs',
   summary: 'List the jobs that run once when a pause ends, because they were due during the pause.',
   access: 'viewer of their jobs',
-  answers: { 200: [`Names of up to ${problemListLimits.listedDueJobs} jobs.`, listOf(text)] },
+  answers: { 200: [`Names of up to ${forecastLimits.listedDueJobs} jobs.`, listOf(text)] },
   errors: ['pause_not_found'],
   handle({ path, caller }, services: Pick<Services, 'state' | 'nowMs' | 'after'>) {
     const pause =
@@ -47,7 +47,7 @@ const listPausedJobs = route('GET /v1/schedule-pauses/:pause/jobs', {
     return ({ answer }) =>
       runInSlices(readOwedJobs(services, pause), services.after, (names) => {
         const theirs = names.filter((name) => mayAccessJob(caller, name));
-        answer(theirs.slice(0, problemListLimits.listedDueJobs), { total: theirs.length });
+        answer(theirs.slice(0, forecastLimits.listedDueJobs), { total: theirs.length });
       });
   },
 });

@@ -4,7 +4,7 @@ import { type CauseIdentity, problemId } from '../../../src/notifications/proble
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 import { timeJson } from '../server/answers.ts';
-import type { ProblemState } from '../server/query.ts';
+import type { ProblemState } from './problem-schemas.ts';
 
 /** The problem of one job. */
 export interface JobProblem extends CauseIdentity {

@@ -1,8 +1,6 @@
 export const problemListLimits = {
   /** Number of latest missed runs that are grouped by outage in the list of problems. */
   groupedLaunches: 1_000,
-  /** Maximum number of job names in a response that lists which jobs are due in one minute. */
-  listedDueJobs: 100,
   /** Maximum number of failed jobs that are grouped by error. The error of each job takes 1 KiB of memory. */
   groupedFailures: 10_000,
   /** Maximum number of jobs in a response about a single problem. */

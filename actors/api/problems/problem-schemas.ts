@@ -1,7 +1,20 @@
-import { count, flag, listOf, objectOf, optional, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
+import { count, flag, listOf, named, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
-import { problemStates } from '../server/query.ts';
 import { problemListLimits } from './limits.ts';
+
+/** The possible problems of a job. The worst one comes first. */
+export const problemStates = [
+  'failed',
+  'partially_failed',
+  'lost',
+  'runs_twice',
+  'missed',
+  'late',
+  'slow',
+  'never_runs',
+] as const;
+
+export type ProblemState = (typeof problemStates)[number];
 
 const problem = objectOf({
   job: text,
@@ -71,9 +84,9 @@ const cause = objectOf({
   },
 });
 
-/** Schemas of `GET /v1/problems`. */
-export const problemSchemas = {
-  Problems: objectOf({
+export const problemsSchema = named(
+  'Problems',
+  objectOf({
     no_leader_since: {
       type: ['string', 'null'],
       format: 'date-time',
@@ -100,5 +113,6 @@ export const problemSchemas = {
         'Number of executions that are running (`running`), wait for capacity (`slot`), wait for a retry (`retry`), or wait for the end of the previous run (`previous`).',
     },
   }),
-  Cause: cause,
-} satisfies Readonly<Record<string, Schema>>;
+);
+
+export const causeSchema = named('Cause', cause);

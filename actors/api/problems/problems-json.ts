@@ -1,7 +1,6 @@
 import type { JobName, WallMs } from '../../../src/common/units.ts';
 import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 import type { Activity } from '../runs/activity.ts';
-import { type ProblemState, problemStates } from '../server/query.ts';
 import {
   causeJson,
   causeOfTeam,
@@ -11,6 +10,7 @@ import {
   type ProblemCause,
 } from './causes.ts';
 import { problemListLimits } from './limits.ts';
+import { type ProblemState, problemStates } from './problem-schemas.ts';
 import { noProblems, type Problems } from './problems.ts';
 
 /** The part of the problems that a client requests. */

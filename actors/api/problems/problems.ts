@@ -25,6 +25,7 @@ import { describeNoteReason, isCordonedReason } from '../../../src/state/runs/no
 import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
+import { tagsOf } from '../jobs/job-index/columns.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import { jobListLimits } from '../jobs/limits.ts';
@@ -33,11 +34,11 @@ import { usualDurations } from '../runs/execution-texts.ts';
 import { type ActiveWork, type HeldRun, hasNode, type LiveTags, liveTags, noNodeReason } from '../runs/running.ts';
 import { timeJson } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';
-import type { ProblemState } from '../server/query.ts';
 import type { PacedReads } from '../server/shared-reads.ts';
 import { causesOf, type JobProblem, type ProblemCause } from './causes.ts';
 import type { FailureReader, Failures } from './failures.ts';
 import { problemListLimits } from './limits.ts';
+import type { ProblemState } from './problem-schemas.ts';
 import { findBlockedRuns, isUnresolved, RECENT_MS, recentNotes } from './unwanted-skips.ts';
 
 /** A run counts as slow if it takes at least this many times as long as usual, and at least this much longer. */
@@ -101,12 +102,6 @@ function readProblems(services: Reads, prefix: string, done: (problems: Problems
       ),
     ),
   );
-}
-
-/** Parses the metadata of a job, which `metadataPair` has stored with one JSON list per line. */
-export function tagsOf(pairs: string): Record<string, string> {
-  const lines = pairs.split('\n').slice(1);
-  return Object.fromEntries(lines.map((line) => JSON.parse(line) as [string, string]));
 }
 
 /** Counters for each kind of problem. */

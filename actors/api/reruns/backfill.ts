@@ -30,15 +30,14 @@ import type { DueOutcome } from '../../../src/state/runs/history/outcome-ranges.
 import { StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
 import { isExclusive } from '../../../src/state/runs/launch-rules.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
-import { nextAttempt, repeatedBy } from '../runs/execution-properties.ts';
-import { shownAttempt } from '../runs/next-attempts.ts';
+import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';
 import { givenParams, inputOf } from '../runs/run-input.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { localTime } from '../server/query.ts';
 import { reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
-import { Repetitions } from './repetitions.ts';
+import { Repetitions, repeatedBy } from './repetitions.ts';
 
 export const limits = {
   /** Maximum number of due times in one backfill. */

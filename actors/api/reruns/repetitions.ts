@@ -1,9 +1,29 @@
 import { executionId, instantOfMs, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
+import { objectOf, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { describeRepetition, endOrStartOf, findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
 import { groupRuns, runId, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type TriggerSources, triggerOf } from '../runs/run-members.ts';
+
+export const repeatedBy: Schema = {
+  ...objectOf({
+    run: { ...text, description: 'Id of that run.' },
+    trigger: { ...text, description: 'What started that run, such as `rerun of 02:00 by ben`.' },
+    state: {
+      type: 'string',
+      enum: ['succeeded', 'failed', 'partially_failed', 'lost', 'stopped', 'replaced', 'running'],
+    },
+    execution: { ...text, description: 'Id of the last execution of that run.' },
+    at: { ...time, description: 'When it ended or, while it is running, when it started.' },
+    text: {
+      ...text,
+      description: 'For example `rerun of 02:00 by ben succeeded at 07:12`, in the time zone of the job.',
+    },
+  }),
+  description:
+    'The latest run that has repeated this one, for example as part of a rerun or a backfill. Omitted if there is none.',
+};
 
 /** Describes a run that has repeated another one, in the format of the API. Undefined if there is none. */
 export function shownRepetition(sources: TriggerSources, repetition: StoredRun | null) {

@@ -18,8 +18,8 @@ import { type Planner, planChosenRuns, planRerun, type RerunPlan } from '../../.
 import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../../../src/state/reruns/records.ts';
 import { isRerunActive, rerunKey } from '../../../src/state/reruns/reruns.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { refuseOverrides } from '../runs/runs.ts';
-import { type Caller, local, mayAccessJob } from '../server/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';

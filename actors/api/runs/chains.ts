@@ -16,11 +16,11 @@ import { criticalPath, type Delay, findDelays, periodOf } from '../../../src/sta
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
 import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
-import { mayAccessJob } from '../server/authentication.ts';
+import { mayAccessJob } from '../access/authentication.ts';
+import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { zoneOfTexts } from '../server/time-zone.ts';
 import { runListLimits } from './limits.ts';
 import { shownAttempt } from './next-attempts.ts';
 import { type Chain, type ChainRun, chainStates, readChain } from './read-chain.ts';

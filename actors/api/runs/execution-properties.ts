@@ -1,50 +1,8 @@
-import { count, objectOf, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
+import { count, objectOf, type Schema, text } from '../../../src/encoding/json-schema.ts';
 import type { PodFacts, ResultDetails } from '../../../src/state/runs/execution-result.ts';
-
-export const droppedBytes: Schema = {
-  ...count,
-  description:
-    'Number of bytes at the beginning of the output that were not stored, because the output was too long. Omitted if it is 0.',
-};
-
-/** Says where a longer part of an output is than Carillon stores. */
-export const longerOutput: Schema = {
-  type: 'string',
-  description:
-    'Where a longer part of the output is. Omitted if the output is complete, or if no processor has received more of it.',
-};
-
-export const nextAttempt: Schema = {
-  ...objectOf({
-    attempt: count,
-    attempts: { ...count, description: 'Number of attempts that the job allows.' },
-    at: time,
-    text: {
-      ...text,
-      description: 'For example `failed, attempt 2 of 3 at 14:16`, in the time zone of the job.',
-    },
-  }),
-  description: 'The retry of a failed execution. Omitted if none is planned.',
-};
-
-export const repeatedBy: Schema = {
-  ...objectOf({
-    run: { ...text, description: 'Id of that run.' },
-    trigger: { ...text, description: 'What started that run, such as `rerun of 02:00 by ben`.' },
-    state: {
-      type: 'string',
-      enum: ['succeeded', 'failed', 'partially_failed', 'lost', 'stopped', 'replaced', 'running'],
-    },
-    execution: { ...text, description: 'Id of the last execution of that run.' },
-    at: { ...time, description: 'When it ended or, while it is running, when it started.' },
-    text: {
-      ...text,
-      description: 'For example `rerun of 02:00 by ben succeeded at 07:12`, in the time zone of the job.',
-    },
-  }),
-  description:
-    'The latest run that has repeated this one, for example as part of a rerun or a backfill. Omitted if there is none.',
-};
+import { droppedBytes } from '../outputs/output-schemas.ts';
+import { repeatedBy } from '../reruns/repetitions.ts';
+import { nextAttempt } from './next-attempts.ts';
 
 interface ResultProperty {
   readonly schema: Schema;

@@ -33,36 +33,35 @@ import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
 import { endStates, hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import type { BusyExecution } from '../../dispatcher/protocol.ts';
-import { noteMembers, waitReasonOf } from '../problems/overview.ts';
+import type { Caller } from '../access/authentication.ts';
+import { jobSchema } from '../jobs/job-schemas.ts';
 import { Repetitions } from '../reruns/repetitions.ts';
-import { bytesAnswer, outputHead, timeJson } from '../server/answers.ts';
-import type { Caller } from '../server/authentication.ts';
+import { timeJson } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
-import { answered, textContent, writeCodes } from '../server/documentation.ts';
-import type { Header } from '../server/http.ts';
+import { writeCodes } from '../server/documentation.ts';
 import { answerList } from '../server/long-answers.ts';
-import {
-  type ExecutionState,
-  executionStates,
-  localTime,
-  order,
-  pageWithin,
-  parseLenientInteger,
-  readPastTime,
-} from '../server/query.ts';
+import { localTime, order, pageWithin, parseLenientInteger, readPastTime } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type QueryValues, type Reply, route } from '../server/route.ts';
-import { reference } from '../server/schemas.ts';
 import { findJob, type Services, shownJob } from '../server/services.ts';
-import { OutputFollower, storedOutput } from '../server/subscriptions.ts';
 import { findEndedLast } from './ended-last.ts';
 import { resultMembers } from './execution-properties.ts';
+import {
+  executionSchema,
+  listedExecutionSchema,
+  recentExecutionSchema,
+  unrunLaunchSchema,
+  waitingExecutionSchema,
+} from './execution-schemas.ts';
 import { errorMembers, stateOf, usualDurations } from './execution-texts.ts';
+import { noteMembers } from './launches.ts';
 import { runListLimits } from './limits.ts';
 import { nextAttemptMembers, shownAttempt } from './next-attempts.ts';
 import { inputJson } from './run-input.ts';
 import { runMembers, type TriggerSources } from './run-members.ts';
+import { type ExecutionState, executionStates } from './run-schemas.ts';
 import { type HeldRun, type HeldTimes, heldTimes } from './running.ts';
+import { waitReasonOf } from './wait-reasons.ts';
 
 export const limits = {
   /**
@@ -253,7 +252,7 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
     }),
     ...withRun,
   },
-  answers: { 200: ['The executions, newest first.', listOf(reference('ListedExecution'))] },
+  answers: { 200: ['The executions, newest first.', listOf(listedExecutionSchema)] },
   emptyErrors: ['job_not_found'],
   handle({ path, query, call }, services: Pick<Services, 'state' | 'rules' | 'after'>) {
     const { state, rules } = services;
@@ -302,7 +301,7 @@ const getExecution = route('GET /v1/jobs/:job/executions/:execution', {
   summary: 'Get an execution with its complete output.',
   access: 'viewer of the job',
   query: withRun,
-  answers: { 200: ['The execution.', reference('Execution')] },
+  answers: { 200: ['The execution.', executionSchema] },
   emptyErrors: ['job_not_found', 'execution_not_found'],
   handle({ path, query, call }, services: Pick<Services, 'state' | 'rules'>) {
     const execution = findExecution(services, path);
@@ -314,44 +313,6 @@ const getExecution = route('GET /v1/jobs/:job/executions/:execution', {
         200,
         executionJson(datesFrom(services)(execution), services.state.output(execution), processors, runOf(execution)),
       );
-  },
-});
-
-const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
-  id: 'getExecutionOutput',
-  tag: 'executions',
-  summary: 'Get the output of an execution. With `follow`, new output is streamed while it runs.',
-  access: 'viewer of the job',
-  isQueryStrict: true,
-  query: {
-    follow: { ...flag, description: 'Stream the existing output and then new output, until the execution ends.' },
-    from: { ...count, default: 0, description: 'With `follow` or `times`: number of bytes to skip at the beginning.' },
-    times: {
-      ...flag,
-      description:
-        'Start each line with the time at which it was written: 24 characters and a space, or `-` and spaces if the time is unknown. Times are accurate to the second, and less accurate in long outputs.',
-    },
-  },
-  responses: answered(200, 'The bytes of the output, in their original encoding.', textContent),
-  errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid', 'overloaded'],
-  handle({ path, query, call }, services: Pick<Services, 'state' | 'outputs'>) {
-    const { state, outputs } = services;
-    const { follow: isFollowed = false, times: isTimed = false, from } = query;
-    const execution = findExecution(services, path);
-    const { job, stamp, node, outcome, droppedBytes } = execution;
-    if (!isFollowed && outcome === 'running') refuse('output_not_stored');
-    if (!isFollowed && !isTimed) {
-      const { headers, ...answer } = bytesAnswer(state.output(execution));
-      const dropped: readonly Header[] = droppedBytes === 0 ? [] : [['Carillon-Dropped-Bytes', String(droppedBytes)]];
-      return () => call.answer({ ...answer, headers: [...headers, ...dropped] });
-    }
-    const id = executionId(stamp, node);
-    const options = { from, isTimed };
-    if (outcome !== 'running')
-      return () => new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id));
-    if (outputs.isFull)
-      refuse('overloaded', 'Too many clients are following the output of executions: try again later.');
-    return () => call.onAborted(outputs.begin(job, id, options, call.stream(outputHead)));
   },
 });
 
@@ -385,7 +346,7 @@ export function findExecution(services: Pick<Services, 'state'>, path: Execution
 const refuseExecution = ({ job, execution }: ExecutionPath): never =>
   refuse('execution_not_found', `job ${job} has no execution ${execution}`);
 
-const stoppedSchema: Schema = { oneOf: [reference('Execution'), reference('WaitingExecution')] };
+const stoppedSchema: Schema = { oneOf: [executionSchema, waitingExecutionSchema] };
 
 /**
  * If the path contains the ID of a run that can't be stopped like a single execution, returns an attempt that still
@@ -466,7 +427,7 @@ const deleteExecutions = route('DELETE /v1/jobs/:job/executions', {
   tag: 'executions',
   summary: 'Delete the executions and counters of a job.',
   access: 'operator of the job',
-  answers: { 200: ['The job.', reference('Job')] },
+  answers: { 200: ['The job.', jobSchema] },
   emptyErrors: ['job_not_found', ...writeCodes],
   handle({ path, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
     const { name } = findJob(services, path.job);
@@ -533,7 +494,7 @@ const listAllExecutions = route('GET /v1/executions', {
   answers: {
     200: [
       `One page of the list. Without \`_end\`, the page has up to ${runListLimits.executionsPerPage} entries.`,
-      listOf({ oneOf: [reference('RecentExecution'), reference('UnrunLaunch'), reference('WaitingExecution')] }),
+      listOf({ oneOf: [recentExecutionSchema, unrunLaunchSchema, waitingExecutionSchema] }),
     ],
   },
   errors: ['query_invalid', 'job_not_found'],
@@ -720,11 +681,4 @@ export function waitingJson(
   );
 }
 
-export const executionRoutes = [
-  listExecutions,
-  deleteExecutions,
-  getExecution,
-  getOutput,
-  stopExecution,
-  listAllExecutions,
-];
+export const executionRoutes = [listExecutions, deleteExecutions, getExecution, stopExecution, listAllExecutions];

@@ -1,4 +1,5 @@
 import { instantOfMs, type JobName } from '../../../src/common/units.ts';
+import { count, objectOf, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import {
   describeNextAttempt,
@@ -8,6 +9,19 @@ import {
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import type { Services } from '../server/services.ts';
+
+export const nextAttempt: Schema = {
+  ...objectOf({
+    attempt: count,
+    attempts: { ...count, description: 'Number of attempts that the job allows.' },
+    at: time,
+    text: {
+      ...text,
+      description: 'For example `failed, attempt 2 of 3 at 14:16`, in the time zone of the job.',
+    },
+  }),
+  description: 'The retry of a failed execution. Omitted if none is planned.',
+};
 
 type Sources = Pick<Services, 'state' | 'rules' | 'nowMs'>;
 

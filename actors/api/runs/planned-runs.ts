@@ -14,7 +14,7 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { readPlannedRuns, upcomingPlannedRuns } from '../../../src/state/runs/planned-runs.ts';
 import type { PlannedRun } from '../../../src/state/runs/records.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
-import { isListed } from '../server/authentication.ts';
+import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';

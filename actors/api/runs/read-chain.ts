@@ -15,9 +15,9 @@ import {
 } from '../../../src/state/runs/records.ts';
 import { type RunResult, resultOf, resultOfNote, statusOfResult } from '../../../src/state/runs/run-results.ts';
 import { groupRuns, isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
-import { runStates } from '../server/query.ts';
 import { usualDurations } from './execution-texts.ts';
 import { runListLimits } from './limits.ts';
+import { runStates } from './run-schemas.ts';
 
 const limits = {
   /** Number of executions of a job that are read to find the one that another run has triggered. */

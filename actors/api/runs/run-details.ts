@@ -4,19 +4,19 @@ import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
+import { mayAccessJob } from '../access/authentication.ts';
 import { changesOf } from '../jobs/job-changes.ts';
 import { failedNodesOf } from '../reruns/failed-nodes.ts';
-import { repetitionMember } from '../reruns/repetitions.ts';
+import { repeatedBy, repetitionMember } from '../reruns/repetitions.ts';
 import { timeJson } from '../server/answers.ts';
-import { mayAccessJob } from '../server/authentication.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { reference, trigger } from '../server/schemas.ts';
 import type { Services } from '../server/services.ts';
-import { repeatedBy } from './execution-properties.ts';
+import { recentExecutionSchema, waitingExecutionSchema } from './execution-schemas.ts';
 import { recentExecutions, waitingJson } from './executions.ts';
 import { triggerOf } from './run-members.ts';
+import { trigger } from './run-schemas.ts';
 import { JobTimes } from './why/read-situation.ts';
 import { whyOutcomes } from './why/situation.ts';
 import { reachVerdict } from './why/verdict.ts';
@@ -39,7 +39,7 @@ const runMembers = {
   answer: { ...text, description: 'What happened to the run, in one sentence.' },
   waited: optional({ ...text, description: 'What a scheduled run waited for. Omitted if it started on time.' }),
   attempts: {
-    ...listOf({ oneOf: [reference('RecentExecution'), reference('WaitingExecution')] }),
+    ...listOf({ oneOf: [recentExecutionSchema, waitingExecutionSchema] }),
     description: 'The attempts on all nodes. A retry that is still to come has the state `waiting`.',
   },
   repeated_by: optional(repeatedBy),

@@ -8,9 +8,10 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
+import type { Caller } from '../access/authentication.ts';
+import { jobSchema } from '../jobs/job-schemas.ts';
 import { findFailedNodes } from '../reruns/failed-nodes.ts';
 import { refusedSecret } from '../secrets/secrets.ts';
-import type { Caller } from '../server/authentication.ts';
 import type { Call } from '../server/call.ts';
 import { jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { headerText } from '../server/errors.ts';
@@ -18,7 +19,6 @@ import type { Header } from '../server/http.ts';
 import type { Failure } from '../server/outcomes.ts';
 import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, route } from '../server/route.ts';
-import { reference } from '../server/schemas.ts';
 import { findJob, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 import { type RunReads, runJson, runNotFound, runWithOutput } from './run-details.ts';
@@ -34,7 +34,7 @@ const running = {
   answers: {
     200: [
       'The job as it was before the run or, with `wait`, as it is afterwards.',
-      reference('Job'),
+      jobSchema,
       {
         ...location,
         'Carillon-Launch': { description: 'Id of the launch, which is the `group` of its executions.', schema: text },

@@ -9,7 +9,7 @@ import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
-import { tagsOf } from '../problems/problems.ts';
+import { tagsOf } from '../jobs/job-index/columns.ts';
 import { repetitionMember } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
 import { nextAttemptMembers } from '../runs/next-attempts.ts';

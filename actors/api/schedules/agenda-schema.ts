@@ -1,7 +1,8 @@
 import { count, flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { afterRules, awaitedEnds } from '../../../src/state/jobs/records.ts';
-import { nextAttempt, repeatedBy } from '../runs/execution-properties.ts';
-import { trigger } from '../server/schemas.ts';
+import { repeatedBy } from '../reruns/repetitions.ts';
+import { nextAttempt } from '../runs/next-attempts.ts';
+import { trigger } from '../runs/run-schemas.ts';
 import { agendaStates } from './agenda.ts';
 import { agendaLimits } from './limits.ts';
 

@@ -9,3 +9,8 @@ export const agendaLimits = {
    */
   agendaRunsPerHour: 4,
 } as const;
+
+export const forecastLimits = {
+  /** Maximum number of job names in a response that lists which jobs are due in one minute. */
+  listedDueJobs: 100,
+} as const;

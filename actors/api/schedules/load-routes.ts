@@ -16,7 +16,7 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { moveSchedule } from '../../../src/schedule/moved-schedule.ts';
 import { type PlannedChain, type PlannedLoad, spreadChains } from '../../../src/state/schedules/planned-load.ts';
-import { type Caller, mayAccessJob } from '../server/authentication.ts';
+import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { describeError } from '../server/errors.ts';
 import { reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';

@@ -12,7 +12,7 @@ import type { RefusalCode } from '../../../src/state/machine/refusals.ts';
 import { secretLimits } from '../../../src/state/secrets/limits.ts';
 import type { SecretRecord } from '../../../src/state/secrets/records.ts';
 import { findReferencedSecrets, type SecretUser } from '../../../src/state/secrets/stored-secrets.ts';
-import { type Caller, local, mayAccessJob } from '../server/authentication.ts';
+import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import type { Failure } from '../server/outcomes.ts';
 import { refuse, reject } from '../server/refusals.ts';

@@ -141,3 +141,6 @@ function sniffedType(text: string): string {
   );
   return isBinary ? 'application/octet-stream' : TEXT_TYPE;
 }
+
+/** A time in UTC. */
+export const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));

@@ -1,9 +1,8 @@
 import { version } from '../../../src/common/version.ts';
 import type { Schema } from '../../../src/encoding/json-schema.ts';
-import { type AccessRule, accessRules, SESSION_COOKIE } from './authentication.ts';
+import { type AccessRule, accessRules, SESSION_COOKIE } from '../access/authentication.ts';
 import { failures, type Operation, type Responses } from './documentation.ts';
 import type { ApiErrorCode } from './errors.ts';
-import { schemas } from './schemas.ts';
 
 interface DocumentedRoute {
   readonly method: string;
@@ -27,9 +26,7 @@ const securitySchemes = {
 /** The OpenAPI document as JSON. */
 export function openApiText(routes: readonly DocumentedRoute[]): string {
   const components = new Map<string, unknown>();
-  const portableOf = (value: unknown): unknown => portable(value, components);
-  const paths = portableOf(pathsOf(routes));
-  for (const [name, schema] of Object.entries(schemas)) components.set(name, portableOf(schema));
+  const paths = portable(pathsOf(routes), components);
   return JSON.stringify({
     openapi: '3.1.0',
     info: { title: 'Carillon', version, description },

@@ -7,7 +7,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { jsonText } from '../../../src/encoding/json-writer.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
-import type { AccessRule, Caller } from './authentication.ts';
+import type { AccessRule, Caller } from '../access/authentication.ts';
 import type { Call } from './call.ts';
 import {
   type ApiResponse,

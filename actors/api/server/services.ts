@@ -10,12 +10,14 @@ import type { JobPage, JobQuery, StateReads } from '../../../src/state/machine/r
 import type { Table } from '../../../src/state/machine/tables.ts';
 import type { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
+import type { AccessView, TokenRateLimiter } from '../access/authentication.ts';
 import type { Sessions } from '../access/sso/sessions.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
 import type { ClusterRequests } from '../nodes/cluster-requests.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
+import type { FollowOptions } from '../outputs/followers.ts';
 import type { OpenOutputs } from '../outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from '../outputs/output-finder.ts';
 import type { FailureReader } from '../problems/failures.ts';
@@ -24,14 +26,12 @@ import type { RunReports } from '../runs/report/reports.ts';
 import type { ActiveWork } from '../runs/running.ts';
 import type { DueForecast } from '../schedules/due-forecast.ts';
 import type { JobLoads } from '../schedules/job-loads.ts';
-import type { AccessView, TokenRateLimiter } from './authentication.ts';
 import type { Clock } from './clock.ts';
 import type { EventFilter } from './events/event-texts.ts';
 import type { AnswerStream, WebSocketListener } from './http.ts';
 import type { Failure } from './outcomes.ts';
 import { Refusal, refuse } from './refusals.ts';
 import type { PacedReads } from './shared-reads.ts';
-import type { FollowOptions } from './subscriptions.ts';
 import type { Writes } from './writes.ts';
 
 export const limits = {

@@ -14,12 +14,14 @@ import { addCertsCommand, addKeygenCommand, addKeysCommand } from '../nodes/keys
 import { addDrainCommand, addLeaveCommand, addMembersCommand, addUndrainCommand } from '../nodes/members.ts';
 import { addRaftCommand, addRecoverCommand } from '../nodes/raft.ts';
 import { addSummariesCommand } from '../notifications/summaries.ts';
+import { addLogsCommand } from '../outputs/logs.ts';
 import { addPauseCommands } from '../pauses/pause.ts';
 import { addPoolsCommand } from '../pools/pools.ts';
+import { addProblemsCommand } from '../problems/problems.ts';
 import { addChainCommand } from '../runs/chain.ts';
 import { addEventsCommand } from '../runs/events.ts';
-import { addExecutionsCommand, addLogsCommand, addStopCommand } from '../runs/executions.ts';
-import { addLaunchesCommand, addProblemsCommand } from '../runs/launches.ts';
+import { addExecutionsCommand, addStopCommand } from '../runs/executions.ts';
+import { addLaunchesCommand } from '../runs/launches.ts';
 import { addRunsCommand } from '../runs/runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
 import { addStatusCommand } from '../runs/status.ts';

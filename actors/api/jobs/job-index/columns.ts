@@ -357,3 +357,9 @@ const sortKey = (text: string): string =>
 const bytesOf = (text: string): string => (BEYOND_ASCII.test(text) ? Buffer.from(text).toString('latin1') : text);
 
 const BEYOND_ASCII = /[^\0-\x7f]/;
+
+/** Parses the metadata of a job, which `metadataPair` has stored with one JSON list per line. */
+export function tagsOf(pairs: string): Record<string, string> {
+  const lines = pairs.split('\n').slice(1);
+  return Object.fromEntries(lines.map((line) => JSON.parse(line) as [string, string]));
+}

@@ -2,7 +2,7 @@ import { type WallMs, wallMs } from '../../../../src/common/units.ts';
 import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { isTrial } from '../../../../src/state/runs/history/outcomes.ts';
 import { resultOfNote } from '../../../../src/state/runs/run-results.ts';
-import type { runResults } from '../../server/query.ts';
+import type { runResults } from '../run-schemas.ts';
 
 /** A period from the first time (inclusive) to the second (exclusive). */
 export interface Period {

@@ -8,7 +8,7 @@ import { isTrial } from '../../../../src/state/runs/history/outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { exactRanges } from '../../../../src/state/schedules/exact-ranges.ts';
 import type { IndexedJob, JobIndex } from '../../jobs/job-index/job-index.ts';
-import type { runStatuses } from '../../server/query.ts';
+import type { runStatuses } from '../run-schemas.ts';
 import {
   countIn,
   firstAfter,

@@ -1,7 +1,7 @@
 import { count, flag, listOf, nullable, objectOf, optional, text, time } from '../../../../src/encoding/json-schema.ts';
-import { localTime, runResults, runStatuses } from '../../server/query.ts';
-import { trigger } from '../../server/schemas.ts';
-import { repeatedBy } from '../execution-properties.ts';
+import { repeatedBy } from '../../reruns/repetitions.ts';
+import { localTime } from '../../server/query.ts';
+import { runResults, runStatuses, trigger } from '../run-schemas.ts';
 import { reportLimits } from './limits.ts';
 
 /** The parameters with which both routes select runs. */

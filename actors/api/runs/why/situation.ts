@@ -7,7 +7,7 @@ import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ra
 import type { ExecutionRecord, UnplacedWork } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
-import { runStates } from '../../server/query.ts';
+import { runStates } from '../run-schemas.ts';
 
 /** The definition of a job that was in force at the requested time. */
 export interface DefinitionInForce {

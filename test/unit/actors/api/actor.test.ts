@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { limits as authenticationLimits, hashOf } from '../../../../actors/api/access/authentication.ts';
 import { type ApiConfig, limits as apiActorLimits, definition } from '../../../../actors/api/actor.ts';
 import type { ApiCommand } from '../../../../actors/api/protocol.ts';
-import { limits as authenticationLimits, hashOf } from '../../../../actors/api/server/authentication.ts';
 import { limits as eventHubLimits } from '../../../../actors/api/server/events/event-hub.ts';
 import type {
   HttpAnswer,

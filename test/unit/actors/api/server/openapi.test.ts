@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
+import { accessRules, limits as authenticationLimits } from '../../../../../actors/api/access/authentication.ts';
 import { LoginRefused } from '../../../../../actors/api/access/sso/provider.ts';
 import { limits as sessionsLimits } from '../../../../../actors/api/access/sso/sessions.ts';
 import { Router } from '../../../../../actors/api/api.ts';
 import { limits as backupLimits } from '../../../../../actors/api/backups/backup.ts';
 import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
+import { limits as subscriptionsLimits } from '../../../../../actors/api/outputs/followers.ts';
 import { limits as outputSearchLimits } from '../../../../../actors/api/outputs/output-search.ts';
 import { routes } from '../../../../../actors/api/routes.ts';
-import { accessRules, limits as authenticationLimits } from '../../../../../actors/api/server/authentication.ts';
-import { executionStates } from '../../../../../actors/api/server/query.ts';
+import { executionStates } from '../../../../../actors/api/runs/run-schemas.ts';
 import type { Route } from '../../../../../actors/api/server/route.ts';
-import { limits as subscriptionsLimits } from '../../../../../actors/api/server/subscriptions.ts';
 import type { CrontabsCommand } from '../../../../../actors/crontabs/protocol.ts';
 import { jobName, nodeName, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { httpLimits } from '../../../../../src/http/limits.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits as authenticationLimits } from '../../../../../actors/api/server/authentication.ts';
+import { limits as authenticationLimits } from '../../../../../actors/api/access/authentication.ts';
 import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { limits as accessLimits } from '../../../../../src/state/access/access.ts';
 import type { Requester } from '../../../../../src/state/access/records.ts';

@@ -1,11 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { AnswerStream } from '../../../../../actors/api/server/http.ts';
-import {
-  type FollowedPart,
-  limits,
-  OutputFollower,
-  type StoredOutput,
-} from '../../../../../actors/api/server/subscriptions.ts';
+import { type FollowedPart, OutputFollower, type StoredOutput, limits } from '../../../../../actors/api/outputs/followers.ts';
 import { OutputClock, unpackMarks } from '../../../../../src/state/outputs/outputs.ts';
 
 /** A client that only reads when the test calls `read`. */

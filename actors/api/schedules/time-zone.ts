@@ -1,7 +1,7 @@
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobDefinition } from '../../../src/state/jobs/records.ts';
 import { type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
-import { reject } from './refusals.ts';
+import { reject } from '../server/refusals.ts';
 
 /** Rejects the request if it contains an unknown time zone. */
 export function checkTimezone(rules: Pick<JobRules, 'timezoneError'>, timezone: string | undefined): void {

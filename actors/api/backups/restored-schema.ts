@@ -1,0 +1,11 @@
+import { count, listOf, named, objectOf, text } from '../../../src/encoding/json-schema.ts';
+
+export const restoredSchema = named(
+  'Restored',
+  objectOf({
+    jobs: count,
+    executions: count,
+    notes: count,
+    failed: listOf(objectOf({ job: text, code: text, message: text })),
+  }),
+);

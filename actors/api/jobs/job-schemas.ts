@@ -1,0 +1,117 @@
+import { assertNever } from '../../../src/common/assert.ts';
+import {
+  allOptional,
+  count,
+  flag,
+  listOf,
+  named,
+  objectOf,
+  optional,
+  type Schema,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
+import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
+
+const described = (schema: Schema, about: string): Schema => ({ ...schema, description: about });
+
+/** The properties of a job. Responses contain those of Carillon only if they are set, and always all others. */
+const jobProperties: Readonly<Record<string, Schema>> = Object.fromEntries(
+  namedFields.map(({ key, type, unset, about }) => {
+    const schema = described(schemaOf(type, unset === undefined), about);
+    return [key, unset === undefined ? schema : optional(schema)];
+  }),
+);
+
+const awaitedParents: Schema = {
+  ...objectOf({ jobs: listOf(text), since: time, until: time }),
+  description:
+    'The parents in `after` for which the job still waits (`jobs`), when the latest of its other parents ended (`since`), and when that result expires (`until`). Omitted if no parent has ended.',
+};
+
+const pausedAfterFailures: Schema = {
+  ...count,
+  description:
+    'Number of failed runs in a row because of which the schedule is paused. Omitted if it is not paused for this reason.',
+};
+
+export const jobSchema = named(
+  'Job',
+  objectOf({
+    ...jobProperties,
+    waits_for: optional(awaitedParents),
+    paused_after_failures: optional(pausedAfterFailures),
+  }),
+);
+
+export const listedJobSchema = named('ListedJob', {
+  ...objectOf({
+    ...jobProperties,
+    waits_for: optional(awaitedParents),
+    paused_after_failures: optional(pausedAfterFailures),
+    runs: optional(
+      listOf(
+        objectOf({
+          id: text,
+          state: { type: 'string', enum: ['running', 'succeeded', 'failed', 'lost'] },
+          started_at: time,
+          duration_ms: optional({ ...count, description: 'Omitted while the execution is running.' }),
+          stop: optional(text),
+        }),
+      ),
+    ),
+    usual_ms: optional({ type: ['integer', 'null'], description: 'Median duration of recent successful runs.' }),
+  }),
+  description: 'A job. `runs` and `usual_ms` are included if the request has `runs`.',
+});
+
+export const submittedJobSchema = named('SubmittedJob', {
+  type: 'object',
+  properties: jobProperties,
+  required: ['name'],
+  description: 'Keys are case-insensitive, unknown keys are ignored, and null counts as not set. See docs/api/jobs.md.',
+});
+
+/** `isNullable`: whether a list can be null in responses, which means that it isn't set. */
+function schemaOf(type: FieldType, isNullable: boolean): Schema {
+  switch (type.kind) {
+    case 'text':
+    case 'duration':
+      return text;
+    case 'choice':
+      return { type: 'string', enum: type.of };
+    case 'flag':
+      return flag;
+    case 'integer':
+      if (type.most !== undefined) return { type: 'integer', minimum: 1, maximum: type.most };
+      return type.go === 'int' ? { type: 'integer' } : { type: 'integer', minimum: 0, maximum: 4_294_967_295 };
+    case 'time':
+      return type.isNullable ? { type: ['string', 'null'], format: 'date-time' } : time;
+    case 'texts': {
+      const items: Schema = type.of === undefined ? text : { enum: type.of };
+      return { type: isNullable ? ['array', 'null'] : 'array', items };
+    }
+    case 'textMap':
+      return { type: ['object', 'null'], additionalProperties: text };
+    case 'textMaps':
+      return {
+        type: ['object', 'null'],
+        additionalProperties: { type: ['object', 'null'], additionalProperties: text },
+      };
+    case 'parts':
+      return partsSchema(type.parts);
+    case 'partsList':
+      return { type: isNullable ? ['array', 'null'] : 'array', items: partsSchema(type.parts), maxItems: type.most };
+    default:
+      return assertNever(type);
+  }
+}
+
+/** The schema of an object whose members are all optional. */
+function partsSchema(parts: Readonly<Record<string, Part>>): Schema {
+  const properties = Object.entries(parts).map(([name, { type, default: usual, about }]): [string, Schema] => {
+    const schema = described(schemaOf(type, false), about);
+    return [keyOf(name), usual === null || typeof usual === 'object' ? schema : { ...schema, default: usual }];
+  });
+  return objectOf(allOptional(Object.fromEntries(properties)));
+}

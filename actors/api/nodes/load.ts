@@ -1,0 +1,115 @@
+import { type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { count, flag, listOf, named, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { endStates, hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { isListed } from '../access/authentication.ts';
+import { findEndedLast } from '../runs/ended-last.ts';
+import type { Running } from '../runs/running.ts';
+import { timeOf } from '../server/answers.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import type { ClusterMember } from './cluster-view.ts';
+
+export const limits = {
+  /** The failure rates of the nodes are computed from this many of the latest executions in the cluster. */
+  countedRuns: 500,
+} as const;
+
+export const nodeLoadSchema = named(
+  'Load',
+  objectOf({
+    node: text,
+    running: count,
+    waiting: { ...count, description: 'Number of executions that wait for capacity on this node.' },
+    jobs: { ...listOf(text), description: 'Names of some of the jobs that are running on this node.' },
+    status_since: {
+      type: ['string', 'null'],
+      format: 'date-time',
+      description: 'When this server last saw the status of the node change.',
+    },
+    started_at: {
+      type: ['string', 'null'],
+      format: 'date-time',
+      description: 'Start time of the process. Null if the node runs an older version of Carillon.',
+    },
+    recent: optional({
+      ...objectOf({ ended: count, failed: count }),
+      description:
+        'With `recent`: how many of the latest executions of all nodes ended on this node, and how many of these did not succeed.',
+    }),
+  }),
+);
+
+interface RecentRuns {
+  ended: number;
+  failed: number;
+}
+
+/** For each node, the number of recent executions, and how many of them have failed. */
+function recentRuns(services: EndReads, done: (runs: ReadonlyMap<NodeName, RecentRuns>) => void): void {
+  findEndedLast(services, { count: limits.countedRuns, results: endStates }, (executions) => {
+    const runs = new Map<NodeName, RecentRuns>();
+    for (const execution of executions) {
+      const { node } = execution;
+      const of = runs.get(node) ?? { ended: 0, failed: 0 };
+      runs.set(node, of);
+      of.ended += 1;
+      if (!hasSucceeded(execution)) of.failed += 1;
+    }
+    done(runs);
+  });
+}
+
+type EndReads = Parameters<typeof findEndedLast>[0];
+
+const getLoad = route('GET /v1/load', {
+  id: 'getLoad',
+  tag: 'members',
+  summary: 'List all nodes with their running jobs, and the number of executions that wait for each node.',
+  access: 'viewer of their jobs',
+  query: { recent: { ...flag, description: 'Include the results of the latest executions on each node.' } },
+  answers: { 200: ['The nodes.', listOf(nodeLoadSchema)] },
+  handle({ query, caller }, services: EndReads & Pick<Services, 'activeWork' | 'cluster'>) {
+    const { activeWork, cluster } = services;
+    const loadsOf = (
+      { loads }: Running,
+      waiting: ReadonlyMap<NodeName, number>,
+      recent: ReadonlyMap<NodeName, RecentRuns> | null,
+    ) => {
+      const members = new Map(cluster.members().map((member) => [member.name, member]));
+      const nodes = [...new Set([...members.keys(), ...loads.keys(), ...waiting.keys()])].sort();
+      return nodes.map((node) => {
+        const { running, jobs } = loads.get(node) ?? { running: 0, jobs: [] };
+        const sinceMs = cluster.statusSince(node);
+        const startedAtMs = startOf(members.get(node));
+        return {
+          node,
+          running,
+          waiting: waiting.get(node) ?? 0,
+          jobs: jobs.filter((job) => isListed(caller, job)),
+          status_since: sinceMs === null ? null : timeOf(sinceMs),
+          started_at: startedAtMs === null ? null : timeOf(startedAtMs),
+          ...(recent === null ? {} : { recent: recent.get(node) ?? { ended: 0, failed: 0 } }),
+        };
+      });
+    };
+    return ({ answer }) =>
+      activeWork.running((running) => {
+        activeWork.waiting(null, (work) => {
+          const waiting = new Map<NodeName, number>();
+          for (const { node, waits } of work) {
+            if (node !== null && waits?.for === 'node') waiting.set(node, (waiting.get(node) ?? 0) + 1);
+          }
+          if (query.recent === true) recentRuns(services, (recent) => answer(loadsOf(running, waiting, recent)));
+          else answer(loadsOf(running, waiting, null));
+        });
+      });
+  },
+});
+
+/** When the node's process started. Null if the node runs an older release. */
+function startOf(member: ClusterMember | undefined): WallMs | null {
+  const seconds = Number(member?.tags.carillon_started ?? '');
+  return seconds > 0 ? wallMs(seconds * 1_000) : null;
+}
+
+export const nodeLoadRoutes = [getLoad];

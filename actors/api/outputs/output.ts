@@ -1,0 +1,50 @@
+import { executionId } from '../../../src/common/units.ts';
+import { count, flag } from '../../../src/encoding/json-schema.ts';
+import { findExecution } from '../runs/executions.ts';
+import { bytesAnswer, outputHead } from '../server/answers.ts';
+import { answered, textContent } from '../server/documentation.ts';
+import type { Header } from '../server/http.ts';
+import { refuse } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import { OutputFollower, storedOutput } from './followers.ts';
+
+const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
+  id: 'getExecutionOutput',
+  tag: 'executions',
+  summary: 'Get the output of an execution. With `follow`, new output is streamed while it runs.',
+  access: 'viewer of the job',
+  isQueryStrict: true,
+  query: {
+    follow: { ...flag, description: 'Stream the existing output and then new output, until the execution ends.' },
+    from: { ...count, default: 0, description: 'With `follow` or `times`: number of bytes to skip at the beginning.' },
+    times: {
+      ...flag,
+      description:
+        'Start each line with the time at which it was written: 24 characters and a space, or `-` and spaces if the time is unknown. Times are accurate to the second, and less accurate in long outputs.',
+    },
+  },
+  responses: answered(200, 'The bytes of the output, in their original encoding.', textContent),
+  errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid', 'overloaded'],
+  handle({ path, query, call }, services: Pick<Services, 'state' | 'outputs'>) {
+    const { state, outputs } = services;
+    const { follow: isFollowed = false, times: isTimed = false, from } = query;
+    const execution = findExecution(services, path);
+    const { job, stamp, node, outcome, droppedBytes } = execution;
+    if (!isFollowed && outcome === 'running') refuse('output_not_stored');
+    if (!isFollowed && !isTimed) {
+      const { headers, ...answer } = bytesAnswer(state.output(execution));
+      const dropped: readonly Header[] = droppedBytes === 0 ? [] : [['Carillon-Dropped-Bytes', String(droppedBytes)]];
+      return () => call.answer({ ...answer, headers: [...headers, ...dropped] });
+    }
+    const id = executionId(stamp, node);
+    const options = { from, isTimed };
+    if (outcome !== 'running')
+      return () => new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id));
+    if (outputs.isFull)
+      refuse('overloaded', 'Too many clients are following the output of executions: try again later.');
+    return () => call.onAborted(outputs.begin(job, id, options, call.stream(outputHead)));
+  },
+});
+
+export const outputRoutes = [getOutput];

@@ -1,0 +1,61 @@
+import type { JobName } from '../../../src/common/units.ts';
+import { text } from '../../../src/encoding/json-schema.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
+import { isListed } from '../access/authentication.ts';
+import { readActivity } from '../runs/activity.ts';
+import { timeJson } from '../server/answers.ts';
+import { pageWithin } from '../server/query.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import { settingsDifferences } from '../settings/settings-differences.ts';
+import { problemListLimits } from './limits.ts';
+import { problemsSchema } from './problem-schemas.ts';
+import { findProblems } from './problems.ts';
+import { problemMembers } from './problems-json.ts';
+
+const listProblems = route('GET /v1/problems', {
+  id: 'getProblems',
+  summary: 'List jobs that need attention, each with its most severe problem.',
+  access: 'viewer of their jobs',
+  query: {
+    owner: { ...text, default: '', description: 'Only list jobs of this owner.' },
+    cause: { ...text, default: '', description: 'Only list jobs whose problem has the cause with this `id`.' },
+    job: { ...text, default: '', description: 'Only list the problem of this job, with all jobs that have it.' },
+    ...pageWithin(problemListLimits.groupedFailures),
+  },
+  answers: {
+    200: [
+      `Up to ${problemLimits.listedProblems} jobs for each kind of problem, or ${problemListLimits.listedProblemJobs} with \`cause\`. With \`_end=0\`, only the number of jobs.`,
+      problemsSchema,
+    ],
+  },
+  errors: ['query_invalid'],
+  handle({ query, caller, call }, services: ProblemServices) {
+    const { state, cluster, nowMs } = services;
+    const { owner, cause, job, _start: start = 0 } = query;
+    const last = start + (cause === '' ? problemLimits.listedProblems : problemListLimits.listedProblemJobs);
+    const view = { owner, cause, job, start, end: Math.min(query._end ?? last, last) };
+    const emailOf = (job: JobName): string => state.job(job)?.ownerEmail ?? '';
+    const isCounted = (job: JobName): boolean =>
+      isListed(caller, job) && (owner === '' || state.listedJob(job)?.owner === owner);
+    return () =>
+      findProblems(services, caller?.jobs ?? '', (found) =>
+        readActivity(services, isCounted, (activity) => {
+          const acknowledgements = state.single('acknowledged') ?? [];
+          const members = problemMembers(found, view, { acknowledgements, activity, emailOf, nowMs: nowMs() });
+          const settings = settingsDifferences(cluster.regionMembers());
+          call.json(
+            200,
+            `{"no_leader_since":${timeJson(cluster.leaderlessSince())},"settings":${JSON.stringify(settings)},${members}}`,
+          );
+        }),
+      );
+  },
+});
+
+export type ProblemServices = Pick<
+  Services,
+  'state' | 'failures' | 'problems' | 'jobIndex' | 'activeWork' | 'crontabs' | 'cluster' | 'rules' | 'nowMs' | 'after'
+>;
+
+export const problemRoutes = [listProblems];

@@ -1,0 +1,31 @@
+import { listOf } from '../../../src/encoding/json-schema.ts';
+import { isListed } from '../access/authentication.ts';
+import { askCodes } from '../server/documentation.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+import { executionSchema } from './execution-schemas.ts';
+import { busyJson } from './executions.ts';
+
+const listBusy = route('GET /v1/busy', {
+  id: 'busy',
+  tag: 'default',
+  summary: 'List running executions with their latest output.',
+  access: 'viewer of their jobs',
+  needsCurrentState: false,
+  answers: { 200: ['The executions, oldest first.', listOf(executionSchema)] },
+  emptyErrors: askCodes,
+  handle:
+    ({ caller, call }, { requests }: Pick<Services, 'requests'>) =>
+    ({ whenDone }) =>
+      requests.listBusy(
+        whenDone((executions) => {
+          const theirs = executions.filter(({ job }) => isListed(caller, job));
+          const sorted = theirs.toSorted((a, b) =>
+            a.startedAtNs < b.startedAtNs ? -1 : Number(a.startedAtNs > b.startedAtNs),
+          );
+          return () => call.list(sorted.map(busyJson));
+        }),
+      ),
+});
+
+export const busyRoutes = [listBusy];

@@ -1,0 +1,125 @@
+import {
+  allOptional,
+  flag,
+  named,
+  objectOf,
+  oneOf,
+  optional,
+  type Schema,
+  stringMap,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
+import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
+import { recentProperties } from './execution-properties.ts';
+import { noted } from './launch-schemas.ts';
+import { runListLimits } from './limits.ts';
+import { runInput } from './run-input.ts';
+import { runIdSchema, trigger } from './run-schemas.ts';
+
+const execution: Readonly<Record<string, Schema>> = {
+  id: { type: 'string', description: '`STAMP-NODE`, where `STAMP` is a unique number with 19 digits.' },
+  job_name: text,
+  started_at: time,
+  finished_at: { ...time, description: '0001-01-01T00:00:00Z while the execution is running.' },
+  success: flag,
+  output: optional({ ...text, description: 'Omitted if empty.' }),
+  node_name: text,
+  group: {
+    type: 'integer',
+    format: 'int64',
+    description: 'Id of the launch. This number has 19 digits, which is more than JavaScript can represent exactly.',
+  },
+  attempt: { type: 'integer', minimum: 1 },
+  run: runIdSchema,
+  trigger,
+  late_end: optional({
+    ...oneOf(['success', 'failed']),
+    description: 'Result, if the execution ended after it was considered lost.',
+  }),
+  stop: optional({
+    ...oneOf(['request', 'replaced']),
+    description:
+      'Why the execution was stopped: by a client, or because a newer run replaced it. Omitted if it was not stopped.',
+  }),
+  stopped_by: optional({ ...text, description: 'Name of the user or token that has stopped the execution, if known.' }),
+  input: optional({
+    ...runInput,
+    description: 'Parameters and other options of the run. The run can be repeated with them.',
+  }),
+  values: optional({
+    ...stringMap,
+    description: 'Values that the execution set for dependent jobs. Omitted if there are none.',
+  }),
+};
+
+/** Lists with the executions of all jobs always contain these keys. Other lists only do if the query contains `run`. */
+const keysOfRun = allOptional({ run: runIdSchema, trigger });
+
+export const recentExecution = objectOf({
+  ...execution,
+  output: optional({ ...text, description: 'Always omitted here: get the execution to see its output.' }),
+  state: { type: 'string', enum: ['running', 'succeeded', 'failed', 'lost'] },
+  cause: { type: 'string', enum: ['schedule', 'manual', 'parent'] },
+  scheduled_at: time,
+  ...allOptional(recentProperties),
+});
+
+export const unrunLaunchSchema = named(
+  'UnrunLaunch',
+  objectOf({
+    job_name: text,
+    ...noted,
+  }),
+);
+
+export const waitingExecutionSchema = named(
+  'WaitingExecution',
+  objectOf({
+    job_name: text,
+    state: { type: 'string', const: 'waiting' },
+    scheduled_at: time,
+    due_at: { ...time, description: 'Earliest start time.' },
+    attempt: { type: 'integer', minimum: 1 },
+    attempts: optional({
+      type: 'integer',
+      description: 'Number of attempts that the job allows. Only if the execution waits for a retry.',
+    }),
+    run: optional({ ...runIdSchema, description: 'Id of the run. Omitted if the run has not been launched yet.' }),
+    node_name: optional({
+      type: 'string',
+      description: 'Node that will run the job. Omitted if the node is only selected when the run starts.',
+    }),
+    due_times: optional({
+      type: 'integer',
+      description: `Number of past due times for which the job has not started yet, at most ${runListLimits.maxCountedHeldDueTimes}.`,
+    }),
+    launches: optional({
+      type: 'integer',
+      description: 'Number of runs that would start for these due times if the job could run now.',
+    }),
+    reason: text,
+    owner: optional({ ...text, description: 'Owner of the job. Omitted if it has none.' }),
+  }),
+);
+
+export const executionSchema = named(
+  'Execution',
+  objectOf({
+    ...execution,
+    ...keysOfRun,
+    dropped_bytes: optional(droppedBytes),
+    longer_output: optional(longerOutput),
+  }),
+);
+
+export const listedExecutionSchema = named(
+  'ListedExecution',
+  objectOf({
+    ...execution,
+    ...keysOfRun,
+    output_truncated: { ...flag, description: 'Whether `output` is only the end of what the job has written.' },
+  }),
+);
+
+export const recentExecutionSchema = named('RecentExecution', recentExecution);

@@ -1,0 +1,70 @@
+import { count, integer, named, objectOf, oneOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import { runIdSchema } from './run-schemas.ts';
+
+/** Due times at which a job did not run. */
+export const noted = {
+  state: oneOf(['missed', 'skipped']),
+  from: time,
+  to: time,
+  count: integer(1),
+  reason: text,
+};
+
+export const notedLaunchSchema = named(
+  'NotedLaunch',
+  objectOf({
+    job: text,
+    ...noted,
+  }),
+);
+
+export const heldLaunchSchema = named(
+  'HeldLaunch',
+  objectOf({
+    job: text,
+    state: { type: 'string', const: 'held' },
+    scheduled_at: time,
+    reason: text,
+  }),
+);
+
+export const queuedLaunchSchema = named(
+  'QueuedLaunch',
+  objectOf({
+    job: text,
+    state: { type: 'string', const: 'queued' },
+    scheduled_at: time,
+    attempt: { type: 'integer', minimum: 1 },
+    run: runIdSchema,
+    node: optional({
+      type: 'string',
+      description: 'Node that will run the job. Omitted if the node is only selected when the run starts.',
+    }),
+    since: time,
+    reason: text,
+  }),
+);
+
+export const lateLaunchSchema = named(
+  'LateLaunch',
+  objectOf({
+    job: text,
+    state: { type: 'string', const: 'late' },
+    execution: text,
+    run: runIdSchema,
+    scheduled_at: time,
+    started_at: time,
+    late_ms: count,
+  }),
+);
+
+export const lostLaunchSchema = named(
+  'LostLaunch',
+  objectOf({
+    job: text,
+    state: { type: 'string', const: 'lost' },
+    execution: text,
+    run: runIdSchema,
+    scheduled_at: time,
+  }),
+);

@@ -1,0 +1,47 @@
+import type { Schema } from '../../../src/encoding/json-schema.ts';
+
+export const runIdSchema: Schema = {
+  type: 'string',
+  description: 'Id of the run. All its executions have the same one.',
+};
+
+/** What started a run, in words. */
+export const trigger: Schema = {
+  type: 'string',
+  description:
+    'What started the run, such as `by ann`, `rerun of 02:00 by ben`, `after the pause` or `by backup-db`. `manually` if the name of the user is unknown. If the run had a different command or environment than the job, the text ends with ` (different command)` or ` (different environment)`. Empty if the run was scheduled.',
+};
+
+/** The states by which the list of all executions can be filtered. */
+export const executionStates = [
+  'running',
+  'waiting',
+  'succeeded',
+  'failed',
+  'lost',
+  'late',
+  'missed',
+  'skipped',
+] as const;
+
+export type ExecutionState = (typeof executionStates)[number];
+
+/** The states of a run in explanations and chains. */
+export const runStates = [
+  'succeeded',
+  'failed',
+  'partially_failed',
+  'lost',
+  'stopped',
+  'replaced',
+  'running',
+  'waiting',
+  'skipped',
+  'missed',
+] as const;
+
+/** How a run ended. `missed`: it was due, but didn't start. `skipped`: it was left out on purpose. */
+export const runResults = ['succeeded', 'failed', 'partially_failed', 'lost', 'stopped', 'missed', 'skipped'] as const;
+
+/** The result of a run in a report. `recovered`: the run failed, but a later run of the job has succeeded. */
+export const runStatuses = ['succeeded', 'failed', 'recovered', 'stopped', 'missed', 'skipped'] as const;

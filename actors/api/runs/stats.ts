@@ -1,0 +1,171 @@
+import { type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { parseGoDuration } from '../../../src/encoding/go-text.ts';
+import { count, listOf, moment, named, objectOf, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import {
+  addStats,
+  countAbove,
+  emptyMinute,
+  minuteOf,
+  permilleMs,
+} from '../../../src/state/runs/history/minute-stats.ts';
+import type { MinuteStats, Spread } from '../../../src/state/runs/history/stats-records.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
+import { problemListLimits } from '../problems/limits.ts';
+import { timeOf } from '../server/answers.ts';
+import { reject } from '../server/refusals.ts';
+import { type QueryValues, route } from '../server/route.ts';
+import { findJob, type Services } from '../server/services.ts';
+
+export const limits = {
+  /** Maximum number of data points in a response with statistics. Screens can't show more. */
+  statSteps: 1_500,
+} as const;
+
+const spread = objectOf({ count, sum_ms: count, max_ms: count, p50_ms: count, p99_ms: count });
+
+const statsStep = objectOf({
+  at: time,
+  launches: count,
+  succeeded: count,
+  failed: count,
+  lost: count,
+  skipped: count,
+  missed: count,
+  late: { ...count, description: 'Number of scheduled first attempts that started more than one second late.' },
+  lateness: { ...spread, description: 'Delay between due time and start, for scheduled first attempts.' },
+  duration: spread,
+});
+
+export const statsSchema = named(
+  'Stats',
+  objectOf({
+    from: time,
+    to: time,
+    step_seconds: count,
+    total: statsStep,
+    steps: listOf(statsStep),
+  }),
+);
+
+const NS_PER_MINUTE = 60_000_000_000n;
+
+/** A duration of whole minutes, which is converted to minutes. */
+const minutes: Schema<number> = {
+  ...text,
+  read(given, field) {
+    const duration = parseGoDuration(String(given));
+    const ns = duration.ok ? duration.nanoseconds : 0n;
+    const read = ns % NS_PER_MINUTE === 0n ? Number(ns / NS_PER_MINUTE) : 0;
+    return read >= 1 && read <= runLimits.statMinutes
+      ? read
+      : reject(field, `${field} must be a duration of whole minutes, such as 5m or 1h, up to 168h`);
+  },
+};
+
+const statsParameters = {
+  job: {
+    ...text,
+    description: 'Only statistics of this job. They are only stored for its latest minutes with activity.',
+  },
+  from: { ...moment, description: 'Start of the period. Default: `to` minus `past`.' },
+  past: { ...minutes, description: 'Length of the period, such as 90m. Must be whole minutes. Default: 1h.' },
+  to: { ...moment, description: 'End of the period (exclusive). Default: now.' },
+  step: { ...minutes, description: 'Length of a step, such as 5m. Must be whole minutes. Default: 1m.' },
+};
+
+/** Times are in minutes since 1970. `to` is not included. */
+interface StatsQuery {
+  readonly from: number;
+  readonly to: number;
+  readonly step: number;
+}
+
+const getStats = route('GET /v1/stats', {
+  id: 'getStats',
+  summary: 'Get statistics in steps of whole minutes. Steps without activity are omitted.',
+  access: 'viewer of the asked job, or of theirs',
+  isQueryStrict: true,
+  query: statsParameters,
+  answers: { 200: ['The steps, oldest first.', statsSchema] },
+  errors: ['query_invalid', 'job_not_found'],
+  handle({ query, caller }, services: Pick<Services, 'state' | 'nowMs'>) {
+    const asked = statsQuery(query, services.nowMs());
+    const { from, to, step } = asked;
+    const job = query.job === undefined ? null : findJob(services, query.job).name;
+    const steps = new Map<number, MinuteStats>();
+    for (const stats of minutesOf(services.state, job, caller?.jobs ?? '', asked)) {
+      const start = floorTo(stats.minute, step);
+      steps.set(start, addStats(steps.get(start) ?? emptyMinute(start), stats));
+    }
+    return {
+      from: startOfMinute(from),
+      to: startOfMinute(to),
+      step_seconds: step * 60,
+      total: stepJson([...steps.values()].reduce(addStats, emptyMinute(from))),
+      steps: [...steps.values()].sort((a, b) => a.minute - b.minute).map(stepJson),
+    };
+  },
+});
+
+/**
+ * Returns the statistics of one job, or of all jobs. If the caller may only see jobs with a prefix, returns the separate
+ * statistics of each of these jobs.
+ */
+function minutesOf(
+  state: StateReads,
+  job: JobName | null,
+  prefix: string,
+  { from, to }: StatsQuery,
+): readonly MinuteStats[] {
+  if (job !== null || prefix === '') return state.minutesBetween(job, from, to);
+  const names = state.job(jobName(prefix)) === undefined ? [] : [jobName(prefix)];
+  const others = state
+    .jobNamesAfter(prefix, problemListLimits.groupedLaunches)
+    .filter((name) => name.startsWith(prefix));
+  return [...names, ...others].flatMap((name) => state.minutesBetween(name, from, to));
+}
+
+const floorTo = (minute: number, step: number): number => minute - (minute % step);
+
+function statsQuery(query: QueryValues<typeof statsParameters>, nowMs: WallMs): StatsQuery {
+  const { step = 1, past = 60 } = query;
+  const minuteAt = (atMs: WallMs): number => minuteOf(wallMs(Math.max(0, atMs)));
+  const to = minuteAt(query.to ?? wallMs(nowMs + 60_000));
+  const from = floorTo(query.from === undefined ? to - past : minuteAt(query.from), step);
+  if (from >= to) reject('from', '`from` must be at least one minute before `to`');
+  if ((to - from) / step > limits.statSteps) {
+    const least = Math.ceil((to - from) / limits.statSteps);
+    if (least > runLimits.statMinutes)
+      reject('from', `\`from\` is too early: statistics are stored for ${runLimits.statMinutes} minutes`);
+    reject(
+      'step',
+      `step must be at least ${least}m for this period, because a response can have at most ${limits.statSteps} steps`,
+    );
+  }
+  return { from, to, step };
+}
+const startOfMinute = (minute: number): string => timeOf(wallMs(minute * 60_000));
+
+const stepJson = ({ minute, lateness, duration, ...counts }: MinuteStats) => ({
+  at: startOfMinute(minute),
+  launches: counts.launches,
+  succeeded: counts.succeeded,
+  failed: counts.failed,
+  lost: counts.lost,
+  skipped: counts.skipped,
+  missed: counts.missed,
+  late: countAbove(lateness, runLimits.lateStartThresholdMs),
+  lateness: spreadJson(lateness),
+  duration: spreadJson(duration),
+});
+
+const spreadJson = (spread: Spread) => ({
+  count: spread.count,
+  sum_ms: spread.sumMs,
+  max_ms: spread.maxMs,
+  p50_ms: permilleMs(spread, 500),
+  p99_ms: permilleMs(spread, 990),
+});
+
+export const statsRoutes = [getStats];

@@ -1,0 +1,80 @@
+import { instantOfMs, jobName, wallMs } from '../../../src/common/units.ts';
+import {
+  instant,
+  integer,
+  listOf,
+  named,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
+import { formatInstant, type ZonedInstant } from '../../../src/encoding/json-time.ts';
+import { nameError, type Timing } from '../../../src/state/jobs/definition/job-rules.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
+import { mayAccessJob } from '../access/authentication.ts';
+import { Refusal, reject } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+
+export const previewSchema = named(
+  'Preview',
+  objectOf({
+    next: { ...listOf(time), maxItems: jobLimits.previewedDueTimes },
+    left_out: optional({ ...listOf(objectOf({ time, why: text })), maxItems: jobLimits.previewedDueTimes }),
+  }),
+);
+
+const listed = (names = ''): readonly string[] => names.split(',').filter((name) => name !== '');
+
+const previewSchedule = route('GET /v1/schedule/preview', {
+  id: 'previewSchedule',
+  summary: 'Preview the next due times of a schedule or job, including skipped times.',
+  access: 'viewer',
+  isQueryStrict: true,
+  query: {
+    spec: {
+      ...text,
+      description: 'A schedule, in the same format as in a job. Default: the schedule of the job in `name`.',
+    },
+    tz: { ...text, description: "The job's timezone." },
+    n: { ...integer(1, jobLimits.previewedDueTimes), default: 5, description: 'Number of due times.' },
+    from: { ...instant, description: 'Only due times after this time. Default: now.' },
+    name: { ...text, description: "The job's name, which affects ~ and H in schedules." },
+    clock_change: { ...oneOf(['once']), description: "The job's clock_change." },
+    except: { ...text, description: 'Calendars whose days are skipped, separated by commas.' },
+    only: { ...text, description: 'Calendars on whose days the job runs, separated by commas.' },
+    starts_at: { ...instant, description: "The job's starts_at." },
+    expires_at: { ...instant, description: "The job's expires_at." },
+  },
+  answers: { 200: ['The due times. Fewer than `n` if the schedule has no more.', previewSchema] },
+  errors: ['query_invalid', 'schedule_invalid'],
+  handle({ query, caller }, { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
+    const { spec: schedule = '', name = '', tz: timezone = '', n: count } = query;
+    const badName = name === '' ? null : nameError(name);
+    if (badName !== null) reject('name', badName);
+    const badZone = rules.timezoneError(timezone);
+    if (badZone !== null) reject('tz', `tz: ${badZone}`);
+    const after = query.from ?? instantOfMs(nowMs());
+    const stored = name !== '' && mayAccessJob(caller, name) ? state.job(jobName(name)) : undefined;
+    const timing: Timing = (schedule === '' ? stored : undefined) ?? {
+      name,
+      schedule,
+      timezone,
+      startsAt: query.starts_at ?? null,
+      clockChange: query.clock_change ?? null,
+      calendars: { except: listed(query.except), only: listed(query.only) },
+    };
+    const expiresAt = timing === stored ? stored.expiresAt : (query.expires_at ?? null);
+    // The first interval of `@every` begins at the stored start, if the stored job has the same schedule.
+    const anchorMs = stored?.schedule === timing.schedule ? stored.anchorMs : wallMs(after[0] * 1_000);
+    const preview = rules.preview(timing, anchorMs, { after, count, expiresAt });
+    if (!preview.ok) throw new Refusal({ code: 'schedule_invalid', message: preview.error, field: 'spec' });
+    const timeOf = (time: ZonedInstant): string => formatInstant(time.instant, time.offsetSeconds);
+    const leftOut = preview.leftOut.map((time) => ({ time: timeOf(time), why: time.why }));
+    return { next: preview.dueTimes.map(timeOf), ...(leftOut.length === 0 ? {} : { left_out: leftOut }) };
+  },
+});
+
+export const previewRoutes = [previewSchedule];

@@ -1,0 +1,95 @@
+import type { Command } from 'commander';
+import { textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import type { Answer } from '../client/answer-types.ts';
+import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { executionPath, executionsOf, idOf, isRunning } from '../runs/execution-requests.ts';
+import { followOutput } from './output-follower.ts';
+
+interface LogsOptions extends ApiOptions {
+  readonly follow?: true;
+}
+
+export function addLogsCommand(parent: Command, host: CliHost): void {
+  addApiOptions(
+    parent
+      .command('logs <job> [execution]')
+      .description('Show the output of an execution (default: the latest one)')
+      .usage('<job> [execution] [options]')
+      .option('-f, --follow', 'Show new output until the execution ends. The exit code is 5 if it fails'),
+  ).action((job: string, execution: string | undefined, options: LogsOptions) =>
+    showOutput(job, execution, options, host),
+  );
+}
+
+async function showOutput(
+  job: string,
+  execution: string | undefined,
+  { api, json, follow }: LogsOptions,
+  host: CliHost,
+): Promise<void> {
+  if (follow && json) throw new CliError('--follow and --json cannot be used together');
+  await withApi(api, host, async (client) => {
+    if (follow) {
+      await followOutput(client, job, execution ?? null, host);
+      return;
+    }
+    const id = execution ?? (await newestExecution(client, job));
+    const answer = await client.ask({
+      method: 'GET',
+      path: executionPath(job, id),
+      about: `execution ${visible(id)} of job ${visible(job)}`,
+    });
+    const found = objectIn(answer);
+    if (json) {
+      host.output.out(`${answer.text}\n`);
+      return;
+    }
+    const output = textOf(found, 'output');
+    const bytes = output.includes(replacementCharacter) ? await bytesOf(client, job, id) : null;
+    if (bytes !== null) await host.output.outBytes(bytes);
+    else host.output.out(output === '' || output.endsWith('\n') ? output : `${output}\n`);
+    if (isRunning(found)) {
+      host.output.error(
+        `${visible(id)} is still running. To follow its output: carillon executions logs -f ${visible(job)}\n`,
+      );
+    } else if (output === '') host.output.error(`${visible(id)} has no output\n`);
+    host.output.error(missingOutput(found));
+  });
+}
+
+/** Says which part of a long output is missing, and where more of it is. Empty if the output is complete. */
+function missingOutput(execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): string {
+  const { dropped_bytes: droppedBytes, longer_output: longer } = execution;
+  if (typeof droppedBytes !== 'number') return '';
+  const advice =
+    typeof longer === 'string'
+      ? visible(longer)
+      : 'To keep more of such outputs, use the processor files, or set --output-limit on the nodes';
+  return `The first ${droppedBytes.toLocaleString('en')} bytes of the output are missing, because it was too long. ${advice}\n`;
+}
+
+/** The replacement character of Unicode. In JSON, the output contains it in place of bytes that aren't valid UTF-8. */
+const replacementCharacter = '\ufffd';
+
+/** Returns the output as the original bytes. Null if the execution is still running, or if the server is Dkron. */
+async function bytesOf(client: ApiClient, job: string, id: string): Promise<Uint8Array | null> {
+  const pieces: Uint8Array[] = [];
+  const request = { method: 'GET', path: executionPath(job, id, '/output'), about: 'output' } as const;
+  try {
+    for await (const piece of client.follow(request, new AbortController().signal)) pieces.push(piece);
+    return Buffer.concat(pieces);
+  } catch (error) {
+    if (error instanceof CliError && error.exitCode !== exitCodes.unreachable) return null;
+    throw error;
+  }
+}
+
+async function newestExecution(client: ApiClient, job: string): Promise<string> {
+  const [newest] = await executionsOf(client, job);
+  if (newest !== undefined) return idOf(newest);
+  const shown = visible(job);
+  throw new CliError(`job ${shown} has no executions yet. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
+}

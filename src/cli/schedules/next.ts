@@ -1,0 +1,138 @@
+import type { Command } from 'commander';
+import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { jobLimits } from '../../state/jobs/limits.ts';
+import type { AnyJob } from '../client/answer-types.ts';
+import { type ApiClient, codeOf, listOf, objectIn, parentsIn, refusalOf, withApi } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost } from '../program/types.ts';
+import { jobPath } from '../runs/execution-requests.ts';
+import { shownTime } from '../show/table.ts';
+
+interface NextOptions extends ApiOptions {
+  readonly count: number;
+}
+
+/** The maximum number of due times that the server returns in a preview. */
+const maxTimes = jobLimits.previewedDueTimes;
+
+export function addNextCommand(jobs: Command, host: CliHost): void {
+  const next = jobs
+    .command('next <name>')
+    .description('Show the next times at which a job is due')
+    .usage('<name> [options]')
+    .option('-n, --count <number>', 'Number of due times to show', parseCount, 5);
+  addApiOptions(next).action((name: string, options: NextOptions) => showNext(name, options, host));
+}
+
+function parseCount(text: string): number {
+  const count = Number(text);
+  if (!/^\d+$/.test(text) || count < 1 || count > maxTimes) {
+    throw new CliError(`--count: "${text}" must be a number from 1 to ${maxTimes}`);
+  }
+  return count;
+}
+
+async function showNext(name: string, { api, json, count }: NextOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const job = objectIn(await client.ask({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` }));
+    const idle = reasonWithoutTimes(job);
+    const times = idle === null ? await dueTimes(client, job, count, host) : [];
+    if (json) host.output.out(`${JSON.stringify({ next: times })}\n`);
+    else if (times.length > 0) host.output.out(times.map((time) => `${time}\n`).join(''));
+    else host.output.error(`${visible(name)} ${idle ?? expiryText(job)}\n`);
+  });
+}
+
+/** Says when the job runs next, or why it doesn't. */
+export async function nextText(client: ApiClient, job: AnyJob): Promise<string> {
+  const name = textOf(job, 'name');
+  const idle = reasonWithoutTimes(job);
+  if (idle !== null) return `${name} ${idle}`;
+  // The other times are also in UTC.
+  const query = new URLSearchParams({ at: textOf(job, 'next'), timezone: 'UTC' });
+  const answer = await client.ask({
+    method: 'GET',
+    path: jobPath(name, `/why?${query}`),
+    about: `job ${visible(name)}`,
+  });
+  const explanation = objectIn(answer);
+  // The job is due, but can't run, for example because of a pause.
+  const isPrevented = ['leader', 'nodes', 'pause'].includes(textOf(explanation, 'decided_by'));
+  return `Next run: ${isPrevented ? textOf(explanation, 'answer') : shownNext(job)}`;
+}
+
+/** Returns why the job has no due times. Null if it has some. */
+function reasonWithoutTimes(job: AnyJob): string | null {
+  if (job.disabled === true) return "is disabled. To enable it, run 'carillon jobs toggle'";
+  if (isPaused(job)) return `is paused ${pausedText(job)}`;
+  const parent = textOf(job, 'parent_job');
+  if (isJsonObject(job.after)) return `has no schedule: it runs ${visible(afterText(job))}`;
+  if (parent !== '') return `has no schedule: it runs after each success of ${visible(parent)}`;
+  const schedule = textOf(job, 'schedule');
+  if (schedule === '@manually') return 'has no schedule: it only runs when it is started manually';
+  if (shownTime(textOf(job, 'next')) === '') return `will not run again: its schedule is ${visible(schedule)}`;
+  return isBefore(textOf(job, 'next'), textOf(job, 'expires_at')) ? null : expiryText(job);
+}
+
+const expiryText = (job: AnyJob): string => `will not run again: its expires_at is ${textOf(job, 'expires_at')}`;
+
+/**
+ * Returns the due times of the job, starting with its `next`. As in Dkron, `next` may also be the start time of the
+ * job, or a time after its expiry, at which the job isn't due. The server needs the name of the job, because schedules
+ * such as `@every 1h` start at a different time for each job.
+ */
+async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: CliHost): Promise<readonly string[]> {
+  const first = textOf(job, 'next');
+  const query = new URLSearchParams({
+    spec: textOf(job, 'schedule'),
+    tz: textOf(job, 'timezone'),
+    n: String(count),
+    name: textOf(job, 'name'),
+    // The preview only contains times after `from`. So `from` is 1 ms before the first due time.
+    from: new Date(Date.parse(first) - 1).toISOString(),
+  });
+  const request = { method: 'GET', path: `v1/schedule/preview?${query}`, about: 'preview of the schedule' } as const;
+  const answer = await client.send(request);
+  if (answer.status === 404 && (codeOf(answer) === '' || codeOf(answer) === 'route_not_found')) {
+    if (count > 1)
+      host.output.error(
+        'Only the next time can be shown, because the server does not support GET /v1/schedule/preview\n',
+      );
+    return [first];
+  }
+  if (answer.status !== 200) throw refusalOf(answer, request.about);
+  const end = textOf(job, 'expires_at');
+  return listOf(objectIn(answer), 'next').filter(
+    (time) => Date.parse(time) >= Date.parse(first) && isBefore(time, end),
+  );
+}
+
+/** Whether the time is not after `end`. If `end` is empty, there is no limit. */
+export const isBefore = (time: string, end: string): boolean => end === '' || Date.parse(time) <= Date.parse(end);
+
+/** Whether the schedule is paused because the job has failed too often. */
+export const isPaused = (job: AnyJob): boolean => job.paused_after_failures !== undefined;
+
+export function pausedText(job: AnyJob): string {
+  const failures = numberOf(job, 'paused_after_failures');
+  return `after ${failures} ${failures === 1 ? 'failure' : 'failures'} in a row; to resume: carillon resume ${textOf(job, 'name')}`;
+}
+
+/**
+ * Formats the time of the job's next run. Like Dkron, the API also returns a time for jobs that have expired, are paused
+ * after failures, or only run after other jobs. For these jobs, the result is empty.
+ */
+export function shownNext(job: AnyJob): string {
+  if (isPaused(job)) return '';
+  const next = textOf(job, 'next');
+  return parentsIn(job).length === 0 && isBefore(next, textOf(job, 'expires_at')) ? shownTime(next) : '';
+}
+
+/** Describes after which jobs this job runs, for example `after extract and load`. */
+export function afterText(job: AnyJob): string {
+  const { when, on } = isJsonObject(job.after) ? job.after : {};
+  const names = parentsIn(job).join(when === 'any' ? ' or ' : ' and ');
+  if (on === 'failure') return `after a failure of ${names}`;
+  return on === 'end' ? `after ${names} succeeds or fails` : `after ${names}`;
+}
