@@ -60,6 +60,11 @@ export const count: Schema<number> = { type: 'integer', minimum: 0 };
 export const number: Schema<number> = { type: 'number' };
 export const time: Schema<string> = { type: 'string', format: 'date-time' };
 
+/** A string in a response that is given as bytes, which may not be valid UTF-8. */
+export const bytesAsText: Schema<Uint8Array> = { type: 'string' };
+/** An integer in a response that has more digits than a number in JavaScript. */
+export const bigInteger: Schema<bigint> = { type: 'integer', format: 'int64' };
+
 export const mapOf = <Value>(values: Schema<Value>): Schema<Readonly<Record<string, Value>>> => ({
   type: 'object',
   additionalProperties: values,
@@ -114,6 +119,11 @@ export const named = <Value>(name: string, schema: Schema<Value>): Schema<Value>
 
 /** Like `nullable`, for a schema with choices, which can't have null as another type. */
 export const orNull = <Value>(schema: Schema<Value>): Schema<Value | null> => ({ oneOf: [schema, { type: 'null' }] });
+
+/** A value that one of these schemas describes. */
+export const either = <const Choices extends readonly Schema[]>(
+  ...choices: Choices
+): Schema<ValueOf<Choices[number]>> => ({ oneOf: choices });
 
 /** Marks a property that may be missing. A property with a default value may be missing in requests. */
 export const optional = <Value>(schema: Schema<Value>): OptionalSchema<Value> => ({ ...schema, isOptional: true });

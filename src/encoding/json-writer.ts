@@ -17,8 +17,29 @@ const escapedUnsafe = (character: string): string => `\\u${character.charCodeAt(
 export const jsonString = (text: string): string =>
   plain.test(text) ? `"${text}"` : JSON.stringify(text).replace(unsafe, escapedUnsafe);
 
-/** Formats a value as compact JSON. Special characters are escaped in the same way as in Go. */
-export const jsonText = (value: unknown): string => JSON.stringify(value).replace(unsafe, escapedUnsafe);
+/**
+ * Formats a value as compact JSON, with Go's escaping. Properties that are undefined are omitted. Unlike
+ * `JSON.stringify`, it writes a bigint as a number with all its digits, and bytes as a string.
+ */
+export function jsonText(value: unknown): string {
+  if (typeof value === 'string') return jsonString(value);
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value ?? null);
+  if (Array.isArray(value)) return `[${Array.from(value, jsonText).join(',')}]`;
+  if (value instanceof Uint8Array) return jsonBytes(value);
+  let properties = '';
+  for (const key in value) {
+    const one = value[key as keyof typeof value];
+    if (one !== undefined) properties += `${properties === '' ? '' : ','}${jsonString(key)}:${jsonText(one)}`;
+  }
+  return `{${properties}}`;
+}
+
+/** Adds properties to the end of a JSON object that isn't empty, without parsing it. */
+export function withProperties(json: string, properties: object): string {
+  const added = jsonText(properties);
+  return added === '{}' ? json : `${json.slice(0, -1)},${added.slice(1)}`;
+}
 
 /** Returns a map whose keys are sorted bytewise, as in Go. */
 export const sortedMap = <Value>(map: Readonly<Record<string, Value>>): Readonly<Record<string, Value>> =>

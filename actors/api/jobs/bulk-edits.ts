@@ -204,7 +204,7 @@ function* comparison(
     ...total,
     changes: changes.largest().map(({ value: { before, after }, ...group }) => ({
       ...group,
-      settings: settingsJson(before, after, (job) => secrets.hide(job)).map((json) => JSON.parse(json)),
+      settings: settingsJson(before, after, (job) => secrets.hide(job)),
     })),
     problems: problems.largest().map(({ value: problem, ...group }) => ({ ...group, problem })),
   };

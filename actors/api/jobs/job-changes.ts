@@ -1,6 +1,15 @@
 import { type JobName, jobName } from '../../../src/common/units.ts';
-import { flag, listOf, named, objectOf, text, time } from '../../../src/encoding/json-schema.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
+import {
+  flag,
+  listOf,
+  named,
+  nullable,
+  objectOf,
+  oneOf,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import type { AuditReads } from '../../../src/state/access/access.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
 import { draftOfStored, versionJson } from '../../../src/state/jobs/definition/job-json.ts';
@@ -10,7 +19,7 @@ import { definitionFields, keyOf, namedFields } from '../../../src/state/jobs/jo
 import type { JobDefinition, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { JobChange, StateReads } from '../../../src/state/machine/reads.ts';
 import type { Caller } from '../access/authentication.ts';
-import { timeJson } from '../server/answers.ts';
+import { timeOf } from '../server/answers.ts';
 import { changeId, jobWriteCodes } from '../server/documentation.ts';
 import type { Header } from '../server/http.ts';
 import { type Done, retryWhileChanged } from '../server/outcomes.ts';
@@ -23,8 +32,8 @@ import { jobSchema } from './job-schemas.ts';
 export const changedSettings = listOf(
   objectOf({
     key: { ...text, description: 'Name of the setting, such as `executor_config.command`.' },
-    before: { type: ['string', 'null'], description: 'Null if not set. Secrets are hidden.' },
-    after: { type: ['string', 'null'] },
+    before: { ...nullable(text), description: 'Null if not set. Secrets are hidden.' },
+    after: nullable(text),
   }),
 );
 
@@ -33,13 +42,12 @@ export const jobChangeSchema = named(
   objectOf({
     id: text,
     type: {
-      type: 'string',
-      enum: ['created', 'changed', 'deleted', 'not_kept'],
+      ...oneOf(['created', 'changed', 'deleted', 'not_kept']),
       description: '`not_kept`: older changes are no longer stored, so it is unknown who made these settings.',
     },
-    at: { ...time, type: ['string', 'null'] },
-    who: { type: ['string', 'null'], description: 'Name of the token.' },
-    from: { type: ['string', 'null'], description: 'IP address of the client.' },
+    at: nullable(time),
+    who: { ...nullable(text), description: 'Name of the token.' },
+    from: { ...nullable(text), description: 'IP address of the client.' },
     restorable: { ...flag, description: 'Whether the settings after this change are stored.' },
     settings: changedSettings,
   }),
@@ -150,33 +158,43 @@ const listChanges = route('GET /v1/jobs/:job/changes', {
   access: 'viewer of the job',
   answers: { 200: ['The stored changes, latest first.', listOf(jobChangeSchema)] },
   errors: ['job_not_found'],
-  handle({ path, call }, { state, secrets }: Pick<Services, 'state' | 'secrets'>) {
+  handle({ path }, { state, secrets }: Pick<Services, 'state' | 'secrets'>) {
     const changes = changesOf(state, path.job) ?? refuseJob(path.job);
-    return () => call.list(changes.map((change) => changeJson(change, (job) => secrets.hide(job))));
+    return changes.map((change) => changeJson(change, (job) => secrets.hide(job)));
   },
 });
 
-function changeJson({ id, type, by, before, after }: ShownChange, hide: (job: Version) => Version): string {
-  const who = by === null ? '"at":null,"who":null,"from":null' : requesterJson(by);
+function changeJson(
+  { id, type, by, before, after }: ShownChange,
+  hide: (job: Version) => Version,
+): ValueOf<typeof jobChangeSchema> {
   const isKept = type === 'deleted' ? before !== null : after !== null;
   const isCompared = type === 'created' || (type === 'changed' && before !== null && after !== null);
   const settings = isCompared ? settingsJson(before, after, hide) : [];
-  return `{"id":"${id}","type":"${type}",${who},"restorable":${isKept},"settings":[${settings.join(',')}]}`;
+  return {
+    id: String(id),
+    type,
+    at: by && timeOf(by.atMs),
+    who: by?.who ?? null,
+    from: by?.from ?? null,
+    restorable: isKept,
+    settings,
+  };
 }
 
-const requesterJson = ({ atMs, who, from }: Requester): string =>
-  `"at":${timeJson(atMs)},"who":${jsonString(who)},"from":${jsonString(from)}`;
-
 /** The settings that differ between two versions. Secrets are compared first and then hidden. */
-export function settingsJson(before: Version | null, after: Version | null, hide: (job: Version) => Version): string[] {
+export function settingsJson(
+  before: Version | null,
+  after: Version | null,
+  hide: (job: Version) => Version,
+): ValueOf<typeof changedSettings> {
   const [old, fresh] = [settingsOf(before), settingsOf(after)];
   const [shownOld, shownNew] = [settingsOf(before && hide(before)), settingsOf(after && hide(after))];
-  const keys = differingKeys(old, fresh);
-  const text = (settings: ReadonlyMap<string, string>, key: string): string => {
-    const value = settings.get(key);
-    return value === undefined ? 'null' : jsonString(value);
-  };
-  return keys.map((key) => `{"key":${jsonString(key)},"before":${text(shownOld, key)},"after":${text(shownNew, key)}}`);
+  return differingKeys(old, fresh).map((key) => ({
+    key,
+    before: shownOld.get(key) ?? null,
+    after: shownNew.get(key) ?? null,
+  }));
 }
 
 const differingKeys = (old: ReadonlyMap<string, string>, fresh: ReadonlyMap<string, string>): readonly string[] =>

@@ -12,6 +12,7 @@ import {
   text,
   unchecked,
 } from '../../../src/encoding/json-schema.ts';
+import { withProperties } from '../../../src/encoding/json-writer.ts';
 import { refuseParent } from '../../../src/state/jobs/apply-job.ts';
 import {
   decodeJob,
@@ -31,7 +32,7 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
 import { describeLostSecret, HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
 import type { Caller } from '../access/authentication.ts';
-import { runsMembers } from '../runs/execution-texts.ts';
+import { latestRunsJson } from '../runs/execution-texts.ts';
 import { liveTags } from '../runs/running.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { codeOf, headerText } from '../server/errors.ts';
@@ -190,9 +191,6 @@ const listOwners = route('GET /v1/owners', {
 
 type Listed = Pick<Services, 'state' | 'secrets' | 'jobJsonCache'>;
 
-/** Appends keys and values (`"key":value,…`) to the JSON object of a job. */
-const withMembers = (json: string, members: string): string => `${json.slice(0, -1)},${members}}`;
-
 /** Writes jobs as JSON for one request. */
 class JobTexts {
   readonly #services: Listed;
@@ -237,7 +235,9 @@ class JobTexts {
       if (!wantsSecrets && text.id !== undefined) store(text);
     }
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
-    return this.#runs > 0 ? { ...text, json: withMembers(text.json, runsMembers(state, name, this.#runs)) } : text;
+    return this.#runs > 0
+      ? { ...text, json: withProperties(text.json, latestRunsJson(state, name, this.#runs)) }
+      : text;
   }
 
   /** Whether the job has secrets. Its JSON can also contain `***` for other reasons, so that isn't sufficient. */

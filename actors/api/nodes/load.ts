@@ -1,5 +1,15 @@
 import { type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
-import { count, flag, listOf, named, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  listOf,
+  named,
+  nullable,
+  objectOf,
+  optional,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
 import { endStates, hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { isListed } from '../access/authentication.ts';
 import { findEndedLast } from '../runs/ended-last.ts';
@@ -22,13 +32,11 @@ export const nodeLoadSchema = named(
     waiting: { ...count, description: 'Number of executions that wait for capacity on this node.' },
     jobs: { ...listOf(text), description: 'Names of some of the jobs that are running on this node.' },
     status_since: {
-      type: ['string', 'null'],
-      format: 'date-time',
+      ...nullable(time),
       description: 'When this server last saw the status of the node change.',
     },
     started_at: {
-      type: ['string', 'null'],
-      format: 'date-time',
+      ...nullable(time),
       description: 'Start time of the process. Null if the node runs an older version of Carillon.',
     },
     recent: optional({

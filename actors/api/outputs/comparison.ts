@@ -1,12 +1,23 @@
 import { type ExecutionId, wallMsOf } from '../../../src/common/units.ts';
-import { count, flag, listOf, named, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
+import {
+  count,
+  flag,
+  listOf,
+  named,
+  nullable,
+  objectOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { changedSettings, changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
+import { recentExecutions } from '../runs/execution-json.ts';
 import { recentExecution } from '../runs/execution-schemas.ts';
-import { findExecution, recentExecutions } from '../runs/executions.ts';
-import { timeJson } from '../server/answers.ts';
+import { findExecution } from '../runs/executions.ts';
+import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
@@ -25,14 +36,16 @@ export const comparisonSchema = named(
     },
     output: listOf(
       objectOf({
-        good: optional({ ...outputLine, type: ['object', 'null'] }),
-        run: optional({ ...outputLine, type: ['object', 'null'] }),
+        good: optional(nullable(outputLine)),
+        run: optional(nullable(outputLine)),
         differs: flag,
         hidden: optional({ ...listOf(count), description: 'Number of lines omitted from each output.' }),
       }),
     ),
   }),
 );
+
+type Comparison = ValueOf<typeof comparisonSchema>;
 
 const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/comparison', {
   id: 'compareExecution',
@@ -49,7 +62,7 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
   },
   answers: { 200: ['Both executions and their differences.', comparisonSchema] },
   errors: ['job_not_found', 'execution_not_found'],
-  handle({ path, query, call }, services: Pick<Services, 'state' | 'rules' | 'secrets' | 'nowMs'>) {
+  handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'secrets' | 'nowMs'>) {
     const { state, secrets } = services;
     const run = findExecution(services, path);
     const good =
@@ -59,15 +72,10 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
     const changes = changesOf(state, run.job) ?? [];
     const [before, after] = [good, run].map((one) => versionAt(changes, one));
     const settings = before == null || after == null ? [] : settingsJson(before, after, (job) => secrets.hide(job));
-    const text = recentExecutions(services);
+    const shown = recentExecutions(services);
     const lines = [linesOf(state.output(good), good), linesOf(state.output(run), run)] as const;
     const output = shownLines(lines[0], lines[1], query.times === true);
-    return () =>
-      call.json(
-        200,
-        `{"good":${text(good)},"run":${text(run)},"settings":[${settings.join(',')}]` +
-          `,"changed_by":[${between(changes, good, run).map(changeJson).join(',')}],"output":[${output.join(',')}]}`,
-      );
+    return { good: shown(good), run: shown(run), settings, changed_by: between(changes, good, run), output };
   },
 });
 
@@ -80,13 +88,14 @@ const startOf = ({ startedAtNs }: ExecutionRecord): number => wallMsOf(startedAt
 const versionAt = (changes: readonly ShownChange[], run: ExecutionRecord): ShownChange['after'] | undefined =>
   changes.find(({ by }) => by === null || by.atMs <= startOf(run))?.after;
 
-function between(changes: readonly ShownChange[], a: ExecutionRecord, b: ExecutionRecord): readonly ShownChange[] {
+function between(changes: readonly ShownChange[], a: ExecutionRecord, b: ExecutionRecord): Comparison['changed_by'] {
   const [from = 0, to = 0] = [startOf(a), startOf(b)].sort((one, two) => one - two);
-  return changes.filter(({ by, type }) => type === 'changed' && by !== null && by.atMs > from && by.atMs <= to);
+  return changes.flatMap(({ id, by, type }) =>
+    type === 'changed' && by !== null && by.atMs > from && by.atMs <= to
+      ? { id: String(id), who: by.who, at: timeOf(by.atMs) }
+      : [],
+  );
 }
-
-const changeJson = ({ id, by }: ShownChange): string =>
-  `{"id":"${id}","who":${jsonString(by?.who ?? '')},"at":${timeJson(by?.atMs ?? null)}}`;
 
 /**
  * Number of lines to compare, from the end of each output. The last lines usually show what went wrong, and comparing
@@ -111,16 +120,14 @@ function linesOf(output: Uint8Array, { outcome, droppedBytes }: ExecutionRecord)
 /** Matches times, dates and durations. They differ in every run, so they are ignored. */
 const times = /\d{4}-\d\d-\d\d|\d{1,2}:\d\d(?::\d\d)?(?:[.,]\d+)?|\b\d+(?:\.\d+)? ?(?:ms|s|min|h)\b/g;
 
-function shownLines(good: Lines, run: Lines, withTimes: boolean): readonly string[] {
+function shownLines(good: Lines, run: Lines, withTimes: boolean): Comparison['output'] {
   const compared = ({ texts }: Lines): readonly string[] =>
     withTimes ? texts : texts.map((line) => line.replace(times, '0'));
-  const line = ({ texts, before }: Lines, at: number | null): string =>
-    at === null ? 'null' : `{"line":${before + at + 1},"text":${jsonString(texts[at] ?? '')}}`;
-  const pairJson = ({ left, right, differs }: LinePair): string =>
-    `{"good":${line(good, left)},"run":${line(run, right)},"differs":${differs}}`;
-  const json = (pair: ShownPair): string =>
-    'hidden' in pair ? `{"hidden":[${pair.hidden.join(',')}],"differs":${pair.differs}}` : pairJson(pair);
-  return foldEqualLines(pairLines(compared(good), compared(run))).map(json);
+  const line = ({ texts, before }: Lines, at: number | null) =>
+    at === null ? null : { line: before + at + 1, text: texts[at] ?? '' };
+  return foldEqualLines(pairLines(compared(good), compared(run))).map((pair) =>
+    'hidden' in pair ? pair : { good: line(good, pair.left), run: line(run, pair.right), differs: pair.differs },
+  );
 }
 
 /** The positions of two corresponding lines, counted from 0. One of them is null if that output has no such line. */

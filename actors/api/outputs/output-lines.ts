@@ -1,7 +1,6 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { executionId, wallMs } from '../../../src/common/units.ts';
-import { count, flag, integer, type Schema, text } from '../../../src/encoding/json-schema.ts';
-import { jsonBytes, jsonString } from '../../../src/encoding/json-writer.ts';
+import { count, flag, integer, type Schema, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { toPlainText } from '../../../src/encoding/plain-text.ts';
 import {
   failurePattern,
@@ -15,7 +14,7 @@ import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
 import { isFailureLine } from '../../../src/state/problems/failure-line.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { findExecution } from '../runs/executions.ts';
-import { timeJson } from '../server/answers.ts';
+import { timeOf } from '../server/answers.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
@@ -46,37 +45,39 @@ const getLines = route('GET /v1/jobs/:job/executions/:execution/lines', {
   },
   answers: { 200: ['The lines.', linesSchema] },
   errors: ['job_not_found', 'execution_not_found', 'output_not_stored', 'query_invalid'],
-  handle({ path, query: { from, before, limit: lines }, call }, services: Reads) {
+  handle({ path, query: { from, before, limit: lines } }, services: Reads) {
     const execution = findExecution(services, path);
     // `known` contains the lines that are already in memory. Its last line may be incomplete, so `known` is only
     // sufficient if the requested lines end before that line.
     const end = from === undefined ? before : from + lines;
     const isEnough = (known: OutputLines): boolean => end !== undefined && end < known.end;
-    return readLines<never>(services, execution, isEnough, (output) => {
+    return readLines(services, execution, isEnough, (output) => {
       const sizes = { ...pageSizes, lines };
       const page = from === undefined ? output.before(before ?? output.end, sizes) : output.from(from, sizes);
       const { droppedBytes, droppedLines, bytes } = output.output;
       const processors = services.state.job(execution.job)?.processors ?? null;
       const id = executionId(execution.stamp, execution.node);
       const longer = droppedBytes === 0 ? '' : describeLongerOutput(processors, id);
-      const where = longer === '' ? '' : `,"longer_output":${jsonString(longer)}`;
-      return () =>
-        call.json(
-          200,
-          `{"first_line":${output.first},"last_line":${output.end - 1},"dropped_lines":${droppedLines}` +
-            `,"written_bytes":${droppedBytes + bytes.length},"stored_bytes":${bytes.length}${where}` +
-            `,"lines":[${page.map(lineJson).join(',')}]}`,
-        );
+      return {
+        first_line: output.first,
+        last_line: output.end - 1,
+        dropped_lines: droppedLines,
+        written_bytes: droppedBytes + bytes.length,
+        stored_bytes: bytes.length,
+        longer_output: longer || undefined,
+        lines: page.map(lineJson),
+      };
     });
   },
 });
 
-function lineJson({ number, bytes, omittedBytes, atMs }: OutputLine): string {
-  const omitted = omittedBytes === 0 ? '' : `,"omitted_bytes":${omittedBytes}`;
-  const error = isFailureLine(toPlainText(Buffer.from(bytes).toString()).trim()) ? ',"is_error":true' : '';
-  const at = timeJson(atMs === null ? null : wallMs(atMs));
-  return `{"line":${number},"text":${jsonBytes(bytes)},"at":${at}${omitted}${error}}`;
-}
+const lineJson = ({ number, bytes, omittedBytes, atMs }: OutputLine): ValueOf<typeof linesSchema>['lines'][number] => ({
+  line: number,
+  text: bytes,
+  at: atMs === null ? null : timeOf(wallMs(atMs)),
+  omitted_bytes: omittedBytes || undefined,
+  is_error: isFailureLine(toPlainText(Buffer.from(bytes).toString()).trim()) || undefined,
+});
 
 /**
  * A position: a line number such as `1234`, or a match in that line. Matches are counted from 0, so `1234.2` is the third

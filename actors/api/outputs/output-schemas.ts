@@ -1,24 +1,25 @@
 import {
+  bytesAsText,
   count,
   flag,
+  integer,
   listOf,
   nullable,
   objectOf,
   optional,
-  type Schema,
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
 
-export const droppedBytes: Schema = {
+export const droppedBytes = {
   ...count,
   description:
     'Number of bytes at the beginning of the output that were not stored, because the output was too long. Omitted if it is 0.',
 };
 
 /** Says where a longer part of an output is than Carillon stores. */
-export const longerOutput: Schema = {
-  type: 'string',
+export const longerOutput = {
+  ...text,
   description:
     'Where a longer part of the output is. Omitted if the output is complete, or if no processor has received more of it.',
 };
@@ -35,7 +36,7 @@ export const linesSchema = objectOf({
     description: 'Number of the last line so far. Less than `first_line` if there are no lines.',
   },
   dropped_lines: {
-    type: ['integer', 'null'],
+    ...nullable(integer()),
     description:
       'Number of lines at the beginning that were not stored, because the output was too long. Null if this number is not known. In that case, line 1 is the first stored line.',
   },
@@ -45,8 +46,8 @@ export const linesSchema = objectOf({
   lines: listOf(
     objectOf({
       line: { ...count, description: 'Number of the line, starting at 1.' },
-      text: { ...text, description: 'The line with its escape sequences, and without the line break.' },
-      at: { type: ['string', 'null'], format: 'date-time', description: 'When the line was written, if known.' },
+      text: { ...bytesAsText, description: 'The line with its escape sequences, and without the line break.' },
+      at: { ...nullable(time), description: 'When the line was written, if known.' },
       omitted_bytes: optional({
         ...count,
         description: 'Number of bytes that are omitted at the end of a very long line.',

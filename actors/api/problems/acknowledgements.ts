@@ -70,13 +70,13 @@ const acknowledge = route('PUT /v1/causes/:cause/acknowledgement', {
       const value = { cause: cause.id, who, note, atMs: nowMs(), untilMs, jobs: cause.problems.length, prefix };
       const names = cause.problems.length > limits.acknowledgedJobs ? [] : cause.problems.map(({ job }) => job);
       return ({ whenDone }) => {
-        const acknowledged = whenDone(() => () => {
+        const acknowledged = whenDone(() => ({ answer }) => {
           readActivity(
             services,
             () => false,
             ({ jobs }) => {
               const isRunning = (job: JobName): boolean => jobs.has(job);
-              call.json(200, causeJson(cause, { acknowledged: value, isRunning, emails: null }));
+              answer(causeJson(cause, { acknowledged: value, isRunning, emails: null }));
             },
           );
         });

@@ -1,10 +1,10 @@
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
-import { jsonString, jsonStrings } from '../../../src/encoding/json-writer.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { type CauseIdentity, problemId } from '../../../src/notifications/problem-causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { Acknowledgement } from '../../../src/state/problems/records.ts';
-import { timeJson } from '../server/answers.ts';
-import type { ProblemState } from './problem-schemas.ts';
+import { timeOf, timeOrNull } from '../server/answers.ts';
+import type { causeSchema, ProblemState, ShownProblem } from './problem-schemas.ts';
 
 /** The problem of one job. */
 export interface JobProblem extends CauseIdentity {
@@ -21,8 +21,8 @@ export interface JobProblem extends CauseIdentity {
   readonly outage?: string;
   /** The next due time of a job that can't run. */
   readonly nextMs?: WallMs;
-  /** The problem as a JSON object. */
-  readonly json: string;
+  /** The properties that responses contain after the name of the job and the state. */
+  readonly details: Omit<ShownProblem, 'job' | 'state'>;
 }
 
 /** A common cause of several problems. */
@@ -33,14 +33,14 @@ export interface ProblemCause {
   readonly sinceMs: WallMs | null;
   readonly untilMs: WallMs | null;
   /** The problems of the affected jobs, latest first. */
-  readonly problems: readonly JobProblem[];
+  readonly problems: readonly [JobProblem, ...JobProblem[]];
   /** Runs that started late because of this outage. */
   readonly startedLate: readonly JobProblem[];
 }
 
 /** Groups problems by cause. The causes have the order of their first problems. */
 export function causesOf(problems: Iterable<JobProblem>): readonly ProblemCause[] {
-  const groups = new Map<string, JobProblem[]>();
+  const groups = new Map<string, [JobProblem, ...JobProblem[]]>();
   const late: JobProblem[] = [];
   for (const problem of problems) {
     if (problem.outage !== undefined) {
@@ -54,8 +54,8 @@ export function causesOf(problems: Iterable<JobProblem>): readonly ProblemCause[
   }
   return [...groups].map(([name, all]) => ({
     id: problemId(name),
-    state: all[0]?.state ?? 'failed',
-    title: all[0]?.title ?? '',
+    state: all[0].state,
+    title: all[0].title,
     ...timesOf(all),
     problems: all,
     startedLate: late.filter(({ outage }) => name === `missed ${outage}`),
@@ -75,8 +75,9 @@ function timesOf(problems: readonly JobProblem[]): Pick<ProblemCause, 'sinceMs' 
 export function causeOfTeam(cause: ProblemCause, owner: string): ProblemCause | null {
   if (owner === '') return cause;
   const isOwn = (problem: JobProblem): boolean => problem.owner === owner;
-  const problems = cause.problems.filter(isOwn);
-  if (problems.length === 0) return null;
+  const [latest, ...others] = cause.problems.filter(isOwn);
+  if (latest === undefined) return null;
+  const problems = [latest, ...others] as const;
   return { ...cause, ...timesOf(problems), problems, startedLate: cause.startedLate.filter(isOwn) };
 }
 
@@ -89,7 +90,7 @@ const isFailure = (state: string | undefined): boolean =>
  */
 export function findAcknowledgement(
   acknowledgements: readonly Acknowledgement[],
-  { id, state, problems }: Pick<ProblemCause, 'id' | 'state' | 'problems'>,
+  { id, state, problems }: Pick<ProblemCause, 'id' | 'state'> & { readonly problems: readonly JobProblem[] },
 ): Acknowledgement | undefined {
   // If all jobs still have a problem, it remains the same, even if they now fail for another reason.
   const isSame = (one: Acknowledgement): boolean => {
@@ -128,7 +129,10 @@ interface CauseDetails {
   readonly emails: readonly string[] | null;
 }
 
-export function causeJson(cause: ProblemCause, { acknowledged, isRunning, emails }: CauseDetails): string {
+export function causeJson(
+  cause: ProblemCause,
+  { acknowledged, isRunning, emails }: CauseDetails,
+): ValueOf<typeof causeSchema> {
   const { id, state, title, sinceMs, untilMs, problems, startedLate } = cause;
   const jobs = problems.slice(0, problemLimits.listedProblems).map(({ job }) => job);
   const owners = [...new Set(problems.map(({ owner }) => owner))].filter((owner) => owner !== '');
@@ -138,19 +142,31 @@ export function causeJson(cause: ProblemCause, { acknowledged, isRunning, emails
     ...problems.slice(0, problemLimits.listedProblems).map((problem) => problem.nextMs ?? Infinity),
   );
   const [latest] = problems;
-  return (
-    `{"id":"${id}","state":"${state}","title":${jsonString(title)},"since":${timeJson(sinceMs)}` +
-    `,"until":${timeJson(untilMs)},"jobs":${jsonStrings(jobs)},"acknowledged":${acknowledgementJson(acknowledged)}` +
-    `,"job_count":${problems.length},"running":${running},"owners":${jsonStrings(owners.sort())}` +
-    `,"context":${jsonStrings(latest?.context ?? [])},"latest":${latest?.json ?? 'null'}` +
-    `${emails === null ? '' : `,"emails":${jsonStrings(emails)}`}` +
-    `${startedLate.length === 0 ? '' : `,"started_late":${startedLate.length}`}` +
-    `${lateMs > 0 ? `,"late_ms":${lateMs}` : ''}` +
-    `${nextMs === Infinity ? '' : `,"next":${timeJson(wallMs(nextMs))}`}}`
-  );
+  return {
+    id,
+    state,
+    title,
+    since: timeOrNull(sinceMs),
+    until: timeOrNull(untilMs),
+    jobs,
+    acknowledged: acknowledged === undefined ? null : acknowledgementJson(acknowledged),
+    job_count: problems.length,
+    running,
+    owners: owners.sort(),
+    context: latest.context,
+    latest: problemJson(latest),
+    emails: emails ?? undefined,
+    started_late: startedLate.length || undefined,
+    late_ms: lateMs > 0 ? lateMs : undefined,
+    next: nextMs === Infinity ? undefined : timeOf(wallMs(nextMs)),
+  };
 }
 
-const acknowledgementJson = (one: Acknowledgement | undefined): string =>
-  one === undefined
-    ? 'null'
-    : `{"who":${jsonString(one.who)},"note":${jsonString(one.note)},"at":${timeJson(one.atMs)},"until":${timeJson(one.untilMs)}}`;
+export const problemJson = ({ job, state, details }: JobProblem): ShownProblem => ({ job, state, ...details });
+
+const acknowledgementJson = ({ who, note, atMs, untilMs }: Acknowledgement) => ({
+  who,
+  note,
+  at: timeOf(atMs),
+  until: timeOrNull(untilMs),
+});

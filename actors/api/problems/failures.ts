@@ -9,7 +9,6 @@ import {
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { causeOfFailure } from '../../../src/notifications/problem-causes.ts';
 import type { JobQuery, StateReads } from '../../../src/state/machine/reads.ts';
 import type { OutcomeKind } from '../../../src/state/runs/history/outcome-ranges.ts';
@@ -22,7 +21,7 @@ import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import { jobListLimits } from '../jobs/limits.ts';
 import { durationMs, errorText, failureText, usualMs } from '../runs/execution-texts.ts';
-import { timeJson } from '../server/answers.ts';
+import { timeOf, timeOrNull } from '../server/answers.ts';
 import type { JobProblem } from './causes.ts';
 import { problemListLimits } from './limits.ts';
 
@@ -175,16 +174,22 @@ export class FailureReader {
       at >= 0 || (latest.length < jobListLimits.runsPerListedJob && !this.#hasDeletedRuns(name, latest));
     const firstMs = wallMsOf((row.at(-1)?.executions[0] ?? last).startedAtNs);
     const sinceMs = isWholeRow ? firstMs : this.#firstFailureMs(name);
-    const failures = isWholeRow ? `,"failures":${Math.max(row.length, 1)}` : '';
-    const { error, lastLine, context, members } = hasSucceeded(last)
+    const { error, lastLine, context, shown } = hasSucceeded(last)
       ? errorText(describeLeftOutNodes(state.notes(name), { ...last, dueMs: last.scheduledAtMs }))
       : failureText(state, last);
-    const json =
-      `{"job":${jsonString(name)},"state":"${kind}"` +
-      `,"at":"${formatInstant(instantOfNs(last.finishedAtNs))}","execution":${jsonString(executionId(last.stamp, last.node))}` +
-      `,"node":${jsonString(last.node)},"attempt":${last.attempt},"duration_ms":${durationMs(last)}` +
-      `,"usual_ms":${usualMs(latest)}${failures}${sinceMs === null ? '' : `,"since":${timeJson(sinceMs)}`}` +
-      `,"scheduled_at":${timeJson(last.scheduledAtMs)}${this.#changeJson(last, success)}${members}}`;
+    const details = {
+      at: formatInstant(instantOfNs(last.finishedAtNs)),
+      execution: executionId(last.stamp, last.node),
+      node: last.node,
+      attempt: last.attempt,
+      duration_ms: durationMs(last),
+      usual_ms: usualMs(latest),
+      failures: isWholeRow ? Math.max(row.length, 1) : undefined,
+      since: timeOrNull(sinceMs) ?? undefined,
+      scheduled_at: timeOf(last.scheduledAtMs),
+      changed_at: success && this.#changedAt(last, success),
+      ...shown,
+    };
     return {
       job: name,
       owner,
@@ -192,7 +197,7 @@ export class FailureReader {
       sinceMs,
       untilMs: wallMsOf(last.finishedAtNs),
       context,
-      json,
+      details,
       ...causeOfFailure({ job: name, isLost: kind === 'lost', node: last.node, error, lastLine, values: last.values }),
     };
   }
@@ -219,26 +224,21 @@ export class FailureReader {
     return lastSuccess === null ? null : wallMsOfInstant(lastSuccess);
   }
 
-  /**
-   * Returns a JSON member with the time at which the job was changed between its last success and the failure. Empty if
-   * it was not changed.
-   */
-  #changeJson(last: ExecutionRecord, success: ExecutionRecord | undefined): string {
-    if (success === undefined) return '';
+  /** Returns when the job was changed between its last success and the failure. Undefined if it was not changed. */
+  #changedAt(last: ExecutionRecord, success: ExecutionRecord): string | undefined {
     const isBetween = (atMs: WallMs): boolean =>
       atMs > wallMsOf(success.startedAtNs) && atMs < wallMsOf(last.startedAtNs);
     const change = this.#sources.state.jobChanges(last.job).find(({ by }) => isBetween(by.atMs));
-    return change === undefined ? '' : `,"changed_at":${timeJson(change.by.atMs)}`;
+    return change && timeOf(change.by.atMs);
   }
 
   /** Describes the failure of a job whose executions are no longer stored, or were never imported. */
   #unknownFailure(name: JobName, owner: string, state: FailureState): Failure {
     const lastError = this.#sources.state.job(name)?.lastError ?? null;
     const atMs = lastError === null ? null : wallMsOfInstant(lastError);
-    const at = lastError === null ? '' : `,"at":"${formatInstant(lastError)}"`;
+    const details = lastError === null ? {} : { at: formatInstant(lastError) };
     const cause = causeOfFailure({ job: name, isLost: false, node: '', error: '', lastLine: '', values: undefined });
-    const json = `{"job":${jsonString(name)},"state":"${state}"${at}}`;
-    return { job: name, owner, state, sinceMs: atMs, untilMs: atMs, context: [], json, ...cause };
+    return { job: name, owner, state, sinceMs: atMs, untilMs: atMs, context: [], details, ...cause };
   }
 }
 

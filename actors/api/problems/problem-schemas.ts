@@ -1,4 +1,17 @@
-import { count, flag, listOf, named, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  integer,
+  listOf,
+  named,
+  nullable,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { problemListLimits } from './limits.ts';
 
@@ -18,7 +31,7 @@ export type ProblemState = (typeof problemStates)[number];
 
 const problem = objectOf({
   job: text,
-  state: { type: 'string', enum: problemStates },
+  state: oneOf(problemStates),
   at: optional({
     ...time,
     description: 'When the problem last occurred: when the job ended, started late, or was due.',
@@ -29,33 +42,34 @@ const problem = objectOf({
   }),
   execution: optional(text),
   node: optional(text),
-  attempt: optional({ type: 'integer', minimum: 1 }),
+  attempt: optional(integer(1)),
   failures: optional({
-    type: 'integer',
-    minimum: 1,
+    ...integer(1),
     description: 'Number of consecutive failed runs. Omitted if there are too many to count.',
   }),
-  count: optional({ type: 'integer', minimum: 1, description: 'Number of missed runs.' }),
+  count: optional({ ...integer(1), description: 'Number of missed runs.' }),
   duration_ms: optional(count),
-  usual_ms: optional({ type: ['integer', 'null'], description: 'Usual duration of the job.' }),
+  usual_ms: optional({ ...nullable(integer()), description: 'Usual duration of the job.' }),
   late_ms: optional({
     ...count,
     description: 'How late the run started or, without `execution`, for how long it has been due.',
   }),
   next: optional({ ...time, description: 'Next due time.' }),
-  error: optional({ type: 'string', description: 'Why the job has this problem.' }),
-  last_line: optional({ type: 'string', description: 'The line of the output that best explains the failure.' }),
+  error: optional({ ...text, description: 'Why the job has this problem.' }),
+  last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
   scheduled_at: optional({ ...time, description: 'Scheduled time of the latest failed, lost or missed run.' }),
   changed_at: optional({ ...time, description: 'When the job was changed, if that was after its last success.' }),
   running: optional({ ...flag, description: 'True if the job is running now, or will be started by a rerun.' }),
 });
 
+export type ShownProblem = ValueOf<typeof problem>;
+
 const cause = objectOf({
   id: text,
-  state: { type: 'string', enum: problemStates },
+  state: oneOf(problemStates),
   title: { ...text, description: 'The problem, such as an error that all these jobs have in common.' },
-  since: { type: ['string', 'null'], format: 'date-time' },
-  until: { type: ['string', 'null'], format: 'date-time', description: 'Time at which the problem last occurred.' },
+  since: nullable(time),
+  until: { ...nullable(time), description: 'Time at which the problem last occurred.' },
   jobs: { ...listOf(text), description: `Names of up to ${problemLimits.listedProblems} affected jobs.` },
   job_count: { ...count, description: 'Number of affected jobs.' },
   running: { ...count, description: 'Number of affected jobs that are running now, or will be started by a rerun.' },
@@ -69,27 +83,24 @@ const cause = objectOf({
   late_ms: optional({ ...count, description: 'Longest delay among the late runs.' }),
   started_late: optional({ ...count, description: 'Number of other jobs that started late because of this outage.' }),
   next: optional({ ...time, description: "The next due time of jobs that can't run." }),
-  acknowledged: {
-    ...objectOf({
+  acknowledged: nullable(
+    objectOf({
       who: text,
       note: text,
       at: time,
       until: {
-        type: ['string', 'null'],
-        format: 'date-time',
+        ...nullable(time),
         description: 'Null if the problem is silenced until it is resolved or gets worse.',
       },
     }),
-    type: ['object', 'null'],
-  },
+  ),
 });
 
 export const problemsSchema = named(
   'Problems',
   objectOf({
     no_leader_since: {
-      type: ['string', 'null'],
-      format: 'date-time',
+      ...nullable(time),
       description:
         'When the cluster lost its leader. Null if the cluster has a leader. Without a leader, no jobs start.',
     },

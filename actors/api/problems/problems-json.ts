@@ -1,4 +1,5 @@
 import type { JobName, WallMs } from '../../../src/common/units.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 import type { Activity } from '../runs/activity.ts';
 import {
@@ -8,9 +9,10 @@ import {
   isAcknowledgementValid,
   type JobProblem,
   type ProblemCause,
+  problemJson,
 } from './causes.ts';
 import { problemListLimits } from './limits.ts';
-import { type ProblemState, problemStates } from './problem-schemas.ts';
+import { type ProblemState, problemStates, type problemsSchema } from './problem-schemas.ts';
 import { noProblems, type Problems } from './problems.ts';
 
 /** The part of the problems that a client requests. */
@@ -34,8 +36,11 @@ interface Situation {
   readonly emailOf: (job: JobName) => string;
 }
 
-/** Formats the problems as members of a JSON object. */
-export function problemMembers(found: Problems, view: ProblemView, situation: Situation): string {
+export function problemsJson(
+  found: Problems,
+  view: ProblemView,
+  situation: Situation,
+): Omit<ValueOf<typeof problemsSchema>, 'no_leader_since' | 'settings'> {
   const { owner, cause: id, job, start, end } = view;
   const { acknowledgements, activity, nowMs, emailOf } = situation;
   const isRunning = (job: JobName): boolean => activity.jobs.has(job);
@@ -67,11 +72,13 @@ export function problemMembers(found: Problems, view: ProblemView, situation: Si
   // If many jobs have the same problem, the one that the client has asked for must be among the listed ones.
   const asked = problems.find((problem) => problem.job === job);
   const listedProblems = asked === undefined || end === 0 || part.includes(asked) ? part : [...part, asked];
-  const texts = listedProblems.map(({ job, json }) => (isRunning(job) ? `${json.slice(0, -1)},"running":true}` : json));
-  return (
-    `"counts":${JSON.stringify(counts)},"problems":[${texts.join(',')}]` +
-    `,"causes":[${causes.join(',')}],"open":{"causes":${open.length},"jobs":${openJobs}},"active":${JSON.stringify(activity.counts)}`
-  );
+  return {
+    counts,
+    problems: listedProblems.map((one) => ({ ...problemJson(one), running: isRunning(one.job) || undefined })),
+    causes,
+    open: { causes: open.length, jobs: openJobs },
+    active: activity.counts,
+  };
 }
 
 function countStates(problems: readonly JobProblem[]): Problems['counts'] {

@@ -11,7 +11,6 @@ import {
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
 import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts';
 import { capital, causeOfLateStart } from '../../../src/notifications/problem-causes.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
@@ -32,7 +31,7 @@ import { jobListLimits } from '../jobs/limits.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import { type ActiveWork, type HeldRun, hasNode, type LiveTags, liveTags, noNodeReason } from '../runs/running.ts';
-import { timeJson } from '../server/answers.ts';
+import { timeOf, timeOrNull } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';
 import type { PacedReads } from '../server/shared-reads.ts';
 import { causesOf, type JobProblem, type ProblemCause } from './causes.ts';
@@ -155,7 +154,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const isLeaderless = cluster.leaderlessSince() !== null;
       const lateMs = nowMs() - dueAtMs;
       const sinceMs = this.#missedSince(job, dueAtMs);
-      const members = `,"since":${timeJson(sinceMs)},"scheduled_at":${timeJson(dueAtMs)},"late_ms":${lateMs}`;
       this.#add({
         context: [],
         ...(noNode === null || isLeaderless
@@ -167,7 +165,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
         sinceMs,
         untilMs: null,
         lateMs,
-        json: problemJson(name, 'late', `${members},"error":${jsonString(reason)}`),
+        details: { since: timeOf(sinceMs), scheduled_at: timeOf(dueAtMs), late_ms: lateMs, error: reason },
       });
     }
   }
@@ -239,7 +237,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
     sinceMs: WallMs | null = null,
   ): void {
     if (!name.startsWith(this.#prefix) || this.#seen.has(name)) return;
-    const since = sinceMs === null ? '' : `,"since":${timeJson(sinceMs)}`;
     this.#add({
       context: [],
       key: 'crontab',
@@ -249,7 +246,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
       state,
       sinceMs,
       untilMs: null,
-      json: problemJson(name, state, `${since},"node":${jsonString(node)},"error":${jsonString(error)}`),
+      details: { since: timeOrNull(sinceMs) ?? undefined, node, error },
     });
   }
 
@@ -281,8 +278,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const why =
         noNodeReason(job, this.#live) ??
         (isCordonedReason(reason) ? describeReason(reason) : 'no suitable node was running');
-      const next = job.next[0] > 0 ? `,"next":"${formatInstant(job.next)}"` : '';
-      const range = `,"at":${timeJson(toMs)},"scheduled_at":${timeJson(toMs)},"since":${timeJson(fromMs)},"count":${count}${next}`;
       this.#add({
         context: [],
         ...(outageEndMs !== undefined
@@ -295,7 +290,14 @@ class ProblemList implements Omit<Problems, 'causes'> {
         state: 'missed',
         sinceMs: fromMs,
         untilMs: toMs,
-        json: problemJson(name, 'missed', `${range},"error":${jsonString(describeNoteReason(reason))}`),
+        details: {
+          at: timeOf(toMs),
+          scheduled_at: timeOf(toMs),
+          since: timeOf(fromMs),
+          count,
+          next: job.next[0] > 0 ? formatInstant(job.next) : undefined,
+          error: describeNoteReason(reason),
+        },
       });
     }
   }
@@ -351,9 +353,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       // In a rollout, the job starts on one node after the other.
       if (executions.some((one) => one.runStamp === record.runStamp && !isLateExecution(one))) continue;
       const [startedAtMs, lateMs] = [wallMsOf(startedAtNs), Number(latenessNs(record) / 1_000_000n)];
-      const members =
-        `,"at":${timeJson(startedAtMs)},"since":${timeJson(scheduledAtMs)},"late_ms":${lateMs}` +
-        `,"execution":${jsonString(executionId(stamp, node))},"node":${jsonString(node)}`;
       const waitedFor = new StoredOutcomes(state, name, rules).waitOf(scheduledAtMs);
       const outage = waitedFor === 'launch' ? this.#outageAt(scheduledAtMs) : undefined;
       this.#add({
@@ -366,7 +365,13 @@ class ProblemList implements Omit<Problems, 'causes'> {
         sinceMs: scheduledAtMs,
         untilMs: startedAtMs,
         lateMs,
-        json: problemJson(name, 'late', members),
+        details: {
+          at: timeOf(startedAtMs),
+          since: timeOf(scheduledAtMs),
+          late_ms: lateMs,
+          execution: executionId(stamp, node),
+          node,
+        },
       });
     }
   }
@@ -382,9 +387,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const usual = usualMs(name);
       const job = state.job(name);
       if (job === undefined || usual === null || ranMs < Math.max(SLOW_FACTOR * usual, usual + SLOW_MS)) continue;
-      const members =
-        `,"since":"${formatInstant(instantOfNs(startedAtNs))}","execution":${jsonString(executionId(stamp, node))}` +
-        `,"node":${jsonString(node)},"attempt":${attempt},"usual_ms":${usual}`;
       const sinceMs = wallMsOf(startedAtNs);
       this.#add({
         context: [],
@@ -395,7 +397,13 @@ class ProblemList implements Omit<Problems, 'causes'> {
         state: 'slow',
         sinceMs,
         untilMs: null,
-        json: problemJson(name, 'slow', members),
+        details: {
+          since: formatInstant(instantOfNs(startedAtNs)),
+          execution: executionId(stamp, node),
+          node,
+          attempt,
+          usual_ms: usual,
+        },
       });
     }
   }
@@ -417,7 +425,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
         state: 'never_runs',
         sinceMs: null,
         untilMs: null,
-        json: problemJson(job.name, 'never_runs', `,"error":${jsonString(why)}`),
+        details: { error: why },
       });
       return this.problems.length < problemListLimits.listedProblemJobs;
     });
@@ -439,7 +447,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const job = state.job(name);
       if (job === undefined) continue;
       const isDue = job.next[0] > 0;
-      const next = isDue ? `,"next":"${formatInstant(job.next)}"` : '';
       const reason = lacks === 'node' ? noNodeReason(job, this.#live) : null;
       const hasExpired = job.expiresAt !== null && wallMsOfInstant(job.expiresAt) < this.#services.nowMs();
       const noTime = hasExpired ? 'it expired before its first run' : 'its schedule has no future due times';
@@ -453,7 +460,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
         sinceMs: null,
         untilMs: null,
         ...(isDue ? { nextMs: wallMsOfInstant(job.next) } : {}),
-        json: problemJson(name, 'never_runs', `${next},"error":${jsonString(why)}`),
+        details: { next: isDue ? formatInstant(job.next) : undefined, error: why },
       });
     }
   }
@@ -486,6 +493,3 @@ const causeOfMissingNode = (reason: string): Pick<JobProblem, 'key' | 'title'> =
   key: reason,
   title: capital(reason.replace(/^no running node has the tags /, 'no node matches ').replace(cordonDetails, '')),
 });
-
-const problemJson = (name: JobName, state: ProblemState, members: string): string =>
-  `{"job":${jsonString(name)},"state":"${state}"${members}}`;

@@ -3,7 +3,7 @@ import { text } from '../../../src/encoding/json-schema.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { isListed } from '../access/authentication.ts';
 import { readActivity } from '../runs/activity.ts';
-import { timeJson } from '../server/answers.ts';
+import { timeOrNull } from '../server/answers.ts';
 import { pageWithin } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
@@ -11,7 +11,7 @@ import { settingsDifferences } from '../settings/settings-differences.ts';
 import { problemListLimits } from './limits.ts';
 import { problemsSchema } from './problem-schemas.ts';
 import { findProblems } from './problems.ts';
-import { problemMembers } from './problems-json.ts';
+import { problemsJson } from './problems-json.ts';
 
 const listProblems = route('GET /v1/problems', {
   id: 'getProblems',
@@ -30,7 +30,7 @@ const listProblems = route('GET /v1/problems', {
     ],
   },
   errors: ['query_invalid'],
-  handle({ query, caller, call }, services: ProblemServices) {
+  handle({ query, caller }, services: ProblemServices) {
     const { state, cluster, nowMs } = services;
     const { owner, cause, job, _start: start = 0 } = query;
     const last = start + (cause === '' ? problemLimits.listedProblems : problemListLimits.listedProblemJobs);
@@ -38,16 +38,15 @@ const listProblems = route('GET /v1/problems', {
     const emailOf = (job: JobName): string => state.job(job)?.ownerEmail ?? '';
     const isCounted = (job: JobName): boolean =>
       isListed(caller, job) && (owner === '' || state.listedJob(job)?.owner === owner);
-    return () =>
+    return ({ answer }) =>
       findProblems(services, caller?.jobs ?? '', (found) =>
         readActivity(services, isCounted, (activity) => {
           const acknowledgements = state.single('acknowledged') ?? [];
-          const members = problemMembers(found, view, { acknowledgements, activity, emailOf, nowMs: nowMs() });
-          const settings = settingsDifferences(cluster.regionMembers());
-          call.json(
-            200,
-            `{"no_leader_since":${timeJson(cluster.leaderlessSince())},"settings":${JSON.stringify(settings)},${members}}`,
-          );
+          answer({
+            no_leader_since: timeOrNull(cluster.leaderlessSince()),
+            settings: settingsDifferences(cluster.regionMembers()),
+            ...problemsJson(found, view, { acknowledgements, activity, emailOf, nowMs: nowMs() }),
+          });
         }),
       );
   },

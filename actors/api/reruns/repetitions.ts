@@ -1,18 +1,17 @@
-import { executionId, instantOfMs, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
-import { objectOf, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { executionId, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
+import { objectOf, oneOf, text, time } from '../../../src/encoding/json-schema.ts';
 import { describeRepetition, endOrStartOf, findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
 import { groupRuns, runId, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type TriggerSources, triggerOf } from '../runs/run-members.ts';
+import { timeOf } from '../server/answers.ts';
 
-export const repeatedBy: Schema = {
+export const repeatedBy = {
   ...objectOf({
     run: { ...text, description: 'Id of that run.' },
     trigger: { ...text, description: 'What started that run, such as `rerun of 02:00 by ben`.' },
     state: {
-      type: 'string',
-      enum: ['succeeded', 'failed', 'partially_failed', 'lost', 'stopped', 'replaced', 'running'],
+      ...oneOf(['succeeded', 'failed', 'partially_failed', 'lost', 'stopped', 'replaced', 'running']),
     },
     execution: { ...text, description: 'Id of the last execution of that run.' },
     at: { ...time, description: 'When it ended or, while it is running, when it started.' },
@@ -36,15 +35,9 @@ export function shownRepetition(sources: TriggerSources, repetition: StoredRun |
     trigger: triggerOf(sources, last),
     state: result ?? ('running' as const),
     execution: executionId(last.stamp, last.node),
-    at: formatInstant(instantOfMs(endOrStartOf(repetition))),
+    at: timeOf(endOrStartOf(repetition)),
     text: describeRepetition(repetition, (atMs) => times.at(atMs)),
   };
-}
-
-/** Formats the member `repeated_by` of a run, with a comma in front. Empty if no run has repeated it. */
-export function repetitionMember(sources: TriggerSources, repetition: StoredRun | null): string {
-  const shown = shownRepetition(sources, repetition);
-  return shown === undefined ? '' : `,"repeated_by":${JSON.stringify(shown)}`;
 }
 
 /** Finds the runs that have repeated earlier runs of a job. */
@@ -57,13 +50,8 @@ export class Repetitions {
     this.#runs = groupRuns(sources.state.executions(job).filter(({ wiped }) => !wiped));
   }
 
-  /** Returns the latest run that has repeated the one for this due time. */
-  of(dueMs: WallMs) {
-    return shownRepetition(this.#sources, findRepetition(this.#runs, dueMs, null));
-  }
-
-  /** Returns the member `repeated_by`. With `after`, only runs that started after that one are considered. */
-  member(dueMs: WallMs, after: Stamp | null = null): string {
-    return repetitionMember(this.#sources, findRepetition(this.#runs, dueMs, after));
+  /** Returns the latest run that has repeated the one for this due time. With `after`, it must have started after that run. */
+  of(dueMs: WallMs, after: Stamp | null = null) {
+    return shownRepetition(this.#sources, findRepetition(this.#runs, dueMs, after));
   }
 }

@@ -3,8 +3,8 @@ import { isListed } from '../access/authentication.ts';
 import { askCodes } from '../server/documentation.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { busyJson } from './execution-json.ts';
 import { executionSchema } from './execution-schemas.ts';
-import { busyJson } from './executions.ts';
 
 const listBusy = route('GET /v1/busy', {
   id: 'busy',
@@ -15,7 +15,7 @@ const listBusy = route('GET /v1/busy', {
   answers: { 200: ['The executions, oldest first.', listOf(executionSchema)] },
   emptyErrors: askCodes,
   handle:
-    ({ caller, call }, { requests }: Pick<Services, 'requests'>) =>
+    ({ caller }, { requests }: Pick<Services, 'requests'>) =>
     ({ whenDone }) =>
       requests.listBusy(
         whenDone((executions) => {
@@ -23,7 +23,7 @@ const listBusy = route('GET /v1/busy', {
           const sorted = theirs.toSorted((a, b) =>
             a.startedAtNs < b.startedAtNs ? -1 : Number(a.startedAtNs > b.startedAtNs),
           );
-          return () => call.list(sorted.map(busyJson));
+          return sorted.map(busyJson);
         }),
       ),
 });

@@ -1,11 +1,14 @@
 import {
   allOptional,
+  bigInteger,
+  bytesAsText,
+  constant,
   flag,
+  integer,
   named,
   objectOf,
   oneOf,
   optional,
-  type Schema,
   stringMap,
   text,
   time,
@@ -17,20 +20,19 @@ import { runListLimits } from './limits.ts';
 import { runInput } from './run-input.ts';
 import { runIdSchema, trigger } from './run-schemas.ts';
 
-const execution: Readonly<Record<string, Schema>> = {
-  id: { type: 'string', description: '`STAMP-NODE`, where `STAMP` is a unique number with 19 digits.' },
+const execution = {
+  id: { ...text, description: '`STAMP-NODE`, where `STAMP` is a unique number with 19 digits.' },
   job_name: text,
   started_at: time,
   finished_at: { ...time, description: '0001-01-01T00:00:00Z while the execution is running.' },
   success: flag,
-  output: optional({ ...text, description: 'Omitted if empty.' }),
+  output: optional({ ...bytesAsText, description: 'Omitted if empty.' }),
   node_name: text,
   group: {
-    type: 'integer',
-    format: 'int64',
+    ...bigInteger,
     description: 'Id of the launch. This number has 19 digits, which is more than JavaScript can represent exactly.',
   },
-  attempt: { type: 'integer', minimum: 1 },
+  attempt: integer(1),
   run: runIdSchema,
   trigger,
   late_end: optional({
@@ -58,9 +60,9 @@ const keysOfRun = allOptional({ run: runIdSchema, trigger });
 
 export const recentExecution = objectOf({
   ...execution,
-  output: optional({ ...text, description: 'Always omitted here: get the execution to see its output.' }),
-  state: { type: 'string', enum: ['running', 'succeeded', 'failed', 'lost'] },
-  cause: { type: 'string', enum: ['schedule', 'manual', 'parent'] },
+  output: optional({ ...bytesAsText, description: 'Always omitted here: get the execution to see its output.' }),
+  state: oneOf(['running', 'succeeded', 'failed', 'lost']),
+  cause: oneOf(['schedule', 'manual', 'parent']),
   scheduled_at: time,
   ...allOptional(recentProperties),
 });
@@ -77,25 +79,25 @@ export const waitingExecutionSchema = named(
   'WaitingExecution',
   objectOf({
     job_name: text,
-    state: { type: 'string', const: 'waiting' },
+    state: constant('waiting'),
     scheduled_at: time,
     due_at: { ...time, description: 'Earliest start time.' },
-    attempt: { type: 'integer', minimum: 1 },
+    attempt: integer(1),
     attempts: optional({
-      type: 'integer',
+      ...integer(),
       description: 'Number of attempts that the job allows. Only if the execution waits for a retry.',
     }),
     run: optional({ ...runIdSchema, description: 'Id of the run. Omitted if the run has not been launched yet.' }),
     node_name: optional({
-      type: 'string',
+      ...text,
       description: 'Node that will run the job. Omitted if the node is only selected when the run starts.',
     }),
     due_times: optional({
-      type: 'integer',
+      ...integer(),
       description: `Number of past due times for which the job has not started yet, at most ${runListLimits.maxCountedHeldDueTimes}.`,
     }),
     launches: optional({
-      type: 'integer',
+      ...integer(),
       description: 'Number of runs that would start for these due times if the job could run now.',
     }),
     reason: text,

@@ -1,12 +1,14 @@
 import { executionId, instantOfNs, type JobName } from '../../../src/common/units.ts';
+import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { jsonBytes, jsonString } from '../../../src/encoding/json-writer.ts';
 import { httpStatus } from '../../../src/notifications/problem-causes.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { explainFailure, SEARCHED_BYTES } from '../../../src/state/problems/failure-line.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import type { listedJobSchema } from '../jobs/job-schemas.ts';
 
 /** Maximum length of an error message in the list. Longer ones are cut off. */
 const LINE_BYTES = 256;
@@ -19,15 +21,15 @@ interface FailureText {
   readonly lastLine: string;
   /** The lines of the output after `lastLine`. */
   readonly context: readonly string[];
-  /** `error` and `last_line` as JSON members with a comma in front of each. Empty ones are left out. */
-  readonly members: string;
+  /** The same texts for responses, where they are shortened, and omitted if they are empty. */
+  readonly shown: { readonly error?: string | undefined; readonly last_line?: string | undefined };
 }
 
 /** Returns texts that explain why an execution failed. They are empty if it is running or has succeeded. */
 export function failureText(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): FailureText {
   const { outcome, droppedBytes, outputBytes, late } = execution;
   if (outcome === 'running' || hasSucceeded(execution) || outputBytes === 0)
-    return { error: '', lastLine: '', context: [], members: '' };
+    return { error: '', lastLine: '', context: [], shown: {} };
   // If the output was too long, its beginning was dropped, including the error line.
   const error = droppedBytes > 0 ? EMPTY : firstLine(state.outputPart(execution, 0, LINE_BYTES));
   const errorBytes = error.length === 0 ? 0 : error.length + 1;
@@ -39,13 +41,12 @@ export function failureText(state: Pick<StateReads, 'outputPart'>, execution: Ex
   const { line, context } = explainFailure(isCut ? text.slice(text.indexOf('\n') + 1) : text);
   // The stored line says that the execution may still be running.
   const shownError = late === 'failed' ? encodeText('execution lost: its node later reported that it failed') : error;
-  const members = member('error', shownError) + member('last_line', encodeText(line).subarray(0, LINE_BYTES));
-  const shown = httpStatus(execution.values) === undefined ? context : [line, ...context];
+  const lines = httpStatus(execution.values) === undefined ? context : [line, ...context];
   return {
     error: decoder.decode(shownError),
     lastLine: line,
-    context: shown.slice(0, 2).map((one) => one.slice(0, LINE_BYTES)),
-    members,
+    context: lines.slice(0, 2).map((one) => one.slice(0, LINE_BYTES)),
+    shown: { error: textIn(shownError), last_line: textIn(encodeText(line).subarray(0, LINE_BYTES)) },
   };
 }
 
@@ -54,12 +55,8 @@ export const errorText = (error: string): FailureText => ({
   error,
   lastLine: '',
   context: [],
-  members: member('error', encodeText(error)),
+  shown: { error: error || undefined },
 });
-
-/** The texts of `failureText` as JSON members. */
-export const errorMembers = (state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): string =>
-  failureText(state, execution).members;
 
 const EMPTY = new Uint8Array(0);
 const decoder = new TextDecoder();
@@ -69,14 +66,16 @@ function firstLine(bytes: Uint8Array): Uint8Array {
   return end < 0 ? bytes : bytes.subarray(0, end);
 }
 
-const member = (name: string, line: Uint8Array): string => (line.length === 0 ? '' : `,"${name}":${jsonBytes(line)}`);
+const textIn = (line: Uint8Array): string | undefined => (line.length === 0 ? undefined : decodeUtf8(line));
 
 /** The usual duration is the median of this number of executions. */
 const USUAL_SAMPLES = 20;
 
 /** An execution that was recorded as lost has succeeded if its node reported this later. */
-export const stateOf = (execution: ExecutionRecord): string =>
-  hasSucceeded(execution) ? 'succeeded' : execution.outcome;
+export function stateOf(execution: ExecutionRecord): 'running' | 'succeeded' | 'failed' | 'lost' {
+  const { outcome } = execution;
+  return outcome === 'success' || hasSucceeded(execution) ? 'succeeded' : outcome;
+}
 
 export const durationMs = ({ startedAtNs, finishedAtNs }: ExecutionRecord): number =>
   finishedAtNs > startedAtNs ? Number((finishedAtNs - startedAtNs) / 1_000_000n) : 0;
@@ -100,21 +99,19 @@ export function usualDurations(state: Pick<StateReads, 'latestExecutions'>): (jo
   };
 }
 
-/**
- * The latest `count` executions of a job as additional JSON members: `runs` with the most recent one first, and
- * `usual_ms`.
- */
-export function runsMembers(state: Pick<StateReads, 'latestExecutions'>, job: JobName, count: number): string {
+/** The latest `count` executions of a job with the most recent one first, and their usual duration. */
+export function latestRunsJson(
+  state: Pick<StateReads, 'latestExecutions'>,
+  job: JobName,
+  count: number,
+): Pick<ValueOf<typeof listedJobSchema>, 'runs' | 'usual_ms'> {
   const latest = state.latestExecutions(job, Math.max(count, USUAL_SAMPLES)).filter(({ wiped }) => !wiped);
-  return `"runs":[${latest.slice(0, count).map(runJson).join(',')}],"usual_ms":${usualMs(latest)}`;
-}
-
-function runJson(record: ExecutionRecord): string {
-  const { stamp, node, outcome, stop } = record;
-  const duration = outcome === 'running' ? '' : `,"duration_ms":${durationMs(record)}`;
-  const stopped = stop === null ? '' : `,"stop":"${stop}"`;
-  return (
-    `{"id":${jsonString(executionId(stamp, node))},"state":"${stateOf(record)}"` +
-    `,"started_at":"${formatInstant(instantOfNs(startNs(record)))}"${duration}${stopped}}`
-  );
+  const runs = latest.slice(0, count).map((record) => ({
+    id: executionId(record.stamp, record.node),
+    state: stateOf(record),
+    started_at: formatInstant(instantOfNs(startNs(record))),
+    duration_ms: record.outcome === 'running' ? undefined : durationMs(record),
+    stop: record.stop ?? undefined,
+  }));
+  return { runs, usual_ms: usualMs(latest) };
 }

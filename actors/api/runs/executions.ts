@@ -1,51 +1,40 @@
+import { type ExecutionId, type Instant, type JobName, jobName, wallNsOf } from '../../../src/common/units.ts';
 import {
-  type ExecutionId,
-  executionId,
-  type Instant,
-  instantOfNs,
-  type JobName,
-  jobName,
-  type WallNs,
-  wallMsOf,
-  wallNsOf,
-  ZERO_INSTANT,
-} from '../../../src/common/units.ts';
-import { count, flag, listOf, oneOf, type Schema, text, unchecked } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { jsonBytes, jsonString, jsonStringMap } from '../../../src/encoding/json-writer.ts';
+  count,
+  either,
+  flag,
+  listOf,
+  oneOf,
+  text,
+  unchecked,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { definitionAt } from '../../../src/state/jobs/job-changes.ts';
-import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import {
-  isLateExecution,
-  latenessNs,
-  type RecentQuery,
-  type StateReads,
-  startNs,
-  type TimeRange,
-} from '../../../src/state/machine/reads.ts';
-import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
-import { fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
+import type { RecentQuery, StateReads, TimeRange } from '../../../src/state/machine/reads.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
-import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
-import { endStates, hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
-import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
-import type { BusyExecution } from '../../dispatcher/protocol.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { endStates, lastAttempts } from '../../../src/state/runs/run-results.ts';
+import { stampOfRunId } from '../../../src/state/runs/runs.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
-import { Repetitions } from '../reruns/repetitions.ts';
-import { timeJson } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
-import { answerList } from '../server/long-answers.ts';
+import { mapLazily } from '../server/long-answers.ts';
 import { localTime, order, pageWithin, parseLenientInteger, readPastTime } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
-import { propose, type QueryValues, type Reply, route } from '../server/route.ts';
+import { propose, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
 import { findJob, type Services, shownJob } from '../server/services.ts';
 import { findEndedLast } from './ended-last.ts';
-import { resultMembers } from './execution-properties.ts';
+import {
+  datesFrom,
+  executionJson,
+  heldJson,
+  listedExecutionJson,
+  NO_OUTPUT,
+  recentExecutions,
+  waitingJson,
+} from './execution-json.ts';
 import {
   executionSchema,
   listedExecutionSchema,
@@ -53,15 +42,11 @@ import {
   unrunLaunchSchema,
   waitingExecutionSchema,
 } from './execution-schemas.ts';
-import { errorMembers, stateOf, usualDurations } from './execution-texts.ts';
-import { noteMembers } from './launches.ts';
+import { notedJson } from './launches.ts';
 import { runListLimits } from './limits.ts';
-import { nextAttemptMembers, shownAttempt } from './next-attempts.ts';
-import { inputJson } from './run-input.ts';
-import { runMembers, type TriggerSources } from './run-members.ts';
+import { runOf } from './run-members.ts';
 import { type ExecutionState, executionStates } from './run-schemas.ts';
-import { type HeldRun, type HeldTimes, heldTimes } from './running.ts';
-import { waitReasonOf } from './wait-reasons.ts';
+import { heldTimes } from './running.ts';
 
 export const limits = {
   /**
@@ -70,139 +55,6 @@ export const limits = {
    */
   listedOutputBytes: 32 << 20,
 } as const;
-
-/**
- * Returns a function that replaces the dates in the parameters of an execution in the same way as when it started. The job
- * may have had a different schedule or time zone at that time.
- */
-function datesFrom({
-  state,
-  rules,
-}: Pick<Services, 'state' | 'rules'>): (execution: ExecutionRecord) => ExecutionRecord {
-  const changes = new Map<JobName, ReturnType<StateReads['jobChanges']>>();
-  return (execution) => {
-    const { input, job: name, scheduledAtMs } = execution;
-    if (input === undefined || !hasRunDates(input.params)) return execution;
-    const known = changes.get(name) ?? state.jobChanges(name);
-    changes.set(name, known);
-    const job = state.job(name);
-    const definition = job && definitionAt(job, known, wallMsOf(startNs(execution)));
-    return { ...execution, input: { ...input, params: fillRunDates(input.params, rules, definition, scheduledAtMs) } };
-  };
-}
-
-/**
- * An execution with its complete stored output. Times are in UTC. `processors` are those of the job, which may have
- * received a longer part of the output. `members` contains additional JSON members, each with a comma in front.
- */
-function executionJson(
-  execution: ExecutionRecord,
-  output: Uint8Array,
-  processors: JobRecord['processors'] = null,
-  members = '',
-): string {
-  const { droppedBytes, stamp, node } = execution;
-  const longer = droppedBytes === 0 ? '' : describeLongerOutput(processors, executionId(stamp, node));
-  const where = longer === '' ? '' : `,"longer_output":${jsonString(longer)}`;
-  return executionObject(execution, output, () => 0, `${members}${droppedMember(execution)}${where}`);
-}
-
-const droppedMember = ({ droppedBytes }: ExecutionRecord): string =>
-  droppedBytes === 0 ? '' : `,"dropped_bytes":${droppedBytes}`;
-
-/**
- * An execution in the list of a job. Times are in the job's time zone, and the output is cut to its last `limit` bytes.
- */
-function listedExecutionJson(
-  execution: ExecutionRecord,
-  output: Uint8Array,
-  limit: number,
-  offsetSeconds: (at: Instant) => number,
-  members: string,
-): string {
-  const isTruncated = execution.outputBytes > limit || execution.droppedBytes > 0;
-  const shown = output.subarray(Math.max(0, output.length - limit));
-  return executionObject(execution, shown, offsetSeconds, `${members},"output_truncated":${isTruncated}`);
-}
-
-/**
- * Formats an execution for a list that contains executions of all jobs. Times are in UTC, and there is no output.
- * `more` contains additional JSON members, each with a comma in front.
- */
-const recentExecutionJson = (execution: ExecutionRecord, more: string): string =>
-  executionObject(execution, new Uint8Array(0), () => 0, more);
-
-/** A running execution with the latest piece of its output. */
-export function busyJson(busy: BusyExecution): string {
-  const { id, job, node, runStamp, attempt, startedAtNs, latestOutput } = busy;
-  return executionMembers({
-    id,
-    job,
-    startedAt: formatInstant(instantOfNs(startedAtNs)),
-    finishedAt: formatInstant(ZERO_INSTANT),
-    success: false,
-    output: latestOutput,
-    node,
-    runStamp,
-    attempt,
-    extra: '',
-  });
-}
-
-function executionObject(
-  execution: ExecutionRecord,
-  output: Uint8Array,
-  offsetSeconds: (at: Instant) => number,
-  extra: string,
-): string {
-  const zoned = (at: WallNs): string => {
-    const instant = instantOfNs(at);
-    return formatInstant(instant, offsetSeconds(instant));
-  };
-  const isRunning = execution.outcome === 'running';
-  // Fields that Dkron doesn't have are left out unless they have a value.
-  const late = execution.late === null ? '' : `,"late_end":"${execution.late}"`;
-  const stop = execution.stop === null ? '' : `,"stop":"${execution.stop}"`;
-  const stoppedBy = execution.stoppedBy === undefined ? '' : `,"stopped_by":${jsonString(execution.stoppedBy)}`;
-  const input = execution.input === undefined ? '' : `,"input":${inputJson(execution.input)}`;
-  const values = execution.values === undefined ? '' : `,"values":${jsonStringMap(execution.values)}`;
-  return executionMembers({
-    id: executionId(execution.stamp, execution.node),
-    job: execution.job,
-    startedAt: zoned(startNs(execution)),
-    // Always in UTC, because clients recognise running executions by exactly this text: `0001-01-01T00:00:00Z`.
-    finishedAt: isRunning ? formatInstant(ZERO_INSTANT) : zoned(execution.finishedAtNs),
-    success: hasSucceeded(execution),
-    output,
-    node: execution.node,
-    runStamp: execution.runStamp,
-    attempt: execution.attempt,
-    extra: `${extra}${late}${stop}${stoppedBy}${input}${values}`,
-  });
-}
-
-interface Members {
-  readonly id: string;
-  readonly job: string;
-  readonly startedAt: string;
-  readonly finishedAt: string;
-  readonly success: boolean;
-  readonly output: Uint8Array;
-  readonly node: string;
-  readonly runStamp: bigint;
-  readonly attempt: number;
-  readonly extra: string;
-}
-
-/** As in Dkron, an empty output is omitted. */
-function executionMembers(members: Members): string {
-  const output = members.output.length === 0 ? '' : `,"output":${jsonBytes(members.output)}`;
-  return (
-    `{"id":${jsonString(members.id)},"job_name":${jsonString(members.job)}` +
-    `,"started_at":"${members.startedAt}","finished_at":"${members.finishedAt}","success":${members.success}${output}` +
-    `,"node_name":${jsonString(members.node)},"group":${members.runStamp},"attempt":${members.attempt}${members.extra}}`
-  );
-}
 
 /**
  * Matches every possible ID of an execution. The length is limited because the database limits the length of its keys.
@@ -227,15 +79,6 @@ const withRun = {
   run: { ...flag, description: 'Include the id of the run (`run`) and what started it (`trigger`).' },
 };
 
-/**
- * Returns a function that formats the run of an execution, if the client has requested it. Otherwise, the responses are
- * the same as those of Dkron, byte for byte.
- */
-const runWanted =
-  (services: TriggerSources, isWanted = false) =>
-  (execution: ExecutionRecord): string =>
-    isWanted ? runMembers(services, execution) : '';
-
 const listExecutions = route('GET /v1/jobs/:job/executions', {
   id: 'listExecutionsByJob',
   tag: 'executions',
@@ -254,7 +97,7 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
   },
   answers: { 200: ['The executions, newest first.', listOf(listedExecutionSchema)] },
   emptyErrors: ['job_not_found'],
-  handle({ path, query, call }, services: Pick<Services, 'state' | 'rules' | 'after'>) {
+  handle({ path, query }, services: Pick<Services, 'state' | 'rules'>) {
     const { state, rules } = services;
     const name = jobName(path.job);
     // The running executions of a deleted job are still listed.
@@ -268,12 +111,11 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
     if ((query._order ?? 'DESC') === 'DESC') executions.reverse();
     const limit = outputLimit(query.output_size_limit ?? '');
     const offset = (at: Instant): number => rules.offsetSeconds(job.timezone, at);
-    const runOf = runWanted(services, query.run);
     const withDates = datesFrom(services);
     // Dkron always returns all executions, and its web interface shows them on a single page, although it requests only
     // 25. So `_end` is ignored. A program that requests further pages gets an empty one after the last execution.
     const skipped = Math.max(0, parseLenientInteger(query._start ?? ''));
-    const texts = function* (): Generator<string> {
+    const items = function* () {
       let leftBytes: number = limits.listedOutputBytes;
       for (const execution of executions.slice(skipped)) {
         const bytes = Math.min(execution.outputBytes, limit ?? execution.outputBytes, leftBytes);
@@ -281,14 +123,18 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
         const output = bytes === 0 ? NO_OUTPUT : state.output(execution);
         // If the client reads slowly, the output may have been deleted in the meantime. Such an execution is left out.
         if (bytes === 0 || output.length > 0)
-          yield listedExecutionJson(withDates(execution), output, bytes, offset, runOf(execution));
+          yield listedExecutionJson(
+            withDates(execution),
+            output,
+            bytes,
+            offset,
+            query.run ? runOf(services, execution) : null,
+          );
       }
     };
-    return () => answerList(call, services, executions.length, texts());
+    return ({ answerEach }) => answerEach(items(), executions.length);
   },
 });
-
-const NO_OUTPUT = new Uint8Array(0);
 
 /** Reads the maximum length of each output in the list. Null if there is no limit. */
 function outputLimit(text: string): number | null {
@@ -303,16 +149,12 @@ const getExecution = route('GET /v1/jobs/:job/executions/:execution', {
   query: withRun,
   answers: { 200: ['The execution.', executionSchema] },
   emptyErrors: ['job_not_found', 'execution_not_found'],
-  handle({ path, query, call }, services: Pick<Services, 'state' | 'rules'>) {
+  handle({ path, query }, services: Pick<Services, 'state' | 'rules'>) {
     const execution = findExecution(services, path);
     if (execution.wiped) refuseExecution(path);
     const processors = services.state.job(execution.job)?.processors;
-    const runOf = runWanted(services, query.run);
-    return () =>
-      call.json(
-        200,
-        executionJson(datesFrom(services)(execution), services.state.output(execution), processors, runOf(execution)),
-      );
+    const run = query.run ? runOf(services, execution) : null;
+    return executionJson(datesFrom(services)(execution), services.state.output(execution), processors, run);
   },
 });
 
@@ -346,7 +188,7 @@ export function findExecution(services: Pick<Services, 'state'>, path: Execution
 const refuseExecution = ({ job, execution }: ExecutionPath): never =>
   refuse('execution_not_found', `job ${job} has no execution ${execution}`);
 
-const stoppedSchema: Schema = { oneOf: [executionSchema, waitingExecutionSchema] };
+const stoppedSchema = either(executionSchema, waitingExecutionSchema);
 
 /**
  * If the path contains the ID of a run that can't be stopped like a single execution, returns an attempt that still
@@ -368,14 +210,14 @@ function stopWaitingRun(
   waiting: UnplacedWork,
   call: Call,
   awaitsEnd: boolean,
-): Reply<never> {
+): Reply<ValueOf<typeof stoppedSchema>> {
   const { state, writes, nowMs } = services;
   const { job, runStamp } = waiting;
   const shown = waitingJson(services, waiting, state.job(job)?.owner ?? '');
-  return propose(writes, { type: 'stopRun', nowNs: wallNsOf(nowMs()), job, runStamp }, () => ({ refuse }) => {
+  return propose(writes, { type: 'stopRun', nowNs: wallNsOf(nowMs()), job, runStamp }, () => ({ answer, refuse }) => {
     const respond = (): void => {
       const running = awaitsEnd ? state.openExecutions(job).find((one) => one.runStamp === runStamp) : undefined;
-      if (running === undefined) call.json(awaitsEnd ? 200 : 202, shown);
+      if (running === undefined) answer(shown, { status: awaitsEnd ? 200 : 202 });
       else
         call.onAborted(
           writes.stop(running, true, (outcome) => {
@@ -415,7 +257,8 @@ const stopExecution = route('POST /v1/jobs/:job/executions/:execution/stop', {
     return ({ whenDone }) => {
       const stopped = whenDone(() => {
         const ended = storedExecution(state, path) ?? endsWithJob ?? refuseExecution(path);
-        return () => call.json(awaitsEnd ? 200 : 202, executionJson(datesFrom(services)(ended), state.output(ended)));
+        const shown = executionJson(datesFrom(services)(ended), state.output(ended));
+        return ({ answer }) => answer(shown, { status: awaitsEnd ? 200 : 202 });
       });
       call.onAborted(writes.stop(execution, awaitsEnd, stopped));
     };
@@ -477,6 +320,9 @@ interface ExecutionsQuery extends Omit<RecentQuery, keyof TimeRange>, TimeRange 
   readonly prefix: string;
 }
 
+const listSchema = listOf(either(recentExecutionSchema, unrunLaunchSchema, waitingExecutionSchema));
+type AnswerEach = Responder<ValueOf<typeof listSchema>>['answerEach'];
+
 type Reads = Pick<Services, 'state' | 'rules' | 'activeWork' | 'jobIndex' | 'nowMs' | 'after'>;
 
 /**
@@ -494,26 +340,29 @@ const listAllExecutions = route('GET /v1/executions', {
   answers: {
     200: [
       `One page of the list. Without \`_end\`, the page has up to ${runListLimits.executionsPerPage} entries.`,
-      listOf({ oneOf: [recentExecutionSchema, unrunLaunchSchema, waitingExecutionSchema] }),
+      listSchema,
     ],
   },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ query, caller, call }, services: Reads) {
+  handle({ query, caller }, services: Reads) {
     const asked = executionsQuery(services, query, caller);
     const { state, job } = asked;
     if (job !== null) findJob(services, job);
-    return () => {
+    return ({ answerEach }) => {
       if (state === 'missed' || state === 'skipped') {
         const { total, records } = services.state.recentNotes(state, asked);
-        answerList(call, services, total, textsOf(records, noteJson));
+        answerEach(
+          mapLazily(records, (note) => ({ job_name: note.job, ...notedJson(note) })),
+          total,
+        );
       } else if (state === 'waiting') {
-        answerWaiting(call, services, asked);
+        answerWaiting(answerEach, services, asked);
       } else if (state === 'late' || state === 'lost') {
         const { total, records } =
           state === 'late' ? services.state.recentLates(asked) : services.state.recentLosses(asked);
-        answerExecutions(call, services, total, records, job);
+        answerExecutions(answerEach, services, total, records, job);
       } else {
-        answerBegun(call, services, asked, state);
+        answerBegun(answerEach, services, asked, state, caller?.jobs ?? '');
       }
     };
   },
@@ -551,7 +400,11 @@ function executionsQuery(
   };
 }
 
-function answerWaiting(call: Call, services: Reads, { job, owner, start, end, prefix }: ExecutionsQuery): void {
+function answerWaiting(
+  answerEach: AnswerEach,
+  services: Reads,
+  { job, owner, start, end, prefix }: ExecutionsQuery,
+): void {
   const { activeWork, jobIndex } = services;
   jobIndex((jobs) => {
     const ownerOf = (name: JobName): string => jobs.find(name)?.owner ?? '';
@@ -563,8 +416,10 @@ function answerWaiting(call: Call, services: Reads, { job, owner, start, end, pr
           ...held.filter(isWanted).map((each) => () => heldJson(each, heldTimes(services, each), ownerOf(each.job))),
           ...work.filter(isWanted).map((each) => () => waitingJson(services, each, ownerOf(each.job))),
         ];
-        const shown = textsOf(rows.slice(start, end), (text) => text());
-        answerList(call, services, rows.length, shown);
+        answerEach(
+          mapLazily(rows.slice(start, end), (row) => row()),
+          rows.length,
+        );
       });
     });
   });
@@ -572,26 +427,26 @@ function answerWaiting(call: Call, services: Reads, { job, owner, start, end, pr
 
 /** Responds with executions that have begun, either all or only those in one state. */
 function answerBegun(
-  call: Call,
+  answerEach: AnswerEach,
   services: Reads,
   asked: ExecutionsQuery,
   state: 'running' | 'succeeded' | 'failed' | null,
+  prefix: string,
 ): void {
   const { job, node, owner, fromMs, toMs } = asked;
   if (state === 'succeeded' || state === 'failed' || fromMs !== null || toMs !== null) {
-    answerWithEnded(call, services, asked, [], state);
+    answerWithEnded(answerEach, services, asked, [], state);
     return;
   }
   const { activeWork, jobIndex } = services;
   activeWork.executions(job, (executions) => {
-    const prefix = call.caller?.jobs ?? '';
     const open = executions.filter((one) => (node === null || one.node === node) && one.job.startsWith(prefix));
     if (asked.isOldestFirst) open.reverse();
-    if (owner === null) answerWithEnded(call, services, asked, open, state);
+    if (owner === null) answerWithEnded(answerEach, services, asked, open, state);
     else {
       jobIndex((jobs) => {
         const theirs = open.filter((one) => jobs.find(one.job)?.owner === owner);
-        answerWithEnded(call, services, asked, theirs, state);
+        answerWithEnded(answerEach, services, asked, theirs, state);
       });
     }
   });
@@ -599,14 +454,14 @@ function answerBegun(
 
 /** Responds with the running executions in `open`, followed by executions that have ended. */
 function answerWithEnded(
-  call: Call,
+  answerEach: AnswerEach,
   services: Reads,
   { job, start, end, prefix, fromMs, toMs }: ExecutionsQuery,
   open: readonly ExecutionRecord[],
   state: 'running' | 'succeeded' | 'failed' | null,
 ): void {
   const answer = (ended: readonly ExecutionRecord[]): void =>
-    answerExecutions(call, services, open.length + ended.length, [...open, ...ended].slice(start, end), job);
+    answerExecutions(answerEach, services, open.length + ended.length, [...open, ...ended].slice(start, end), job);
   // Reads one more execution than requested, to find out whether there are further pages.
   const count = job === null ? end + 1 - open.length : runLimits.listedLaunches;
   if (state === 'running' || count <= 0) {
@@ -618,67 +473,11 @@ function answerWithEnded(
 }
 
 const answerExecutions = (
-  call: Call,
+  answerEach: AnswerEach,
   services: Reads,
   total: number,
   records: readonly ExecutionRecord[],
   job: ExecutionsQuery['job'],
-): void => answerList(call, services, total, textsOf(records, recentExecutions(services, job)));
-
-/**
- * Formats executions for lists that contain the executions of all jobs. If the list only contains one job, each execution
- * also names the run that has repeated it.
- */
-export function recentExecutions(
-  services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
-  job: JobName | null = null,
-): (record: ExecutionRecord) => string {
-  const { state } = services;
-  const usual = usualDurations(state);
-  const nextAttempt = nextAttemptMembers(services);
-  const withDates = datesFrom(services);
-  const repetitions = job === null ? null : new Repetitions(services, job);
-  return (record) => {
-    const { cause, scheduledAtMs, outcome } = record;
-    const late = isLateExecution(record) ? `,"late_ms":${latenessNs(record) / 1_000_000n}` : '';
-    const usually =
-      outcome === 'running' ? `,"usual_ms":${usual(record.job)}${ownerMember(state.listedJob(record.job)?.owner)}` : '';
-    const members = `${runMembers(services, record)},"state":"${stateOf(record)}","cause":"${cause}","scheduled_at":${timeJson(scheduledAtMs)}${droppedMember(record)}`;
-    return recentExecutionJson(
-      withDates(record),
-      `${members}${late}${usually}${resultMembers(record)}${errorMembers(state, record)}${nextAttempt(record)}${repetitions?.member(scheduledAtMs, record.runStamp) ?? ''}`,
-    );
-  };
-}
-
-function* textsOf<Value>(records: readonly Value[], text: (record: Value) => string): Generator<string> {
-  for (const record of records) yield text(record);
-}
-
-const noteJson = (note: RunNote): string => `{"job_name":${jsonString(note.job)}${noteMembers(note)}}`;
-
-/** An additional JSON member with a comma in front of it. Empty if the job has no owner. */
-const ownerMember = (owner = ''): string => (owner === '' ? '' : `,"owner":${jsonString(owner)}`);
-
-const heldJson = ({ job, dueAtMs, reason }: HeldRun, { due, launches }: HeldTimes, owner: string): string =>
-  `{"job_name":${jsonString(job)},"state":"waiting","scheduled_at":${timeJson(dueAtMs)},"due_at":${timeJson(dueAtMs)}` +
-  `,"attempt":1,"due_times":${due},"launches":${launches},"reason":${jsonString(reason)}${ownerMember(owner)}}`;
-
-/** An attempt that can't start yet. `owner` is the owner of its job. */
-export function waitingJson(
-  services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
-  work: UnplacedWork,
-  owner: string,
-): string {
-  const { job, scheduledAtMs, dueAtMs, node, attempt } = work;
-  const where = node === null ? '' : `,"node_name":${jsonString(node)}`;
-  const next = shownAttempt(services, work);
-  const attempts = next === null ? '' : `,"attempts":${next.attempts}`;
-  const why = next?.text ?? waitReasonOf(work, services.nowMs());
-  return (
-    `{"job_name":${jsonString(job)},"state":"waiting","scheduled_at":${timeJson(scheduledAtMs)},"due_at":${timeJson(dueAtMs)}` +
-    `,"attempt":${attempt}${attempts},"run":"${runId(work.runStamp)}"${where},"reason":${jsonString(why)}${ownerMember(owner)}}`
-  );
-}
+): void => answerEach(mapLazily(records, recentExecutions(services, job)), total);
 
 export const executionRoutes = [listExecutions, deleteExecutions, getExecution, stopExecution, listAllExecutions];

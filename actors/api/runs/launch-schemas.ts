@@ -1,4 +1,14 @@
-import { count, integer, named, objectOf, oneOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import {
+  constant,
+  count,
+  integer,
+  named,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
 import { runIdSchema } from './run-schemas.ts';
 
 /** Due times at which a job did not run. */
@@ -22,7 +32,7 @@ export const heldLaunchSchema = named(
   'HeldLaunch',
   objectOf({
     job: text,
-    state: { type: 'string', const: 'held' },
+    state: constant('held'),
     scheduled_at: time,
     reason: text,
   }),
@@ -32,12 +42,12 @@ export const queuedLaunchSchema = named(
   'QueuedLaunch',
   objectOf({
     job: text,
-    state: { type: 'string', const: 'queued' },
+    state: constant('queued'),
     scheduled_at: time,
-    attempt: { type: 'integer', minimum: 1 },
+    attempt: integer(1),
     run: runIdSchema,
     node: optional({
-      type: 'string',
+      ...text,
       description: 'Node that will run the job. Omitted if the node is only selected when the run starts.',
     }),
     since: time,
@@ -49,7 +59,7 @@ export const lateLaunchSchema = named(
   'LateLaunch',
   objectOf({
     job: text,
-    state: { type: 'string', const: 'late' },
+    state: constant('late'),
     execution: text,
     run: runIdSchema,
     scheduled_at: time,
@@ -62,7 +72,7 @@ export const lostLaunchSchema = named(
   'LostLaunch',
   objectOf({
     job: text,
-    state: { type: 'string', const: 'lost' },
+    state: constant('lost'),
     execution: text,
     run: runIdSchema,
     scheduled_at: time,

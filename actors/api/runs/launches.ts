@@ -1,15 +1,13 @@
 import { executionId, instantOfNs, type WallMs } from '../../../src/common/units.ts';
-import { listOf, oneOf, text } from '../../../src/encoding/json-schema.ts';
+import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { latenessNs, type RecentPage, type RecentQuery } from '../../../src/state/machine/reads.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { resultOfNote } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
-import { timeJson } from '../server/answers.ts';
-import type { Call } from '../server/call.ts';
+import { timeOf } from '../server/answers.ts';
 import { page } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
@@ -23,6 +21,15 @@ import {
 import { runListLimits } from './limits.ts';
 import { awaitsNode, type HeldRun } from './running.ts';
 import { waitReasonOf } from './wait-reasons.ts';
+
+const launchSchema = either(
+  notedLaunchSchema,
+  heldLaunchSchema,
+  lostLaunchSchema,
+  lateLaunchSchema,
+  queuedLaunchSchema,
+);
+type Launch = ValueOf<typeof launchSchema>;
 
 const listLaunches = route('GET /v1/launches', {
   id: 'getLaunches',
@@ -40,25 +47,23 @@ const listLaunches = route('GET /v1/launches', {
   answers: {
     200: [
       'The runs, newest first. With state=held or state=queued, they are sorted by due time.',
-      listOf({
-        oneOf: [notedLaunchSchema, heldLaunchSchema, lostLaunchSchema, lateLaunchSchema, queuedLaunchSchema],
-      }),
+      listOf(launchSchema),
     ],
   },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ query, call }, services: Pick<Services, 'state' | 'activeWork' | 'nowMs'>) {
+  handle({ query }, services: Pick<Services, 'state' | 'activeWork' | 'nowMs'>) {
     const { state: reads, activeWork, nowMs } = services;
     const { state, _start: start = 0, _end } = query;
     const job = query.job === undefined ? null : findJob(services, query.job).name;
     const asked = { job, start, end: _end ?? null };
-    const answer = <One>({ total, records }: RecentPage<One>, json: (one: One) => string): void =>
-      call.list(records.map(json), total);
     const pageOf = <One>(all: readonly One[]): RecentPage<One> => ({
       total: all.length,
       records: all.slice(start, _end),
     });
-    return () => {
-      if (state === undefined) listNotStarted(call, services, asked);
+    return (respond) => {
+      const answer = <One>({ total, records }: RecentPage<One>, json: (one: One) => Launch): void =>
+        respond.answer(records.map(json), { total });
+      if (state === undefined) findNotStarted(services, asked, (page) => answer(page, ({ json }) => json));
       else if (state === 'held') activeWork.unstarted(job, (held) => answer(pageOf(held), heldJson));
       else if (state === 'late') answer(reads.recentLates(asked), lateJson);
       else if (state === 'lost') answer(reads.recentLosses(asked), lossJson);
@@ -72,11 +77,11 @@ const listLaunches = route('GET /v1/launches', {
   },
 });
 
-/** Responds with launches that did not start, most recent first. By default, at most 100 are listed. */
-function listNotStarted(
-  call: Call,
+/** Finds launches that did not start, most recent first. By default, at most 100 are listed. */
+function findNotStarted(
   { state, activeWork }: Pick<Services, 'state' | 'activeWork'>,
   { job, start, end: given }: RecentQuery,
+  done: (page: RecentPage<{ readonly json: Launch }>) => void,
 ): void {
   const end = Math.min(given ?? start + runListLimits.executionsPerPage, runLimits.listedLaunches);
   activeWork.unstarted(job, (held) => {
@@ -85,42 +90,60 @@ function listNotStarted(
     );
     const notes = [...(missed?.records ?? []), ...(skipped?.records ?? [])];
     const rows = [
-      ...held.map((run) => ({ atMs: run.dueAtMs, text: heldJson(run) })),
-      ...notes.map((note) => ({ atMs: note.toMs, text: noteJson(note) })),
+      ...held.map((run) => ({ atMs: run.dueAtMs, json: heldJson(run) })),
+      ...notes.map((note) => ({ atMs: note.toMs, json: noteJson(note) })),
     ].sort((a, b) => b.atMs - a.atMs);
     const total = held.length + (missed?.total ?? 0) + (skipped?.total ?? 0);
-    call.list(
-      rows.slice(start, end).map(({ text }) => text),
-      total,
-    );
+    done({ total, records: rows.slice(start, end) });
   });
 }
 
 /** A waiting run, or one of its executions. */
-function queuedJson(work: UnplacedWork, nowMs: WallMs): string {
-  const { job, scheduledAtMs, dueAtMs, node, attempt, waits } = work;
-  const where = node === null ? '' : `,"node":${jsonString(node)}`;
-  const why = `,"since":${timeJson(waits?.sinceMs ?? dueAtMs)},"reason":${jsonString(waitReasonOf(work, nowMs))}`;
-  return `{"job":${jsonString(job)},"state":"queued","scheduled_at":${timeJson(scheduledAtMs)},"attempt":${attempt},"run":"${runId(work.runStamp)}"${where}${why}}`;
-}
+const queuedJson = (work: UnplacedWork, nowMs: WallMs): Launch => ({
+  job: work.job,
+  state: 'queued',
+  scheduled_at: timeOf(work.scheduledAtMs),
+  attempt: work.attempt,
+  run: runId(work.runStamp),
+  node: work.node ?? undefined,
+  since: timeOf(work.waits?.sinceMs ?? work.dueAtMs),
+  reason: waitReasonOf(work, nowMs),
+});
 
-const heldJson = ({ job, dueAtMs, reason }: HeldRun): string =>
-  `{"job":${jsonString(job)},"state":"held","scheduled_at":${timeJson(dueAtMs)},"reason":${jsonString(reason)}}`;
+const heldJson = ({ job, dueAtMs, reason }: HeldRun): Launch => ({
+  job,
+  state: 'held',
+  scheduled_at: timeOf(dueAtMs),
+  reason,
+});
 
-const noteJson = (note: RunNote): string => `{"job":${jsonString(note.job)}${noteMembers(note)}}`;
+const noteJson = (note: RunNote): Launch => ({ job: note.job, ...notedJson(note) });
 
-/** Due times at which a job did not run, as JSON members with a comma in front of each. */
-export const noteMembers = ({ kind, fromMs, toMs, count, reason }: RunNote): string =>
-  `,"state":"${resultOfNote({ kind, reason })}","from":${timeJson(fromMs)},"to":${timeJson(toMs)}` +
-  `,"count":${count},"reason":${jsonString(describeNoteReason(reason))}`;
+/** Due times at which a job did not run. */
+export const notedJson = (note: RunNote) => ({
+  state: resultOfNote(note),
+  from: timeOf(note.fromMs),
+  to: timeOf(note.toMs),
+  count: note.count,
+  reason: describeNoteReason(note.reason),
+});
 
-const lossJson = ({ job, stamp, runStamp, node, scheduledAtMs }: ExecutionRecord): string =>
-  `{"job":${jsonString(job)},"state":"lost","execution":${jsonString(executionId(stamp, node))},"run":"${runId(runStamp)}"` +
-  `,"scheduled_at":${timeJson(scheduledAtMs)}}`;
+const lossJson = ({ job, stamp, runStamp, node, scheduledAtMs }: ExecutionRecord): Launch => ({
+  job,
+  state: 'lost',
+  execution: executionId(stamp, node),
+  run: runId(runStamp),
+  scheduled_at: timeOf(scheduledAtMs),
+});
 
-const lateJson = (record: ExecutionRecord): string =>
-  `{"job":${jsonString(record.job)},"state":"late","execution":${jsonString(executionId(record.stamp, record.node))}` +
-  `,"run":"${runId(record.runStamp)}","scheduled_at":${timeJson(record.scheduledAtMs)},"started_at":"${formatInstant(instantOfNs(record.startedAtNs))}"` +
-  `,"late_ms":${latenessNs(record) / 1_000_000n}}`;
+const lateJson = (record: ExecutionRecord): Launch => ({
+  job: record.job,
+  state: 'late',
+  execution: executionId(record.stamp, record.node),
+  run: runId(record.runStamp),
+  scheduled_at: timeOf(record.scheduledAtMs),
+  started_at: formatInstant(instantOfNs(record.startedAtNs)),
+  late_ms: Number(latenessNs(record) / 1_000_000n),
+});
 
 export const launchRoutes = [listLaunches];

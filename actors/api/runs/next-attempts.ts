@@ -1,6 +1,5 @@
-import { instantOfMs, type JobName } from '../../../src/common/units.ts';
-import { count, objectOf, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
+import type { JobName } from '../../../src/common/units.ts';
+import { count, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import {
   describeNextAttempt,
   isNextAttempt,
@@ -8,9 +7,10 @@ import {
 } from '../../../src/state/runs/explanations/next-attempt.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 
-export const nextAttempt: Schema = {
+export const nextAttempt = {
   ...objectOf({
     attempt: count,
     attempts: { ...count, description: 'Number of attempts that the job allows.' },
@@ -25,14 +25,7 @@ export const nextAttempt: Schema = {
 
 type Sources = Pick<Services, 'state' | 'rules' | 'nowMs'>;
 
-/** A retry that is still to come, in the format of the API. */
-interface ShownAttempt {
-  readonly attempt: number;
-  readonly attempts: number;
-  readonly at: string;
-  /** For example `failed, attempt 2 of 3 at 14:16`, in the time zone of the job. */
-  readonly text: string;
-}
+type ShownAttempt = ValueOf<typeof nextAttempt>;
 
 /** Returns the retry for which this work waits. Null if it waits for something else. */
 export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWork): ShownAttempt | null {
@@ -41,21 +34,17 @@ export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWor
   if (next === null) return null;
   const times = new LocalTimes(zoneOfJob(rules, job), nowMs());
   const text = describeNextAttempt(next, (atMs) => times.at(atMs));
-  return { attempt: next.attempt, attempts: next.attempts, at: formatInstant(instantOfMs(next.atMs)), text };
+  return { attempt: next.attempt, attempts: next.attempts, at: timeOf(next.atMs), text };
 }
 
-/**
- * Returns a function that formats the member `next_attempt` of an execution, with a comma in front. Its result is empty if
- * the execution isn't retried.
- */
-export function nextAttemptMembers(sources: Sources): (execution: ExecutionRecord) => string {
+/** Returns a function that finds the retry of an execution. Its result is undefined if the execution isn't retried. */
+export function nextAttempts(sources: Sources): (execution: ExecutionRecord) => ShownAttempt | undefined {
   const waiting = new Map<JobName, readonly UnplacedWork[]>();
   return (execution) => {
-    if (execution.outcome !== 'failed') return '';
+    if (execution.outcome !== 'failed') return undefined;
     const known = waiting.get(execution.job) ?? sources.state.waitingWork(execution.job);
     waiting.set(execution.job, known);
     const work = known.find((one) => isNextAttempt(one, execution));
-    const next = work === undefined ? null : shownAttempt(sources, work);
-    return next === null ? '' : `,"next_attempt":${JSON.stringify(next)}`;
+    return work && (shownAttempt(sources, work) ?? undefined);
   };
 }

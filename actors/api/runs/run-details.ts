@@ -1,20 +1,29 @@
 import type { JobName, Stamp } from '../../../src/common/units.ts';
-import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
+import {
+  either,
+  flag,
+  listOf,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { changesOf } from '../jobs/job-changes.ts';
 import { failedNodesOf } from '../reruns/failed-nodes.ts';
-import { repeatedBy, repetitionMember } from '../reruns/repetitions.ts';
-import { timeJson } from '../server/answers.ts';
+import { repeatedBy, shownRepetition } from '../reruns/repetitions.ts';
+import { timeOf } from '../server/answers.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { recentExecutions, waitingJson } from './execution-json.ts';
 import { recentExecutionSchema, waitingExecutionSchema } from './execution-schemas.ts';
-import { recentExecutions, waitingJson } from './executions.ts';
 import { triggerOf } from './run-members.ts';
 import { trigger } from './run-schemas.ts';
 import { JobTimes } from './why/read-situation.ts';
@@ -24,9 +33,9 @@ import { waitTextOf } from './why/wait-texts.ts';
 
 export const runNotFound = describeError('run_not_found', 404, 'The run does not exist, or is no longer stored.');
 
-const state = { type: 'string', enum: [...whyOutcomes] } as const;
+const state = oneOf(whyOutcomes);
 
-const runMembers = {
+const runProperties = {
   run: { ...text, description: 'Id of the run.' },
   job: text,
   scheduled_at: {
@@ -39,7 +48,7 @@ const runMembers = {
   answer: { ...text, description: 'What happened to the run, in one sentence.' },
   waited: optional({ ...text, description: 'What a scheduled run waited for. Omitted if it started on time.' }),
   attempts: {
-    ...listOf({ oneOf: [recentExecutionSchema, waitingExecutionSchema] }),
+    ...listOf(either(recentExecutionSchema, waitingExecutionSchema)),
     description: 'The attempts on all nodes. A retry that is still to come has the state `waiting`.',
   },
   repeated_by: optional(repeatedBy),
@@ -49,10 +58,10 @@ const runMembers = {
       'The nodes on which `POST /v1/jobs/{job}/run-failed` repeats this run. Omitted if there are none, if the job has run again, or if it runs on a single node.',
   }),
 };
-const runSchema = objectOf(runMembers);
+const runSchema = objectOf(runProperties);
 
 export const runWithOutput = objectOf({
-  ...runMembers,
+  ...runProperties,
   output: {
     ...text,
     description: 'The output of the last attempt. If the job ran on several nodes, their outputs follow one another.',
@@ -67,13 +76,12 @@ const getRun = route('GET /v1/runs/:run', {
   isQueryStrict: true,
   answers: { 200: ['The run.', runSchema] },
   errors: [runNotFound],
-  handle({ path, caller, call }, services: RunReads) {
+  handle({ path, caller }, services: RunReads) {
     const { state } = services;
     const runStamp = stampOfRunId(path.run);
     const job = runStamp === null ? undefined : state.jobOfRun(runStamp);
-    const isVisible = job !== undefined && mayAccessJob(caller, job);
-    const shown = (isVisible && runStamp !== null ? runJson(services, job, runStamp) : null) ?? refuse(runNotFound);
-    return () => call.json(200, shown);
+    if (runStamp === null || job === undefined || !mayAccessJob(caller, job)) return refuse(runNotFound);
+    return runJson(services, job, runStamp, findRun(services, job, runStamp) ?? refuse(runNotFound));
   },
 });
 
@@ -82,9 +90,27 @@ export const runDetailRoutes = [getRun];
 export type RunReads = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
 
 /** Null if the run is no longer stored. */
-export function runJson(services: RunReads, job: JobName, runStamp: Stamp, hasOutput = false): string | null {
-  const situation = new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(runStamp);
+const findRun = (services: RunReads, job: JobName, runStamp: Stamp) =>
+  new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(runStamp);
+
+/** Null if the run is no longer stored. */
+export function runWithOutputJson(
+  services: RunReads,
+  job: JobName,
+  runStamp: Stamp,
+): ValueOf<typeof runWithOutput> | null {
+  const situation = findRun(services, job, runStamp);
   if (situation === null) return null;
+  const outputs = lastAttempts(situation.runs).map((run) => Buffer.from(services.state.output(run)).toString());
+  return { ...runJson(services, job, runStamp, situation), output: outputs.join('') };
+}
+
+function runJson(
+  services: RunReads,
+  job: JobName,
+  runStamp: Stamp,
+  situation: NonNullable<ReturnType<typeof findRun>>,
+): ValueOf<typeof runSchema> {
   const { runs, waiting, repetition, waitedFor, atMs } = situation;
   const { outcome, answer } = reachVerdict(situation);
   const open = runs[0] ?? services.state.get('launches', keyOfRun(job, runStamp));
@@ -93,15 +119,18 @@ export function runJson(services: RunReads, job: JobName, runStamp: Stamp, hasOu
     ...runs.map(recentExecutions(services)),
     ...waiting.map((work) => waitingJson(services, work, owner)),
   ];
-  const waited = waitedFor === null ? '' : `,"waited":${jsonString(waitTextOf(waitedFor).past(situation))}`;
-  const repeated = repetitionMember(services, repetition);
   const failedNodes = failedNodesOf(services, job, runStamp);
-  const failed = failedNodes.length === 0 ? '' : `,"failed_nodes":${JSON.stringify(failedNodes)}`;
-  const outputs = hasOutput ? lastAttempts(runs).map((run) => Buffer.from(services.state.output(run)).toString()) : [];
-  const output = hasOutput ? `,"output":${jsonString(outputs.join(''))}` : '';
-  return (
-    `{"run":"${runId(runStamp)}","job":${jsonString(job)},"scheduled_at":${timeJson(atMs)}` +
-    `,"trigger":${jsonString(open === undefined ? '' : triggerOf(services, open))},"trial":${isTrialRun(open ?? {})}` +
-    `,"state":"${outcome}","answer":${jsonString(answer)}${waited},"attempts":[${attempts.join(',')}]${repeated}${failed}${output}}`
-  );
+  return {
+    run: runId(runStamp),
+    job,
+    scheduled_at: timeOf(atMs),
+    trigger: open === undefined ? '' : triggerOf(services, open),
+    trial: isTrialRun(open ?? {}),
+    state: outcome,
+    answer,
+    waited: waitedFor === null ? undefined : waitTextOf(waitedFor).past(situation),
+    attempts,
+    repeated_by: shownRepetition(services, repetition),
+    failed_nodes: failedNodes.length === 0 ? undefined : failedNodes,
+  };
 }

@@ -7,8 +7,9 @@ import {
   type Schema,
   stringMap,
   text,
+  type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { jsonString, jsonStringMap } from '../../../src/encoding/json-writer.ts';
+import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import { reject } from '../server/refusals.ts';
@@ -58,9 +59,9 @@ export function checkInput(input: RunInput): RunInput | undefined {
 export const inputOf = (params: StringMap = {}): RunInput | undefined => checkInput({ params });
 
 /** Returns the input of a run in the format of a request, so that clients can send it again. */
-export function inputJson({ params, command, env, node }: RunInput): string {
-  const others = Object.entries({ command, env, node }).flatMap(([key, value]) =>
-    value === undefined ? [] : [`,"${key}":${jsonString(value)}`],
-  );
-  return `{"params":${jsonStringMap(params)}${others.join('')}}`;
-}
+export const inputJson = ({ params, command, env, node }: RunInput): ValueOf<typeof runInput> => ({
+  params: sortedMap(params),
+  command,
+  env,
+  node,
+});

@@ -1,5 +1,4 @@
 import { wallMsOf, wallNs } from '../../../src/common/units.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { describeTrigger, runId } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
@@ -20,6 +19,8 @@ export function triggerOf({ state, rules }: TriggerSources, started: Started): s
   return describeTrigger({ cause, startedBy, dueMs, input }, timeOf);
 }
 
-/** The ID of the run of an execution, and what started it, as JSON members with a comma in front. */
-export const runMembers = (sources: TriggerSources, execution: ExecutionRecord): string =>
-  `,"run":"${runId(execution.runStamp)}","trigger":${jsonString(triggerOf(sources, execution))}`;
+/** The ID of the run of an execution, and what started it. */
+export const runOf = (sources: TriggerSources, execution: ExecutionRecord) => ({
+  run: runId(execution.runStamp),
+  trigger: triggerOf(sources, execution),
+});

@@ -1,13 +1,13 @@
-import type { Schema } from '../../../src/encoding/json-schema.ts';
+import { text } from '../../../src/encoding/json-schema.ts';
 
-export const runIdSchema: Schema = {
-  type: 'string',
+export const runIdSchema = {
+  ...text,
   description: 'Id of the run. All its executions have the same one.',
 };
 
 /** What started a run, in words. */
-export const trigger: Schema = {
-  type: 'string',
+export const trigger = {
+  ...text,
   description:
     'What started the run, such as `by ann`, `rerun of 02:00 by ben`, `after the pause` or `by backup-db`. `manually` if the name of the user is unknown. If the run had a different command or environment than the job, the text ends with ` (different command)` or ` (different environment)`. Empty if the run was scheduled.',
 };

@@ -18,10 +18,10 @@ import { headerText } from '../server/errors.ts';
 import type { Header } from '../server/http.ts';
 import type { Failure } from '../server/outcomes.ts';
 import { Refusal, refuse, reject } from '../server/refusals.ts';
-import { type Input, type QueryValues, route } from '../server/route.ts';
+import { type Input, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
 import { findJob, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
-import { type RunReads, runJson, runNotFound, runWithOutput } from './run-details.ts';
+import { type RunReads, runNotFound, runWithOutput, runWithOutputJson } from './run-details.ts';
 import { checkInput, runInput } from './run-input.ts';
 import { cordonText, liveTags, noNodeReason } from './running.ts';
 
@@ -81,19 +81,19 @@ const runJob = {
 
 type Wish = Omit<ManualRunRequest, 'name' | 'tags'>;
 
-/** Starts a run and, with `awaitsEnd`, waits for its end. Then calls `answer` with the stamp of the run. */
+/** Starts a run and, with `awaitsEnd`, waits for its end. Then `make` returns the reply for the stamp of the run. */
 const startRun =
-  (
+  <Body>(
     call: Call,
     { writes, cluster }: Running,
     job: JobRecord,
     wish: Wish,
     awaitsEnd: boolean,
-    answer: (runStamp: Stamp) => void,
+    make: (runStamp: Stamp) => Reply<Body>,
   ) =>
-  ({ refuse }: { readonly refuse: (failure: Failure) => void }): void => {
+  ({ reply, refuse }: Responder<Body>): void => {
     const giveUp = writes.run({ name: job.name, tags: neededTags(job), ...wish }, awaitsEnd, (outcome) => {
-      if (outcome.ok) answer(outcome.value);
+      if (outcome.ok) reply(() => make(outcome.value));
       else refuse(outcome.failure.code === 'no_targets' ? noNode(cluster, job, wish.input) : outcome.failure);
     });
     call.onAborted(giveUp);
@@ -110,16 +110,17 @@ function showJob(
   unknownKeys: readonly string[] = [],
 ) {
   const awaitsEnd = query.wait === true;
-  return startRun(call, services, job, wish, awaitsEnd, (runStamp) => {
+  return startRun<never>(call, services, job, wish, awaitsEnd, (runStamp) => {
     // An ephemeral job is deleted after it has succeeded. In that case, the response contains the job as it was before
     // the run.
     const name = awaitsEnd ? (services.state.jobOfRun(runStamp) ?? job.name) : job.name;
     const shown = awaitsEnd ? (services.state.job(name) ?? job) : job;
-    call.json(200, shownJob(services, shown), [
-      ['Location', call.request.target],
-      ['Carillon-Launch', String(runStamp)],
-      ...unknownKeys.map((key): Header => ['Carillon-Warning', headerText(describeUnknownKey(key))]),
-    ]);
+    return () =>
+      call.json(200, shownJob(services, shown), [
+        ['Location', call.request.target],
+        ['Carillon-Launch', String(runStamp)],
+        ...unknownKeys.map((key): Header => ['Carillon-Warning', headerText(describeUnknownKey(key))]),
+      ]);
   });
 }
 
@@ -143,9 +144,11 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
     const { unknownKeys: _, ...wish } = readWish(call, services, job);
     return startRun(call, services, job, wish, true, (runStamp) => {
       // The job may have been renamed during the run.
-      const run = runJson(services, services.state.jobOfRun(runStamp) ?? job.name, runStamp, true);
-      if (run === null) call.refuse({ code: runNotFound, message: 'The run has ended, but is no longer stored.' });
-      else call.json(200, run);
+      const name = services.state.jobOfRun(runStamp) ?? job.name;
+      return (
+        runWithOutputJson(services, name, runStamp) ??
+        refuse(runNotFound, 'The run has ended, but is no longer stored.')
+      );
     });
   },
 });

@@ -1,21 +1,18 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
-import { flag, integer, moment, text } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
+import { executionId, type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { flag, integer, moment, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
 import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
-import { runId } from '../../../src/state/runs/runs.ts';
 import { tagsOf } from '../jobs/job-index/columns.ts';
-import { repetitionMember } from '../reruns/repetitions.ts';
+import { shownRepetition } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
-import { nextAttemptMembers } from '../runs/next-attempts.ts';
-import { triggerOf } from '../runs/run-members.ts';
+import { nextAttempts } from '../runs/next-attempts.ts';
+import { runOf } from '../runs/run-members.ts';
 import { hasNode, liveTags } from '../runs/running.ts';
-import { timeJson } from '../server/answers.ts';
+import { timeOf } from '../server/answers.ts';
 import { reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
@@ -108,27 +105,29 @@ function agendaQuery(
 /** Number of jobs to read in one slice, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 20;
 
-function* entryTexts(
+type ShownEntry = ValueOf<typeof agendaSchema>['entries'][number];
+type ShownJob = ShownEntry['jobs'][number];
+
+function* entriesJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   { entries }: Agenda,
-): TimeSliced<readonly string[]> {
+): TimeSliced<readonly ShownEntry[]> {
   const upcoming = { usualMs: usualDurations(services.state), pauses: services.state.list('schedulePauses') };
-  const texts: string[] = [];
+  const shown: ShownEntry[] = [];
   const described = withDetails(entries);
   let read = 0;
   for (const entry of entries) {
     const { atMs, state, reason, count, items } = entry;
-    const jobs: string[] = [];
+    const jobs: ShownJob[] = [];
     for (const item of described.has(entry) ? items : []) {
-      const text = itemJson(services, item, state === 'upcoming' ? upcoming : null);
-      if (text !== null) jobs.push(text);
+      const job = itemJson(services, item, state === 'upcoming' ? upcoming : null);
+      if (job !== null) jobs.push(job);
       read += 1;
       if (read % JOBS_PER_SLICE === 0) yield;
     }
-    const why = reason === '' ? '' : `,"reason":${jsonString(describeReason(reason))}`;
-    texts.push(`{"at":${timeJson(atMs)},"state":"${state}","count":${count}${why},"jobs":[${jobs.join(',')}]}`);
+    shown.push({ at: timeOf(atMs), state, count, reason: reason === '' ? undefined : describeReason(reason), jobs });
   }
-  return texts;
+  return shown;
 }
 
 /**
@@ -158,40 +157,37 @@ function itemJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   { job: name, atMs, run, repetition = null, isPlanned = false }: AgendaEntry['items'][number],
   upcoming: Upcoming | null,
-): string | null {
+): ShownJob | null {
   const { state, rules } = services;
   const job = state.job(name);
   if (job === undefined) return null;
   const { schedule, timezone, parentJob, after, tags } = job;
-  const follows = after === null ? {} : { after: { jobs: after.jobs, when: after.when, on: after.on } };
-  const past = run !== null && {
+  const past = run && {
     execution: executionId(run.stamp, run.node),
     node: run.node,
-    run: runId(run.runStamp),
-    trigger: triggerOf(services, run),
-    ...(run.outcome === 'running' ? {} : { duration_ms: durationMs(run) }),
+    ...runOf(services, run),
+    duration_ms: run.outcome === 'running' ? undefined : durationMs(run),
   };
-  const usual = upcoming?.usualMs(name) ?? null;
   // Runs that users have planned start even if schedules are paused.
   const pause = isPlanned
     ? undefined
     : upcoming?.pauses.find((one) => one.fromMs <= atMs && atMs < one.untilMs && selectsJob(one.selector, job));
-  const more = {
-    ...past,
-    ...(usual === null ? {} : { usual_ms: usual }),
-    ...(isPlanned ? { planned: true } : {}),
-    ...(pause === undefined ? {} : { paused_until: formatInstant(instantOfMs(pause.untilMs)) }),
-    ...(upcoming !== null && !isPlanned && isPausedByFailures(job) ? { paused_after_failures: job.failuresInRow } : {}),
-  };
-  const followUp = (run === null ? '' : nextAttemptMembers(services)(run)) + repetitionMember(services, repetition);
-  const timing = {
+  return {
+    job: name,
+    at: timeOf(atMs),
+    next_attempt: run === null ? undefined : nextAttempts(services)(run),
+    repeated_by: shownRepetition(services, repetition),
     schedule,
     timezone: timezone || rules.defaultTimezone(),
     parent_job: parentJob,
-    ...follows,
+    after: after === null ? undefined : { jobs: after.jobs, when: after.when, on: after.on },
     tags: tags ?? {},
+    ...past,
+    usual_ms: upcoming?.usualMs(name) ?? undefined,
+    planned: isPlanned || undefined,
+    paused_until: pause && timeOf(pause.untilMs),
+    paused_after_failures: upcoming !== null && !isPlanned && isPausedByFailures(job) ? job.failuresInRow : undefined,
   };
-  return `{"job":${jsonString(name)},"at":${timeJson(atMs)}${followUp},${JSON.stringify({ ...timing, ...more }).slice(1)}`;
 }
 
 const getAgenda = route('GET /v1/agenda', {
@@ -203,21 +199,26 @@ const getAgenda = route('GET /v1/agenda', {
   answers: { 200: ['The entries in chronological order.', agendaSchema] },
   errors: ['query_invalid'],
   handle(
-    { query: given, caller, call },
+    { query: given, caller },
     services: Pick<Services, 'state' | 'rules' | 'cluster' | 'activeWork' | 'jobIndex' | 'nowMs' | 'after'>,
   ) {
     const { jobIndex, nowMs, after } = services;
     const query = agendaQuery(services, given, caller?.jobs ?? '');
     const filter = { ...query, endedSince: Math.floor(query.fromMs / 1_000) };
-    return () =>
+    return ({ answer }) =>
       findActiveJobs(services, (active) => {
         jobIndex((index) => {
           const jobs = index.agenda(filter);
           runInSlices(readAgenda(services, query, jobs, active), after, (agenda) => {
-            runInSlices(entryTexts(services, agenda), after, (entries) => {
-              const period = `"from":${timeJson(query.fromMs)},"to":${timeJson(query.toMs)}`;
-              const counts = `"hidden":${agenda.hidden},"incomplete":${jobs.isCut && query.fromMs < nowMs()}`;
-              call.json(200, `{${period},${counts},"entries":[${entries.join(',')}]}`);
+            runInSlices(entriesJson(services, agenda), after, (entries) => {
+              const incomplete = jobs.isCut && query.fromMs < nowMs();
+              answer({
+                from: timeOf(query.fromMs),
+                to: timeOf(query.toMs),
+                hidden: agenda.hidden,
+                incomplete,
+                entries,
+              });
             });
           });
         });

@@ -1,4 +1,14 @@
-import { count, flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  listOf,
+  objectOf,
+  oneOf,
+  optional,
+  stringMap,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
 import { afterRules, awaitedEnds } from '../../../src/state/jobs/records.ts';
 import { repeatedBy } from '../reruns/repetitions.ts';
 import { nextAttempt } from '../runs/next-attempts.ts';
@@ -15,11 +25,11 @@ const job = objectOf({
   after: optional(
     objectOf({
       jobs: listOf(text),
-      when: { type: 'string', enum: [...afterRules] },
-      on: { type: 'string', enum: [...awaitedEnds] },
+      when: oneOf(afterRules),
+      on: oneOf(awaitedEnds),
     }),
   ),
-  tags: { type: 'object', additionalProperties: text },
+  tags: stringMap,
   execution: optional({ ...text, description: 'Id of the last execution of a past run, if it is stored.' }),
   node: optional(text),
   run: optional({ ...text, description: 'Id of a past run, if its executions are stored.' }),
@@ -51,7 +61,7 @@ export const agendaSchema = objectOf({
   entries: listOf(
     objectOf({
       at: { ...time, description: 'The minute.' },
-      state: { type: 'string', enum: [...agendaStates] },
+      state: oneOf(agendaStates),
       count: { ...count, description: 'Number of jobs.' },
       reason: optional({ ...text, description: 'Why the runs were skipped or missed.' }),
       jobs: { ...listOf(job), description: 'The first of these jobs, sorted by name.' },

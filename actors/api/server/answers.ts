@@ -1,6 +1,6 @@
 import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { indentJson, jsonString } from '../../../src/encoding/json-writer.ts';
+import { indentJson, jsonText } from '../../../src/encoding/json-writer.ts';
 import { type ApiError, codeOf, errorHeader, headerText, retryAfterOf, sentenceOf, statusOf } from './errors.ts';
 import type { AnswerHead, Header, HttpAnswer } from './http.ts';
 
@@ -42,8 +42,7 @@ export const plainAnswer = (status: number, contentType: string, body: string): 
 /** A time in UTC, without fractions of a second. */
 export const secondOf = (atMs: WallMs): string => formatInstant([Math.floor(atMs / 1_000), 0]);
 
-/** A time as JSON: a string in UTC, or null. */
-export const timeJson = (at: WallMs | null): string => (at === null ? 'null' : `"${formatInstant(instantOfMs(at))}"`);
+export const timeOrNull = (atMs: WallMs | null): string | null => (atMs === null ? null : timeOf(atMs));
 
 /**
  * Status and headers of a response with the output of a job. Browsers must show the output as plain text, even if it
@@ -89,7 +88,7 @@ export function jsonError(error: ApiError, message = sentenceOf(error), field = 
   return {
     status: statusOf(error),
     headers: [['Content-Type', JSON_TYPE], ...errorHeaders(error, message, field)],
-    body: `{"code":${jsonString(codeOf(error))},"message":${jsonString(message)}}`,
+    body: jsonText({ code: codeOf(error), message }),
   };
 }
 

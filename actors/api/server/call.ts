@@ -75,11 +75,6 @@ export class Call {
     this.answer(jsonAnswer(status, compact, this.query.has('pretty'), headers));
   }
 
-  /** Sends a list, or one page of it. `total` is the length of the whole list. */
-  list(items: readonly string[], total = items.length): void {
-    this.json(200, `[${items.join(',')}]`, [['X-Total-Count', String(total)]]);
-  }
-
   /** Sends an error without a body, as Dkron does for most errors. */
   fail(failure: Failure): void {
     this.answer(emptyError(failure.code, this.messageOf(failure)));

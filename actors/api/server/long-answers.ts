@@ -99,6 +99,11 @@ export function answerList(
   sendChunks(call, clock, answer, { next, finished: () => undefined });
 }
 
+/** Like `map`, but only converts each item when it is needed. */
+export function* mapLazily<From, To>(items: Iterable<From>, convert: (item: From) => To): Generator<To> {
+  for (const item of items) yield convert(item);
+}
+
 /** Writes a JSON list in chunks of `jobLimits.jobsPerListingTurn` items, or fewer if they are large. */
 class ListText {
   readonly #items: Iterator<string>;

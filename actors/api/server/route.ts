@@ -23,6 +23,7 @@ import {
 import type { ApiError } from './errors.ts';
 import type { Header, HttpRequest } from './http.ts';
 import { requestLimits } from './limits.ts';
+import { answerList, mapLazily } from './long-answers.ts';
 import type { Done, Failure } from './outcomes.ts';
 import { type Query, withPlus } from './query.ts';
 import { Refusal } from './refusals.ts';
@@ -102,9 +103,13 @@ interface ReplyOptions {
   readonly total?: number;
 }
 
+type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
+
 /** Sends the response of a request. */
-interface Responder<Body> {
+export interface Responder<Body> {
   readonly answer: (body: Body, options?: ReplyOptions) => void;
+  /** Sends one page of a list that may be long. Its items are only produced as fast as the client reads them. */
+  readonly answerEach: (items: Iterable<ItemOf<Body>>, total: number) => void;
   readonly refuse: (failure: Failure) => void;
   /** Sends what `make` returns. If it throws `Refusal` or `InvalidValue`, sends this error. */
   readonly reply: (make: () => Reply<Body>) => void;
@@ -230,6 +235,7 @@ export function route<
           ...(Array.isArray(value) ? [['X-Total-Count', String(total ?? value.length)] as const] : []),
           ...headers,
         ]),
+      answerEach: (items, total) => answerList(call, services, total, mapLazily(items, jsonText)),
       refuse(failure) {
         if (emptyErrors.includes(failure.code)) call.fail(failure);
         else if (sentenceErrors.includes(failure.code)) call.explain(failure);

@@ -2,21 +2,19 @@ import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices
 import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
-import { jsonString } from '../../../../src/encoding/json-writer.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
 import { findExecution } from '../../../../src/state/runs/runs.ts';
 import type { Caller } from '../../access/authentication.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { Repetitions } from '../../reruns/repetitions.ts';
-import { timeJson } from '../../server/answers.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
 import { reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import type { Services } from '../../server/services.ts';
-import { durationMs, errorMembers } from '../execution-texts.ts';
+import { durationMs, failureText } from '../execution-texts.ts';
 import { runListLimits } from '../limits.ts';
-import { runMembers, type TriggerSources } from '../run-members.ts';
+import { runOf, type TriggerSources } from '../run-members.ts';
 import { runStatuses } from '../run-schemas.ts';
 import { type GroupedJob, type JobStates, readJobStates } from './groups.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from './report.ts';
@@ -174,7 +172,7 @@ const listRuns = route('GET /v1/runs', {
   },
   answers: { 200: ['The page, with up to 100 of the latest 10,000 runs.', listOf(reportedRun)] },
   errors: ['query_invalid'],
-  handle({ query, caller, call }, services: Pick<Services, 'runReports' | 'rules' | 'state' | 'after' | 'nowMs'>) {
+  handle({ query, caller }, services: Pick<Services, 'runReports' | 'rules' | 'state' | 'after' | 'nowMs'>) {
     const { status = [], _sort: sort, _start: start = 0 } = query;
     const asked = reportQuery(services, query, caller);
     const reason = (query.reason ?? '').toLowerCase();
@@ -183,7 +181,7 @@ const listRuns = route('GET /v1/runs', {
     const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + runListLimits.executionsPerPage);
     const isWanted = (run: ReportedRun): boolean =>
       reason === '' || describeNoteReason(run.reason).toLowerCase().includes(reason);
-    return () =>
+    return ({ answer }) =>
       services.runReports.read(asked, ({ runs }) => {
         const found = (status.length === 0 ? runStatuses : status)
           .flatMap((each) => runs.get(each) ?? [])
@@ -192,7 +190,7 @@ const listRuns = route('GET /v1/runs', {
           .slice(0, runLimits.listedLaunches);
         // The sort is stable, so runs with the same value remain in the order of their times.
         const shown = found.toSorted(isDescending ? (a, b) => order(b, a) : order).slice(start, end);
-        runInSlices(runTexts(services, shown), services.after, (texts) => call.list(texts, found.length));
+        runInSlices(runsJson(services, shown), services.after, (page) => answer(page, { total: found.length }));
       });
   },
 });
@@ -202,29 +200,39 @@ export const runReportRoutes = [listRuns, summarizeRuns];
 /** Number of runs whose executions are read in one slice, which takes a few milliseconds. */
 const RUNS_PER_SLICE = 10;
 
-function* runTexts(services: TriggerSources, runs: readonly ReportedRun[]): TimeSliced<readonly string[]> {
+function* runsJson(
+  services: TriggerSources,
+  runs: readonly ReportedRun[],
+): TimeSliced<readonly ValueOf<typeof reportedRun>[]> {
   const { state } = services;
-  const texts: string[] = [];
+  const shown: ValueOf<typeof reportedRun>[] = [];
   const repetitions = new Map<JobName, Repetitions>();
   for (const { job, owner, atMs, result, status, reason } of runs) {
-    if (texts.length > 0 && texts.length % RUNS_PER_SLICE === 0) yield;
+    if (shown.length > 0 && shown.length % RUNS_PER_SLICE === 0) yield;
     const record =
       result === 'missed' || result === 'skipped' ? undefined : findExecution(state, job, atMs, result !== 'succeeded');
-    const execution =
-      record === undefined
-        ? ''
-        : `,"execution":${jsonString(executionId(record.stamp, record.node))}${runMembers(services, record)},"duration_ms":${durationMs(record)}${errorMembers(state, record)}`;
+    const execution = record && {
+      execution: executionId(record.stamp, record.node),
+      ...runOf(services, record),
+      duration_ms: durationMs(record),
+      ...failureText(state, record).shown,
+    };
     const ofJob = repetitions.get(job) ?? new Repetitions(services, job);
     repetitions.set(job, ofJob);
     const text =
       status === 'stopped' && record?.stoppedBy !== undefined
         ? `stopped by ${record.stoppedBy}`
         : describeNoteReason(reason);
-    const why = text === '' ? '' : `,"reason":${jsonString(text)}`;
-    texts.push(
-      `{"job":${jsonString(job)},"owner":${jsonString(owner)},"scheduled_at":${timeJson(atMs)}` +
-        `,"result":"${result}","status":"${status}"${execution}${why}${ofJob.member(atMs)}}`,
-    );
+    shown.push({
+      job,
+      owner,
+      scheduled_at: timeOf(atMs),
+      result,
+      status,
+      ...execution,
+      reason: text || undefined,
+      repeated_by: ofJob.of(atMs),
+    });
   }
-  return texts;
+  return shown;
 }

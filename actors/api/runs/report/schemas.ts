@@ -1,4 +1,14 @@
-import { count, flag, listOf, nullable, objectOf, optional, text, time } from '../../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  listOf,
+  nullable,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+} from '../../../../src/encoding/json-schema.ts';
 import { repeatedBy } from '../../reruns/repetitions.ts';
 import { localTime } from '../../server/query.ts';
 import { runResults, runStatuses, trigger } from '../run-schemas.ts';
@@ -23,7 +33,7 @@ const job = objectOf({
   owner: text,
   since: { ...time, description: 'Scheduled time of the first failed or missed run.' },
   scheduled_at: { ...time, description: 'Scheduled time of the last failed or missed run.' },
-  result: { type: 'string', enum: runResults, description: 'Result of the last failed or missed run.' },
+  result: { ...oneOf(runResults), description: 'Result of the last failed or missed run.' },
   runs: { ...count, description: 'Number of runs in the period that failed, or that were missed.' },
   running: { ...flag, description: 'Whether the job is running now, or waits in a rerun.' },
   disabled: flag,
@@ -36,7 +46,7 @@ const job = objectOf({
 const groups = listOf(
   objectOf({
     error: {
-      type: ['string', 'null'],
+      ...nullable(text),
       description:
         'The error that these jobs have in common. Null if the error is no longer stored or, for missed runs, if no server could start them.',
     },
@@ -90,10 +100,9 @@ export const reportedRun = objectOf({
   job: text,
   owner: text,
   scheduled_at: time,
-  result: { type: 'string', enum: runResults },
+  result: oneOf(runResults),
   status: {
-    type: 'string',
-    enum: runStatuses,
+    ...oneOf(runStatuses),
     description: '`recovered`: the run failed, but a later run of the job has succeeded.',
   },
   execution: optional({ ...text, description: 'Omitted if it is no longer stored.' }),

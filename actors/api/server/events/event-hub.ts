@@ -1,4 +1,5 @@
 import type { LogIndex, NodeName, WallMs } from '../../../../src/common/units.ts';
+import { jsonText } from '../../../../src/encoding/json-writer.ts';
 import { httpLimits } from '../../../../src/http/limits.ts';
 import {
   compareIds,
@@ -364,8 +365,9 @@ const SERIALIZING_COST = 4;
 
 /** `topics` is null if the client has missed events of all its topics. */
 function missedMessage(from: EventId, to: EventId, topics: readonly string[] | null): Uint8Array {
-  const scope = topics === null ? '' : `,"topics":${JSON.stringify(topics)}`;
-  return encoder.encode(`{"type":"missed","from":"${formatId(from)}","to":"${formatId(to)}"${scope}}`);
+  return encoder.encode(
+    jsonText({ type: 'missed', from: formatId(from), to: formatId(to), topics: topics ?? undefined }),
+  );
 }
 
 /** Output has a separate ring buffer, so that other events are not dropped when a job writes a lot of output. */
@@ -418,7 +420,7 @@ class EventConnection {
     this.#readers = this.#readersAfter(isUnknownId ? null : from);
     if (isUnknownId) socket.send(missedMessage(from, newest, null));
     else this.#sendMissed(socket);
-    socket.send(encoder.encode(`{"type":"listening","id":"${formatId(this.#last)}"}`));
+    socket.send(encoder.encode(jsonText({ type: 'listening', id: formatId(this.#last) })));
   }
 
   closed(): void {

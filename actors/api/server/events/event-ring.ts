@@ -5,7 +5,8 @@ import {
   type EncodedChanges,
   type EventId,
 } from '../../../../src/state/machine/change-messages.ts';
-import { changeEvent, type EventContent, messageOf, timeOfMs, topicBits } from './event-texts.ts';
+import { timeOf } from '../answers.ts';
+import { changeEvent, type EventContent, messageOf, topicBits } from './event-texts.ts';
 
 interface RingBounds {
   readonly events: number;
@@ -208,7 +209,7 @@ interface EventBatch {
 
 export function serializeEvent(id: EventId, content: EventContent, at: WallMs): SerializedEvent {
   const { topic, job } = content;
-  return { id, bit: topicBits[topic], job, message: messageOf(id, content, timeOfMs(at)) };
+  return { id, bit: topicBits[topic], job, message: messageOf(id, content, timeOf(at)) };
 }
 
 /** A batch with one event that is already serialized. */

@@ -1,16 +1,14 @@
 import { assertNever } from '../../../../src/common/assert.ts';
 import {
   type ExecutionId,
-  instantOfMs,
   instantOfNs,
   type JobName,
   jobName,
   type NodeName,
-  type WallMs,
   wallNs,
 } from '../../../../src/common/units.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
-import { jsonBytes, jsonString } from '../../../../src/encoding/json-writer.ts';
+import { jsonText } from '../../../../src/encoding/json-writer.ts';
 import { isJobAction } from '../../../../src/state/access/access.ts';
 import type { AuditRecord } from '../../../../src/state/access/records.ts';
 import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
@@ -22,10 +20,11 @@ import {
   parseId,
 } from '../../../../src/state/machine/change-messages.ts';
 import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
-import type { Cause, RunNote } from '../../../../src/state/runs/records.ts';
+import type { RunNote } from '../../../../src/state/runs/records.ts';
 import { resultOfNote } from '../../../../src/state/runs/run-results.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { pauseJson } from '../../pauses/pause-json.ts';
+import { timeOf } from '../answers.ts';
 import { reject } from '../refusals.ts';
 
 /** Each topic has a bit, so that a set of topics fits into a number. */
@@ -111,23 +110,23 @@ export interface EventContent {
   readonly topic: Topic;
   readonly type: string;
   readonly job: JobName | null;
-  /** The other members of the event's JSON object, each with a comma in front. */
-  readonly members: string;
+  /** The other properties of the message. Those that are undefined are omitted. */
+  readonly details: object;
 }
 
 /** The message for clients, as described in `docs/api/events.md`. */
-export const messageOf = (id: EventId, { topic, type, members }: EventContent, at: string): Uint8Array =>
-  Buffer.from(`{"id":"${formatId(id)}","topic":"${topic}","type":"${type}","at":"${at}"${members}}`);
+export const messageOf = (id: EventId, { topic, type, details }: EventContent, at: string): Uint8Array =>
+  Buffer.from(jsonText({ id: formatId(id), topic, type, at, ...details }));
 
 export function changeEvent(change: EncodedChange): EventContent {
   switch (change[0]) {
     case 'jobSet':
       return jobSetEvent(change);
     case 'jobDeleted':
-      return { topic: 'job', type: 'deleted', job: change[1], members: ofJob(change[1]) };
+      return { topic: 'job', type: 'deleted', job: change[1], details: { job: change[1] } };
     case 'jobRenamed': {
       const [, job, to] = change;
-      return { topic: 'job', type: 'renamed', job, members: `${ofJob(job)},"to":${jsonString(to)}` };
+      return { topic: 'job', type: 'renamed', job, details: { job, to } };
     }
     case 'launchBegan':
     case 'workOpened':
@@ -144,17 +143,15 @@ export function changeEvent(change: EncodedChange): EventContent {
       return auditEvent(change[1]);
     case 'cordonSet': {
       const [, member, value] = change;
-      const by = value === null ? '' : `,"by":${jsonString(value.by)}`;
-      const members = `,"member":${jsonString(member)}${by}`;
-      return { topic: 'member', type: value === null ? 'uncordoned' : 'cordoned', job: null, members };
+      return {
+        topic: 'member',
+        type: value === null ? 'uncordoned' : 'cordoned',
+        job: null,
+        details: { member, by: value?.by },
+      };
     }
     case 'pauseChanged':
-      return {
-        topic: 'pause',
-        type: change[1],
-        job: null,
-        members: `,${JSON.stringify(pauseJson(change[2])).slice(1, -1)}`,
-      };
+      return { topic: 'pause', type: change[1], job: null, details: pauseJson(change[2]) };
     default:
       return assertNever(change);
   }
@@ -163,13 +160,17 @@ export function changeEvent(change: EncodedChange): EventContent {
 type Change<Type extends EncodedChange[0]> = Extract<EncodedChange, readonly [Type, ...unknown[]]>;
 
 function jobSetEvent([, job, how, quarantine]: Change<'jobSet'>): EventContent {
-  const reason = how === 'disabled' && quarantine !== null ? `,"reason":${jsonString(quarantine)}` : '';
-  return { topic: 'job', type: how, job, members: ofJob(job) + reason };
+  const reason = how === 'disabled' ? (quarantine ?? undefined) : undefined;
+  return { topic: 'job', type: how, job, details: { job, reason } };
 }
 
 function auditEvent({ who, from, action, about }: AuditRecord): EventContent {
-  const members = `,"who":${jsonString(who)},"from":${jsonString(from)},"about":${jsonString(about)}`;
-  return { topic: 'audit', type: action, job: isJobAction(action) ? jobName(about) : null, members };
+  return {
+    topic: 'audit',
+    type: action,
+    job: isJobAction(action) ? jobName(about) : null,
+    details: { who, from, about },
+  };
 }
 
 function launchEvent(
@@ -178,28 +179,26 @@ function launchEvent(
   const topic = 'launch';
   switch (change[0]) {
     case 'launchBegan': {
-      const [, job, group, cause, scheduledAtMs] = change;
-      return { topic, type: 'began', job, members: ofRun(job, group) + ofCause(cause, scheduledAtMs) };
+      const [, job, launch, cause, scheduledAtMs] = change;
+      return { topic, type: 'began', job, details: { job, launch, cause, due: timeOf(scheduledAtMs) } };
     }
     case 'workOpened': {
-      const [, job, group, attempt, reason, dueAtMs, waitsFor] = change;
-      const waited = waitsFor === null ? '' : `,"waits_for":"${waitsFor}"`;
-      const members = `${ofRun(job, group)},"attempt":${attempt},"reason":"${reason}","due":"${timeOfMs(dueAtMs)}"${waited}`;
-      return { topic, type: 'waits', job, members };
+      const [, job, launch, attempt, reason, dueAtMs, waitsFor] = change;
+      const details = { job, launch, attempt, reason, due: timeOf(dueAtMs), waits_for: waitsFor ?? undefined };
+      return { topic, type: 'waits', job, details };
     }
     case 'launchEnded': {
-      const [, job, group, status, result, isCorrection] = change;
-      const members = `${ofRun(job, group)},"status":"${status}"${result === null ? '' : `,"result":"${result}"`}`;
-      return { topic, type: isCorrection ? 'corrected' : 'ended', job, members };
+      const [, job, launch, status, result, isCorrection] = change;
+      const details = { job, launch, status, result: result ?? undefined };
+      return { topic, type: isCorrection ? 'corrected' : 'ended', job, details };
     }
     case 'launchNoted': {
       const [, job, note] = change;
-      return { topic, type: resultOfNote(note), job, members: ofNote(note) };
+      return { topic, type: resultOfNote(note), job, details: noteDetails(note) };
     }
     case 'parentEnded': {
-      const [, job, parent, group, status] = change;
-      const end = `,"parent":${jsonString(parent)},"launch":"${group}","status":"${status}"`;
-      return { topic, type: 'parent_ended', job, members: ofJob(job) + end };
+      const [, job, parent, launch, status] = change;
+      return { topic, type: 'parent_ended', job, details: { job, parent, launch, status } };
     }
     default:
       return assertNever(change);
@@ -212,24 +211,27 @@ function executionEvent(
   const topic = 'execution';
   switch (change[0]) {
     case 'executionOpened': {
-      const [, job, id, group, node, attempt, cause, scheduledAtMs] = change;
-      const members = ofExecution(job, group, id, node, attempt) + ofCause(cause, scheduledAtMs);
-      return { topic, type: 'started', job, members };
+      const [, job, execution, launch, node, attempt, cause, scheduledAtMs] = change;
+      const details = { job, launch, execution, node, attempt, cause, due: timeOf(scheduledAtMs) };
+      return { topic, type: 'started', job, details };
     }
     case 'executionEnded': {
-      const [, job, id, group, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes] = change;
-      const times = `,"started_at":"${timeOfNs(startedAtNs)}","finished_at":"${timeOfNs(finishedAtNs)}"`;
-      const end = `,"outcome":"${outcome}"${times},"output_bytes":${outputBytes}`;
-      return { topic, type: 'ended', job, members: ofExecution(job, group, id, node, attempt) + end };
+      const [, job, execution, launch, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes] = change;
+      const end = {
+        outcome,
+        started_at: timeOfNs(startedAtNs),
+        finished_at: timeOfNs(finishedAtNs),
+        output_bytes: outputBytes,
+      };
+      return { topic, type: 'ended', job, details: { job, launch, execution, node, attempt, ...end } };
     }
     case 'executionStopping': {
-      const [, job, id, group, reason] = change;
-      const members = `${ofRun(job, group)},"execution":${jsonString(id)},"reason":"${reason}"`;
-      return { topic, type: 'stopping', job, members };
+      const [, job, execution, launch, reason] = change;
+      return { topic, type: 'stopping', job, details: { job, launch, execution, reason } };
     }
     case 'executionDropped': {
-      const [, job, id] = change;
-      return { topic, type: 'dropped', job, members: `${ofJob(job)},"execution":${jsonString(id)}` };
+      const [, job, execution] = change;
+      return { topic, type: 'dropped', job, details: { job, execution } };
     }
     default:
       return assertNever(change);
@@ -240,7 +242,7 @@ export const leaderEvent = (leader: NodeName | null, isLeader: boolean): EventCo
   topic: 'leader',
   type: 'changed',
   job: null,
-  members: `,"leader":${leader === null ? 'null' : jsonString(leader)},"is_leader":${isLeader}`,
+  details: { leader, is_leader: isLeader },
 });
 
 /** Returns events for the differences between two member lists. */
@@ -275,31 +277,23 @@ const memberEvent = (type: string, { name, address, port, status }: ClusterMembe
   topic: 'member',
   type,
   job: null,
-  members: `,"member":${jsonString(name)},"address":${jsonString(`${address}:${port}`)},"status":"${status}"`,
+  details: { member: name, address: `${address}:${port}`, status },
 });
 
 export const outputEvent = ({ id, job, node, offset, chunk }: OutputPiece): EventContent => ({
   topic: 'output',
   type: 'chunk',
   job,
-  members:
-    `${ofJob(job)},"execution":${jsonString(id)},"node":${jsonString(node)}` +
-    `,"offset":${offset},"bytes":${chunk.length},"text":${jsonBytes(chunk)}`,
+  details: { job, execution: id, node, offset, bytes: chunk.length, text: chunk },
 });
 
-const ofJob = (job: JobName): string => `,"job":${jsonString(job)}`;
-
-const ofRun = (job: JobName, group: Digits): string => `${ofJob(job)},"launch":"${group}"`;
-
-const ofExecution = (job: JobName, group: Digits, id: string, node: NodeName, attempt: number): string =>
-  `${ofRun(job, group)},"execution":${jsonString(id)},"node":${jsonString(node)},"attempt":${attempt}`;
-
-const ofCause = (cause: Cause, dueAtMs: WallMs): string => `,"cause":"${cause}","due":"${timeOfMs(dueAtMs)}"`;
-
-const ofNote = ({ job, fromMs, toMs, count, reason }: RunNote): string =>
-  `${ofJob(job)},"from":"${timeOfMs(fromMs)}","to":"${timeOfMs(toMs)}","count":${count},"reason":${jsonString(describeNoteReason(reason))}`;
-
-export const timeOfMs = (at: WallMs): string => formatInstant(instantOfMs(at));
+const noteDetails = ({ job, fromMs, toMs, count, reason }: RunNote) => ({
+  job,
+  from: timeOf(fromMs),
+  to: timeOf(toMs),
+  count,
+  reason: describeNoteReason(reason),
+});
 const timeOfNs = (at: Digits): string => formatInstant(instantOfNs(wallNs(BigInt(at))));
 
 /** A piece of the output of an execution. */

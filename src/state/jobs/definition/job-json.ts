@@ -10,7 +10,7 @@ import {
   formatInstant,
   type ZonedInstant,
 } from '../../../encoding/json-time.ts';
-import { jsonMap, jsonString, jsonStringMap, jsonStrings } from '../../../encoding/json-writer.ts';
+import { jsonMap, jsonString, jsonStringMap, jsonStrings, withProperties } from '../../../encoding/json-writer.ts';
 import { goDurationOrSame } from '../../../schedule/spelled-durations.ts';
 import { withRecipientKind } from '../../notifications/recipients.ts';
 import { awaitedParents } from '../../runs/chains/after.ts';
@@ -28,18 +28,18 @@ export const limits = {
 
 /** Returns a stored job as JSON, in Dkron's format. */
 export function jobJson(job: JobRecord): string {
-  const text = jobObject(job, job.name, '{}');
-  return isPausedByFailures(job)
-    ? `${withParents(job, text).slice(0, -1)},"paused_after_failures":${job.failuresInRow}}`
-    : withParents(job, text);
-}
-
-function withParents(job: JobRecord, text: string): string {
   const awaited = awaitedParents(job);
-  if (awaited === null) return text;
-  const [since, until] = [awaited.sinceMs, awaited.untilMs].map((atMs) => formatInstant(instantOfMs(atMs)));
-  const members = `{"jobs":${jsonStrings(awaited.jobs)},"since":"${since}","until":"${until}"}`;
-  return `${text.slice(0, -1)},"waits_for":${members}}`;
+  return withProperties(jobObject(job, job.name, '{}'), {
+    waits_for:
+      awaited === null
+        ? undefined
+        : {
+            jobs: awaited.jobs,
+            since: formatInstant(instantOfMs(awaited.sinceMs)),
+            until: formatInstant(instantOfMs(awaited.untilMs)),
+          },
+    paused_after_failures: isPausedByFailures(job) ? job.failuresInRow : undefined,
+  });
 }
 
 /** Returns an earlier version of a job as JSON. */

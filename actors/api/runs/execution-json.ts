@@ -1,0 +1,220 @@
+import {
+  executionId,
+  type Instant,
+  instantOfNs,
+  type JobName,
+  type WallNs,
+  wallMsOf,
+  ZERO_INSTANT,
+} from '../../../src/common/units.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { sortedMap } from '../../../src/encoding/json-writer.ts';
+import { definitionAt } from '../../../src/state/jobs/job-changes.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { isLateExecution, latenessNs, type StateReads, startNs } from '../../../src/state/machine/reads.ts';
+import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
+import { fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
+import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { runId } from '../../../src/state/runs/runs.ts';
+import type { BusyExecution } from '../../dispatcher/protocol.ts';
+import { Repetitions } from '../reruns/repetitions.ts';
+import { timeOf } from '../server/answers.ts';
+import type { Services } from '../server/services.ts';
+import { resultJson } from './execution-properties.ts';
+import type {
+  executionSchema,
+  listedExecutionSchema,
+  recentExecutionSchema,
+  waitingExecutionSchema,
+} from './execution-schemas.ts';
+import { failureText, stateOf, usualDurations } from './execution-texts.ts';
+import { nextAttempts, shownAttempt } from './next-attempts.ts';
+import { inputJson } from './run-input.ts';
+import { type runOf, triggerOf } from './run-members.ts';
+import type { HeldRun, HeldTimes } from './running.ts';
+import { waitReasonOf } from './wait-reasons.ts';
+
+/**
+ * Returns a function that replaces the dates in the parameters of an execution in the same way as when it started. The job
+ * may have had a different schedule or time zone at that time.
+ */
+export function datesFrom({
+  state,
+  rules,
+}: Pick<Services, 'state' | 'rules'>): (execution: ExecutionRecord) => ExecutionRecord {
+  const changes = new Map<JobName, ReturnType<StateReads['jobChanges']>>();
+  return (execution) => {
+    const { input, job: name, scheduledAtMs } = execution;
+    if (input === undefined || !hasRunDates(input.params)) return execution;
+    const known = changes.get(name) ?? state.jobChanges(name);
+    changes.set(name, known);
+    const job = state.job(name);
+    const definition = job && definitionAt(job, known, wallMsOf(startNs(execution)));
+    return { ...execution, input: { ...input, params: fillRunDates(input.params, rules, definition, scheduledAtMs) } };
+  };
+}
+
+/**
+ * The properties of Dkron, then `more`, then those of Carillon that all executions can have. The latter are omitted
+ * unless they have a value. As in Dkron, an empty output is omitted too.
+ */
+function executionWith<const More>(
+  execution: ExecutionRecord,
+  output: Uint8Array,
+  more: More,
+  offsetSeconds: (at: Instant) => number = () => 0,
+) {
+  const zoned = (at: WallNs): string => {
+    const instant = instantOfNs(at);
+    return formatInstant(instant, offsetSeconds(instant));
+  };
+  return {
+    id: executionId(execution.stamp, execution.node),
+    job_name: execution.job,
+    started_at: zoned(startNs(execution)),
+    finished_at: execution.outcome === 'running' ? notFinished : zoned(execution.finishedAtNs),
+    success: hasSucceeded(execution),
+    output: output.length === 0 ? undefined : output,
+    node_name: execution.node,
+    group: execution.runStamp,
+    attempt: execution.attempt,
+    ...more,
+    late_end: execution.late ?? undefined,
+    stop: execution.stop ?? undefined,
+    stopped_by: execution.stoppedBy,
+    input: execution.input && inputJson(execution.input),
+    values: execution.values && sortedMap(execution.values),
+  };
+}
+
+/** Always in UTC, because clients recognise running executions by exactly this text: `0001-01-01T00:00:00Z`. */
+const notFinished = formatInstant(ZERO_INSTANT);
+
+/** Null unless the client has requested the run. Without it, responses are the same as those of Dkron, byte for byte. */
+type RequestedRun = ReturnType<typeof runOf> | null;
+
+/**
+ * An execution with its complete stored output. Times are in UTC. `processors` are those of the job, which may have
+ * received a longer part of the output.
+ */
+export function executionJson(
+  execution: ExecutionRecord,
+  output: Uint8Array,
+  processors: JobRecord['processors'] = null,
+  run: RequestedRun = null,
+): ValueOf<typeof executionSchema> {
+  const { droppedBytes, stamp, node } = execution;
+  const longer = droppedBytes === 0 ? '' : describeLongerOutput(processors, executionId(stamp, node));
+  return executionWith(execution, output, {
+    ...run,
+    dropped_bytes: droppedBytes || undefined,
+    longer_output: longer || undefined,
+  });
+}
+
+/**
+ * An execution in the list of a job. Times are in the job's time zone, and the output is cut to its last `limit` bytes.
+ */
+export function listedExecutionJson(
+  execution: ExecutionRecord,
+  output: Uint8Array,
+  limit: number,
+  offsetSeconds: (at: Instant) => number,
+  run: RequestedRun,
+): ValueOf<typeof listedExecutionSchema> {
+  const isTruncated = execution.outputBytes > limit || execution.droppedBytes > 0;
+  const shown = output.subarray(Math.max(0, output.length - limit));
+  return executionWith(execution, shown, { ...run, output_truncated: isTruncated }, offsetSeconds);
+}
+
+/** A running execution with the latest piece of its output. */
+export const busyJson = (busy: BusyExecution): ValueOf<typeof executionSchema> => ({
+  id: busy.id,
+  job_name: busy.job,
+  started_at: formatInstant(instantOfNs(busy.startedAtNs)),
+  finished_at: notFinished,
+  success: false,
+  output: busy.latestOutput.length === 0 ? undefined : busy.latestOutput,
+  node_name: busy.node,
+  group: busy.runStamp,
+  attempt: busy.attempt,
+});
+
+export const NO_OUTPUT = new Uint8Array(0);
+
+/**
+ * Formats executions for lists that contain the executions of all jobs. If the list only contains one job, each execution
+ * also names the run that has repeated it.
+ */
+export function recentExecutions(
+  services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  job: JobName | null = null,
+): (record: ExecutionRecord) => ValueOf<typeof recentExecutionSchema> {
+  const { state } = services;
+  const usual = usualDurations(state);
+  const nextAttempt = nextAttempts(services);
+  const withDates = datesFrom(services);
+  const repetitions = job === null ? null : new Repetitions(services, job);
+  return (record) => {
+    const isRunning = record.outcome === 'running';
+    const { error, last_line } = failureText(state, record).shown;
+    return executionWith(withDates(record), NO_OUTPUT, {
+      run: runId(record.runStamp),
+      trigger: triggerOf(services, record),
+      state: stateOf(record),
+      cause: record.cause,
+      scheduled_at: timeOf(record.scheduledAtMs),
+      dropped_bytes: record.droppedBytes || undefined,
+      late_ms: isLateExecution(record) ? Number(latenessNs(record) / 1_000_000n) : undefined,
+      usual_ms: isRunning ? usual(record.job) : undefined,
+      owner: isRunning ? state.listedJob(record.job)?.owner || undefined : undefined,
+      ...resultJson(record),
+      error,
+      last_line,
+      next_attempt: nextAttempt(record),
+      repeated_by: repetitions?.of(record.scheduledAtMs, record.runStamp),
+    });
+  };
+}
+
+type WaitingExecution = ValueOf<typeof waitingExecutionSchema>;
+
+export const heldJson = (
+  { job, dueAtMs, reason }: HeldRun,
+  { due, launches }: HeldTimes,
+  owner: string,
+): WaitingExecution => ({
+  job_name: job,
+  state: 'waiting',
+  scheduled_at: timeOf(dueAtMs),
+  due_at: timeOf(dueAtMs),
+  attempt: 1,
+  due_times: due,
+  launches,
+  reason,
+  owner: owner || undefined,
+});
+
+/** An attempt that can't start yet. `owner` is the owner of its job. */
+export function waitingJson(
+  services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  work: UnplacedWork,
+  owner: string,
+): WaitingExecution {
+  const next = shownAttempt(services, work);
+  return {
+    job_name: work.job,
+    state: 'waiting',
+    scheduled_at: timeOf(work.scheduledAtMs),
+    due_at: timeOf(work.dueAtMs),
+    attempt: work.attempt,
+    attempts: next?.attempts,
+    run: runId(work.runStamp),
+    node_name: work.node ?? undefined,
+    reason: next?.text ?? waitReasonOf(work, services.nowMs()),
+    owner: owner || undefined,
+  };
+}
