@@ -23,9 +23,9 @@ export const jsonString = (text: string): string =>
  */
 export function jsonText(value: unknown): string {
   if (typeof value === 'string') return jsonString(value);
-  if (typeof value === 'bigint') return String(value);
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value ?? null);
-  if (Array.isArray(value)) return `[${Array.from(value, jsonText).join(',')}]`;
+  if (typeof value === 'bigint' || typeof value === 'boolean' || Number.isFinite(value)) return String(value);
+  if (typeof value !== 'object' || value === null) return 'null';
+  if (Array.isArray(value)) return `[${[...value].map(jsonText).join(',')}]`;
   if (value instanceof Uint8Array) return jsonBytes(value);
   let properties = '';
   for (const key in value) {

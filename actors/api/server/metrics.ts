@@ -255,6 +255,7 @@ const getVariables = route('GET /debug/vars', {
         ['node', jsonString(node.name)],
         ['scheduler_started', cluster.isLeader() ? '1' : '0'],
       ];
+      // Like expvar, this writes one variable per line, so that scripts can find them with `grep`.
       const lines = variables.map(([name, value]) => `${jsonString(name)}: ${value}`);
       call.answer(plainAnswer(200, 'application/json; charset=utf-8', `{\n${lines.sort().join(',\n')}\n}\n`));
     },

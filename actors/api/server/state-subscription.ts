@@ -4,9 +4,9 @@ import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { StateTextsChanged } from '../../state/protocol.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
+import type { OutputFollowers } from '../outputs/followers.ts';
 import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';
 import type { JobLoads } from '../schedules/job-loads.ts';
-import { OutputFollowers } from '../outputs/followers.ts';
 
 interface StateSubscribers {
   readonly listing: JobListing;

@@ -69,6 +69,10 @@ const members = namedFields.map(({ property, key, type, unset }) => ({
   write: writerOf(type),
 }));
 
+/**
+ * Writes the text directly. This takes 5 µs for a typical job, and building an object for `jsonText` takes 13 µs. So a
+ * list of 100,000 jobs would take almost a second longer.
+ */
 function jobObject(job: Omit<SubmittedJob, 'id'> | JobDraft, id: string, noProcessors: string): string {
   const values = job as unknown as Readonly<Record<string, unknown>>;
   let json = '';

@@ -1,7 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeStringLiteral, decodeUtf8 } from '../../../../src/encoding/json-reader.ts';
-import { indentJson, jsonBytes, jsonString, jsonStringMap, jsonStrings } from '../../../../src/encoding/json-writer.ts';
+import {
+  indentJson,
+  jsonBytes,
+  jsonString,
+  jsonStringMap,
+  jsonStrings,
+  jsonText,
+  withProperties,
+} from '../../../../src/encoding/json-writer.ts';
 
 const decode = (literal: string | Uint8Array): string =>
   decodeStringLiteral(typeof literal === 'string' ? literal : decodeUtf8(literal));
@@ -100,4 +108,22 @@ describe('indentJson', () => {
       fc.property(fc.jsonValue(), (value) => indentJson(JSON.stringify(value)) === JSON.stringify(value, null, 4)),
     );
   });
+});
+
+describe('jsonText', () => {
+  it('writes the same value as JSON.stringify', () => {
+    fc.assert(
+      fc.property(fc.jsonValue(), (value) => JSON.stringify(JSON.parse(jsonText(value))) === JSON.stringify(value)),
+    );
+  });
+
+  it('writes all digits of a bigint, bytes as a string, and no undefined properties', () => {
+    const value = { group: 1_790_000_000_000_000_001n, stop: undefined, '<': [Uint8Array.of(0x26, 0xff), Number.NaN] };
+    expect(jsonText(value)).toBe('{"group":1790000000000000001,"\\u003c":["\\u0026\\ufffd",null]}');
+  });
+});
+
+it('withProperties adds only properties that have a value', () => {
+  expect(withProperties('{"a":1}', { b: undefined, c: [2] })).toBe('{"a":1,"c":[2]}');
+  expect(withProperties('{"a":1}', { b: undefined })).toBe('{"a":1}');
 });
