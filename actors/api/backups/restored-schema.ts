@@ -1,4 +1,4 @@
-import { count, listOf, named, objectOf, text } from '../../../src/encoding/json-schema.ts';
+import { count, listOf, named, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 
 export const restoredSchema = named(
   'Restored',
@@ -7,5 +7,6 @@ export const restoredSchema = named(
     executions: count,
     notes: count,
     failed: listOf(objectOf({ job: text, code: text, message: text })),
+    missing_keys: optional(listOf(text)),
   }),
 );
