@@ -1,7 +1,7 @@
 import type { WallMs } from '../../../src/common/units.ts';
+import type { Caller } from '../access/authentication.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import { emptyError, jsonAnswer, jsonError, secondOf, textError } from './answers.ts';
-import type { Caller } from './authentication.ts';
 import { sentenceOf } from './errors.ts';
 import type { AnswerHead, AnswerStream, Exchange, Header, HttpAnswer, HttpRequest } from './http.ts';
 import type { Failure } from './outcomes.ts';
@@ -73,11 +73,6 @@ export class Call {
   /** Sends JSON. It is indented if the query contains `pretty`, with any value. */
   json(status: number, compact: string | Uint8Array, headers: readonly Header[] = []): void {
     this.answer(jsonAnswer(status, compact, this.query.has('pretty'), headers));
-  }
-
-  /** Sends a list, or one page of it. `total` is the length of the whole list. */
-  list(items: readonly string[], total = items.length): void {
-    this.json(200, `[${items.join(',')}]`, [['X-Total-Count', String(total)]]);
   }
 
   /** Sends an error without a body, as Dkron does for most errors. */
