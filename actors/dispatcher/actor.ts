@@ -262,17 +262,6 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'due':
         this.#core.due(now, message.launches, message.missed, out);
         break;
-      case 'prune':
-      case 'rewindClock':
-      case 'adoptRules':
-      case 'recordPastResults':
-      case 'setTimezone':
-      case 'correctNextRuns':
-      case 'resumeSchedules':
-      case 'continueBulkChange':
-      case 'startPlannedRuns':
-        this.#core.maintain(message, out);
-        break;
       case 'runByHand': {
         const request = this.#runs.request(message);
         if (request !== null) this.#core.run(now, request, out);

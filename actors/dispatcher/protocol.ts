@@ -3,7 +3,6 @@ import type { ExecutionId, JobName, NodeName, Stamp, WallNs } from '../../src/co
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
-import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { SeriesSoFar } from '../../src/state/reruns/records.ts';
 import type { MissedItem } from '../../src/state/runs/command-fields.ts';
 import type { RunInput } from '../../src/state/runs/records.ts';
@@ -37,7 +36,6 @@ export interface ManualRun {
 export type DispatcherCommand =
   /** From `scheduler`: launches that are due, and due times that were missed. */
   | { readonly type: 'due'; readonly launches: readonly DueLaunch[]; readonly missed: readonly MissedItem[] }
-  | MaintenanceCommand
   /**
    * From the server that received the request to run a job. The dispatcher proposes the command with that server's
    * `origin`, so that the server recognises the result in its own copy of the state. Only refusals are sent back as

@@ -6,6 +6,7 @@ import {
   logIndex,
   type MonoMs,
   monoMs,
+  type NodeName,
   type Term,
   type WallMs,
   wallMs,
@@ -20,6 +21,9 @@ import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
+import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
+import { levelOf } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';
@@ -30,6 +34,7 @@ import { type PlannerEffect, type PlannerInput, plannerInput } from '../../src/s
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
+import { Proposer } from '../log/client.ts';
 import type { LeadershipEvent, LogCommand } from '../log/protocol.ts';
 import type { StateCommand, StateEvent } from '../state/protocol.ts';
 import { BulkChanges, type TimedJob } from './bulk-changes.ts';
@@ -71,6 +76,10 @@ class ClockWatch {
   }
 }
 
+export interface SchedulerConfig {
+  readonly nodeName: NodeName;
+}
+
 export interface SchedulerPorts {
   readonly store: StorePort;
   readonly zones: ZoneSource;
@@ -92,11 +101,12 @@ const SCAN_TIMER = 'scan';
 
 /**
  * The actor around `Planner`. It passes state changes, leadership and time to the planner, sends due launches to the
- * dispatcher, and keeps a timer for the next deadline.
+ * dispatcher, proposes maintenance commands to the log, and keeps a timer for the next deadline.
  */
 class SchedulerActor implements Actor<SchedulerCommand> {
   readonly #context: Context<SchedulerCommand>;
   readonly #reader: StateReader;
+  readonly #proposer: Proposer;
   readonly #planner: Planner;
   readonly #retention = new RetentionSchedule();
   readonly #schedules: ScheduleInterner;
@@ -123,9 +133,10 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   /** Launches must not be sent before this time of the monotonic clock. */
   #notBeforeMs = 0;
 
-  constructor(context: Context<SchedulerCommand>, ports: SchedulerPorts) {
+  constructor(context: Context<SchedulerCommand>, config: SchedulerConfig, ports: SchedulerPorts) {
     this.#context = context;
     this.#reader = new StateReader(ports.store.open('state', 'read'));
+    this.#proposer = new Proposer(context, config.nodeName, { mayForward: false });
     this.#rules = new RuleAdoption(this.#reader);
     this.#zone = new DefaultZone(context, this.#reader, ports.localZone);
     this.#pauseEnds = new PauseEnds(this.#reader);
@@ -150,6 +161,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     }
     if (actor === 'log') this.#context.send(localRef<LogCommand>('log'), { type: 'watchLeadership', watcher });
     if (actor === 'dispatcher') this.#demandChanged(null, false);
+    this.#proposer.peerStarted(actor);
     this.#followLeadership();
   }
 
@@ -164,6 +176,10 @@ class SchedulerActor implements Actor<SchedulerCommand> {
         break;
       case 'dueWanted':
         this.#demandChanged(message.term, message.isHeld);
+        break;
+      case 'proposalApplied':
+      case 'proposalRefused':
+        this.#proposer.receive(message);
         break;
       default:
         assertNever(message);
@@ -190,17 +206,14 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       // Executions are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
       if (this.#clockTrust.isSettled(atMs)) this.#pruneHistories(nowMs);
       this.#rewindJobs(nowMs, atMs);
-      this.#zone.lead(this.#schedules, nowMs, atMs);
+      this.#maintain(this.#zone.takeDue(this.#schedules, nowMs, atMs));
       const reachedMs = this.#clockTrust.reachedMs(nowMs, atMs);
       const isRecorded = (beforeMs: WallMs): boolean =>
         waitMs <= 0 && !this.#isHeld && beforeMs <= reachedMs && this.#planner.isRecorded(beforeMs);
       const changes = this.#bulkChanges.takeDue(nowMs, atMs, (job) => this.#nextRun(job, nowMs));
-      for (const command of [...this.#pauseEnds.takeDue(nowMs, atMs, isRecorded), ...changes])
-        this.#context.send(localRef<DispatcherCommand>('dispatcher'), command);
-      const rules = this.#rules.takeDue(nowMs, atMs);
-      if (rules !== null) this.#context.send(localRef<DispatcherCommand>('dispatcher'), rules);
-      const planned = this.#plannedStarts.takeDue(nowMs, atMs, reachedMs);
-      if (planned !== null) this.#context.send(localRef<DispatcherCommand>('dispatcher'), planned);
+      for (const command of [...this.#pauseEnds.takeDue(nowMs, atMs, isRecorded), ...changes]) this.#maintain(command);
+      this.#maintain(this.#rules.takeDue(nowMs, atMs));
+      this.#maintain(this.#plannedStarts.takeDue(nowMs, atMs, reachedMs));
     }
     if (this.#scanned && this.#scannedUpTo === null) this.#context.gauge('scheduler_jobs', this.#planner.jobCount);
     const dueInMs = (this.#planner.nextDeadline() ?? Number.POSITIVE_INFINITY) - nowMs;
@@ -220,6 +233,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
    */
   timer(key: string): void {
     if (key === SCAN_TIMER) this.#continueScan();
+    else this.#proposer.timer(key);
   }
 
   check(): void {
@@ -323,6 +337,19 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     if (term !== null) this.#step({ type: 'lead' });
   }
 
+  /**
+   * Proposes a maintenance command, unless a server is too old for it. The outcome is ignored, because the state shows
+   * what is still to be done, and the command is then repeated.
+   *
+   * The command may reach the log before due times that were sent to the dispatcher earlier. So a pause is only ended
+   * when the state contains all due times before its end, and a rewind gives its jobs a new revision, so that the state
+   * ignores due times that are still on their way.
+   */
+  #maintain(command: MaintenanceCommand | null): void {
+    if (command !== null && levelOf(command) <= (this.#leadership?.commandLevel ?? commandLevel))
+      this.#proposer.propose(command, () => undefined);
+  }
+
   #pruneHistories(nowMs: WallMs): void {
     const items: PruneItem[] = [];
     for (const name of this.#retention.takeDue(nowMs, this.#context.monoNow())) {
@@ -333,7 +360,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       const item = this.#retention.checked({ job, visit }, nowMs);
       if (item !== null) items.push(item);
     }
-    if (items.length > 0) this.#context.send(localRef<DispatcherCommand>('dispatcher'), { type: 'prune', items });
+    if (items.length > 0) this.#maintain({ type: 'prune', items });
   }
 
   /**
@@ -355,7 +382,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       );
     }
     this.#context.count('scheduler_jobs_rewound_total', items.length);
-    this.#context.send(localRef<DispatcherCommand>('dispatcher'), { type: 'rewindClock', nowMs, items });
+    this.#maintain({ type: 'rewindClock', nowMs, items });
   }
 
   #nextRun(job: TimedJob, nowMs: WallMs): Instant | null {
@@ -393,7 +420,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   }
 }
 
-export const definition: ActorDefinition<SchedulerCommand, unknown, SchedulerPorts> = {
+export const definition: ActorDefinition<SchedulerCommand, SchedulerConfig, SchedulerPorts> = {
   mailbox: { capacity: 65_536, overflow: { policy: 'credit' } },
-  start: (context, _config, ports) => new SchedulerActor(context, ports),
+  start: (context, config, ports) => new SchedulerActor(context, config, ports),
 };

@@ -1,16 +1,16 @@
 import type { JobName, MonoMs, WallMs } from '../../src/common/units.ts';
-import { type Context, localRef } from '../../src/runtime/types.ts';
+import type { Context } from '../../src/runtime/types.ts';
 import type { ScheduleInterner } from '../../src/schedule/schedule.ts';
 import { isNameOfUtc } from '../../src/schedule/zone-table.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
+import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import type { DefaultTimezone } from '../../src/state/settings/records.ts';
-import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import { findCorrection, NextRunCorrections } from './core/next-run-corrections.ts';
 
-type ZoneContext = Pick<Context<never>, 'log' | 'send'>;
+type ZoneContext = Pick<Context<never>, 'log'>;
 
 const isSameZone = (one: string, other: string): boolean => one === other || (isNameOfUtc(one) && isNameOfUtc(other));
 
@@ -57,43 +57,33 @@ export class DefaultZone {
   }
 
   /**
-   * Proposes this server's time zone if the cluster has none yet, or else the next corrections. Must be called
-   * regularly while this server leads.
+   * Returns the command that sets this server's time zone if the cluster has none yet, or else the next corrections.
+   * Must be called regularly while this server leads.
    */
-  lead(schedules: ScheduleInterner, nowMs: WallMs, atMs: MonoMs): void {
-    if (this.#current === null) {
-      this.#proposeOwn(atMs);
-      return;
-    }
+  takeDue(schedules: ScheduleInterner, nowMs: WallMs, atMs: MonoMs): MaintenanceCommand | null {
+    if (this.#current === null) return this.#takeOwnZone(atMs);
     const items = this.#corrections.takeDue(atMs, (name: JobName) => {
       const job = this.#reader.job(name);
       return job === undefined ? null : this.#findCorrection(job, schedules, nowMs);
     });
-    if (items.length > 0) this.#send({ type: 'correctNextRuns', items });
+    return items.length === 0 ? null : { type: 'correctNextRuns', items };
   }
 
-  /** When `lead` must be called next, or null if nothing is pending. */
+  /** When `takeDue` must be called next, or null if nothing is pending. */
   nextDeadline(): MonoMs | null {
     return this.#corrections.nextDeadline();
   }
 
-  /**
-   * Proposes this server's time zone. The dispatcher drops this command while any server in the cluster is too old for
-   * it, so it is repeated.
-   */
-  #proposeOwn(atMs: MonoMs): void {
-    if (atMs < this.#proposeAtMs) return;
+  /** The command is dropped while any server in the cluster is too old for it, so it is repeated. */
+  #takeOwnZone(atMs: MonoMs): MaintenanceCommand | null {
+    if (atMs < this.#proposeAtMs) return null;
     this.#proposeAtMs = atMs + scheduleLimits.dueRetryMs;
-    this.#send({ type: 'setTimezone', timezone: this.#localZone, changedAtMs: null });
+    return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };
   }
 
   #findCorrection(job: JobRecord, schedules: ScheduleInterner, nowMs: WallMs): RewindItem | null {
     const zone = this.#current;
     if (zone === null || job.scheduleRevision > zone.index) return null;
     return findCorrection(job, schedules.compile(job, job.name), zone, nowMs);
-  }
-
-  #send(command: DispatcherCommand): void {
-    this.#context.send(localRef<DispatcherCommand>('dispatcher'), command);
   }
 }

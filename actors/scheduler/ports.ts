@@ -1,11 +1,11 @@
 import { cronExtensions } from '../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../src/schedule/time-zones.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
-import type { SchedulerPorts } from './actor.ts';
+import type { SchedulerConfig, SchedulerPorts } from './actor.ts';
 
 export { definition } from './actor.ts';
 
-export interface SchedulerPortsConfig {
+export interface SchedulerPortsConfig extends SchedulerConfig {
   readonly dataDirectory: string;
   /** The time zone of this server. */
   readonly localZone: string;

@@ -1,10 +1,12 @@
 import type { DueWanted } from '../dispatcher/core/types.ts';
-import type { LeadershipEvent } from '../log/protocol.ts';
-import type { StateEvent } from '../state/protocol.ts';
+import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
+import type { ProposalApplied, StateEvent } from '../state/protocol.ts';
 
-/** Messages that `scheduler` accepts. It sends due launches and maintenance commands to `dispatcher`. */
+/** Messages that `scheduler` accepts. It sends due launches to `dispatcher`, and maintenance commands to `log`. */
 export type SchedulerCommand =
   | LeadershipEvent
   | StateEvent
+  | ProposalApplied
+  | LogRefusal
   /** From `dispatcher`: which launches it accepts. No launches are sent before this arrives. */
   | ({ readonly type: 'dueWanted' } & DueWanted);

@@ -13,7 +13,7 @@ const STEP_MS = 20;
 
 /**
  * After an upgrade, requests that the cluster begins to apply the rules of this release, and that it converts its history
- * step by step. The dispatcher drops these commands while any server in the cluster is too old for them, so they are
+ * step by step. These commands are dropped while any server in the cluster is too old for them, so they are
  * repeated.
  */
 export class RuleAdoption {

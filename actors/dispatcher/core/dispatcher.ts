@@ -18,8 +18,6 @@ import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
-import type { MaintenanceCommand } from '../../../src/state/machine/commands.ts';
-import { levelOf } from '../../../src/state/machine/log-entries.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
@@ -247,11 +245,6 @@ export class DispatcherCore {
 
   due(now: Now, launches: readonly DueLaunch[], missed: readonly MissedItem[], out: Effect[]): void {
     if (this.#term !== null) this.#placement.due(now, launches, missed, out);
-  }
-
-  /** Proposes a maintenance command. If it gets lost, the scheduler sends it again. */
-  maintain(command: MaintenanceCommand, out: Effect[]): void {
-    if (this.#term !== null && levelOf(command) <= this.#level) this.#proposals.propose(command, { type: 'due' }, out);
   }
 
   /** Starts a manual run. The result is the effect `runLaunched` or `runRefused`, with the number of the request. */

@@ -89,7 +89,7 @@ export type Command = CommandBody & {
   readonly keepsFormer?: true;
 };
 
-/** Commands that the scheduler sends for maintenance. */
+/** Commands that the scheduler proposes for maintenance. */
 export type MaintenanceCommand = Extract<
   Command,
   {

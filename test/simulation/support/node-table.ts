@@ -139,7 +139,7 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
       gossip,
       simulationRow({ id: 'log', ...cluster, definition: logDefinition, config: log }),
       simulationRow({ id: 'state', ...cluster, definition: stateDefinition, config: { nodeName: name } }),
-      simulationRow({ id: 'scheduler', ...scheduling, definition: schedulerDefinition, config: {} }),
+      simulationRow({ id: 'scheduler', ...scheduling, definition: schedulerDefinition, config: { nodeName: name } }),
       simulationRow({
         id: 'dispatcher',
         ...scheduling,

@@ -1,4 +1,5 @@
 import type { DispatcherCommand } from '../../../actors/dispatcher/protocol.ts';
+import type { LogCommand } from '../../../actors/log/protocol.ts';
 import { definition } from '../../../actors/scheduler/actor.ts';
 import type { SchedulerCommand } from '../../../actors/scheduler/protocol.ts';
 import { epoch, jobName, logIndex, nodeName, term, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
@@ -8,11 +9,16 @@ import { getNextRun, ScheduleInterner } from '../../../src/schedule/schedule.ts'
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { DONE } from '../../../src/state/machine/command-results.ts';
 import type { Command as JobCommand } from '../../../src/state/machine/commands.ts';
+import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { ActorHarness } from '../fakes/fake-context.ts';
 import { testZones } from '../state/schedules.ts';
 import { type StateHarness, submitted } from '../state/state-harness.ts';
 import { fieldOf, JobScript, pauseOf, wordsOf } from './job-script.ts';
+
+/** What the scheduler sends: due times to the dispatcher, and commands to the log. */
+type Sent = Extract<DispatcherCommand, { type: 'due' }> | JobCommand;
 
 type Command = (script: SchedulerScript, words: readonly string[]) => void;
 
@@ -74,7 +80,7 @@ export class SchedulerScript {
   #jobs = new JobScript();
   #actor = new ActorHarness<SchedulerCommand>('scheduler');
   /** Sent while the log was stalled. Null if the log works. */
-  #stalled: DispatcherCommand[] | null = null;
+  #stalled: Sent[] | null = null;
   #isUnseen = false;
   #term = 0;
   #logged = 0;
@@ -129,7 +135,8 @@ export class SchedulerScript {
     this.#actor = actor;
     this.#logged = 0;
     const store = { open: () => this.state.store };
-    actor.start(definition, {}, { store, zones: new IntlZones(localZone), localZone, extensions: cronExtensions });
+    const config = { nodeName: nodeName('n0') };
+    actor.start(definition, config, { store, zones: new IntlZones(localZone), localZone, extensions: cronExtensions });
     actor.deliver({ type: 'following', appliedIndex: this.state.reader.appliedIndex() });
     this.lead(true);
   }
@@ -214,7 +221,13 @@ export class SchedulerScript {
     for (const { level, message, fields } of this.#actor.lines.slice(this.#logged))
       this.say(`${level}: ${message.split('. ')[0]}${'job' in fields ? ` (${fields.job})` : ''}`);
     this.#logged = this.#actor.lines.length;
-    const sent = this.#actor.takeMessages<DispatcherCommand>();
+    const sent = this.#actor.takeMessages<DispatcherCommand | LogCommand>().flatMap<Sent>((message) => {
+      if (message.type !== 'propose') return message.type === 'due' ? [message] : [];
+      const { origin, command } = decodeEntry(message.entry);
+      // Only ends the proposal. The scheduler learns from the state whether its command had an effect.
+      this.#actor.deliver({ type: 'proposalApplied', ...origin, index: logIndex(0), result: DONE });
+      return [command];
+    });
     for (const command of sent) {
       this.say(...describe(command, this.nowMs));
       if (this.#stalled === null) this.#commit(command);
@@ -223,9 +236,9 @@ export class SchedulerScript {
     if (sent.length > 0) this.#handle();
   }
 
-  #commit(command: DispatcherCommand): void {
+  #commit(command: Sent): void {
     if (command.type !== 'due') {
-      this.apply(command as JobCommand);
+      this.apply(command);
       return;
     }
     const targets = [{ node: nodeName('n0'), epoch: epoch(1) }];
@@ -237,7 +250,7 @@ export class SchedulerScript {
   }
 }
 
-function describe(command: DispatcherCommand, nowMs: WallMs): readonly string[] {
+function describe(command: Sent, nowMs: WallMs): readonly string[] {
   const now = timeText(nowMs);
   if (command.type !== 'due') return [`${now} ${maintenanceText(command)}`];
   const missed = command.missed.map(({ name, fromMs, toMs, count, reason }) => {
@@ -251,7 +264,7 @@ function describe(command: DispatcherCommand, nowMs: WallMs): readonly string[] 
   return [...missed, ...(launches.length === 0 ? [] : [`${now} launch ${launches.join(', ')}`])];
 }
 
-function maintenanceText(command: DispatcherCommand): string {
+function maintenanceText(command: Sent): string {
   switch (command.type) {
     case 'prune':
     case 'rewindClock':

@@ -416,16 +416,6 @@ describe('the dispatcher', () => {
     core.check();
   });
 
-  it('proposes to prune execution histories only while it is the leader', () => {
-    const items = [{ job: jobName('job1'), endedBeforeMs: wallMs(WALL_MS) }];
-    core.maintain({ type: 'prune', items }, out);
-    expect(effects('propose')).toEqual([]);
-    core.begin(at(0), term(5), [], [], out);
-    out.length = 0;
-    core.maintain({ type: 'prune', items }, out);
-    expect(effects('propose')).toMatchObject([{ command: { type: 'prune', items } }]);
-  });
-
   it('splits the launches for a large fleet into commands that fit into a log entry', () => {
     const fleet = Array.from({ length: 2_000 }, (_, index) => ({
       node: nodeName(`node-${index}`),

@@ -21,7 +21,6 @@ import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
 import { decodeJob, encodeJob } from '../../../../src/state/jobs/job-codec.ts';
 import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
-import { commandLevel, oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../../../src/state/machine/command-results.ts';
 import { tableKey } from '../../../../src/state/machine/keys.ts';
 import { decodeEntry, type Entry } from '../../../../src/state/machine/log-entries.ts';
@@ -124,18 +123,6 @@ describe('the dispatcher actor', () => {
     refuse('other_cluster', 'theirs');
     dispatcher.deliver({ type: 'members', members: [memberOf('n1', { tags: { region: 'global' } })] });
     expect(listed()).toEqual([]);
-  });
-
-  it('adopts no rules while the cluster has a server of an earlier release', () => {
-    lead({ commandLevel: oldestLevel });
-    follow();
-    const proposed = (): number => dispatcher.messages('log').length;
-    const before = proposed();
-    dispatcher.deliver({ type: 'adoptRules', level: commandLevel });
-    expect(proposed()).toBe(before);
-    lead({ commandLevel });
-    dispatcher.deliver({ type: 'adoptRules', level: commandLevel });
-    expect(proposed()).toBe(before + 1);
   });
 
   it.each([

@@ -1,14 +1,18 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.ts';
+import type { LeadershipEvent, LogCommand } from '../../../../actors/log/protocol.ts';
 import { definition } from '../../../../actors/scheduler/actor.ts';
 import { schedulerLimits } from '../../../../actors/scheduler/core/limits.ts';
 import type { SchedulerCommand } from '../../../../actors/scheduler/protocol.ts';
 import { instantOfMs, jobName, logIndex, nodeName, term, wallMs } from '../../../../src/common/units.ts';
 import { cronExtensions } from '../../../../src/schedule/cron-extensions.ts';
+import { commandLevel, oldestLevel } from '../../../../src/state/machine/command-levels.ts';
+import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { testZones } from '../../../support/state/schedules.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
 
+type Propose = Extract<LogCommand, { type: 'propose' }>;
 type Due = Extract<DispatcherCommand, { type: 'due' }>;
 
 /** The scheduler with a real state machine. `test/interaction/scheduler` describes its rules. */
@@ -19,16 +23,24 @@ class Scheduler {
   constructor(hasRules = true) {
     if (hasRules) this.state.adoptRules();
     const store = { open: () => this.state.store };
-    this.actor.start(definition, {}, { store, zones: testZones, localZone: 'UTC', extensions: cronExtensions });
+    this.actor.start(
+      definition,
+      { nodeName: nodeName('n0') },
+      { store, zones: testZones, localZone: 'UTC', extensions: cronExtensions },
+    );
     this.actor.peerStarted('state');
     this.actor.peerStarted('log');
   }
 
-  lead(): void {
+  lead(cluster: Partial<LeadershipEvent> = {}): void {
     this.actor.deliver({ type: 'following', appliedIndex: this.state.reader.appliedIndex() });
     this.actor.deliver({ type: 'dueWanted', term: term(1), isHeld: false });
-    const place = { readableFrom: logIndex(1), barrier: logIndex(0) };
+    const place = { readableFrom: logIndex(1), barrier: logIndex(0), ...cluster };
     this.actor.deliver({ type: 'leadership', term: term(1), leader: nodeName('n0'), isLeader: true, ...place });
+  }
+
+  takeProposals(): readonly Propose[] {
+    return this.actor.takeMessages<LogCommand>().filter((message) => message.type === 'propose');
   }
 
   takeDue(): string[] {
@@ -53,6 +65,28 @@ describe('the scheduler', () => {
     scheduler.actor.peerStarted('state');
     expect(scheduler.actor.messages('state')).toHaveLength(2);
     expect(scheduler.actor.isReady).toBe(true);
+  });
+
+  it('adopts no rules while the cluster has a server of an earlier release', () => {
+    scheduler = new Scheduler(false);
+    const adopts = (): boolean => scheduler.takeProposals().some(({ level }) => level === commandLevel);
+    scheduler.lead({ commandLevel: oldestLevel });
+    expect(adopts()).toBe(false);
+    scheduler.lead({ commandLevel });
+    scheduler.actor.advance(2 * scheduleLimits.dueRetryMs);
+    expect(adopts()).toBe(true);
+  });
+
+  it('repeats a maintenance command that the log has refused, but only while it leads', () => {
+    scheduler.lead();
+    const [first] = scheduler.takeProposals();
+    expect(first).toMatchObject({ mayForward: false });
+    scheduler.actor.deliver({ type: 'proposalRefused', sequence: first?.sequence ?? 0, reason: 'storage_full' });
+    scheduler.actor.advance(2 * scheduleLimits.dueRetryMs);
+    expect(scheduler.takeProposals()).not.toEqual([]);
+    scheduler.lead({ isLeader: false });
+    scheduler.actor.advance(2 * scheduleLimits.dueRetryMs);
+    expect(scheduler.takeProposals()).toEqual([]);
   });
 
   it.each([true, false])(
