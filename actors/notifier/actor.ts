@@ -33,14 +33,14 @@ import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';
-import { findAcknowledgements } from './acknowledgements.ts';
-import { Alarms } from './alarms.ts';
-import { type GeneralChannel, generalChannels } from './handed-messages.ts';
-import { Handover } from './handover.ts';
-import { channelsIn, Notifier } from './notifier.ts';
+import { findAcknowledgements } from './core/acknowledgements.ts';
+import { Alarms } from './core/alarms.ts';
+import { type GeneralChannel, generalChannels } from './core/handed-messages.ts';
+import { Handover } from './core/handover.ts';
+import { channelsIn, Notifier } from './core/notifier.ts';
+import { SettledClock } from './core/settled-clock.ts';
 import { OtherServers } from './other-servers.ts';
 import type { NotifierCommand, TestReport } from './protocol.ts';
-import { SettledClock } from './settled-clock.ts';
 
 export const limits = {
   /**

@@ -7,7 +7,7 @@ import { isLoopback } from '../../src/platform/loopback.ts';
 import type { Context, Ref } from '../../src/runtime/types.ts';
 import { sharedSettingsTag } from '../../src/state/nodes/targets.ts';
 import type { Member } from '../membership/protocol.ts';
-import type { GeneralChannel, HandedMessage } from './handed-messages.ts';
+import type { GeneralChannel, HandedMessage } from './core/handed-messages.ts';
 import type { NotifierCommand, TestReport } from './protocol.ts';
 
 interface OtherServersOptions {

@@ -7,7 +7,7 @@ import type { SentSummary } from '../../src/state/notifications/records.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
 import type { ProposalApplied, StateEvent } from '../state/protocol.ts';
-import type { HandedMessage } from './handed-messages.ts';
+import type { HandedMessage } from './core/handed-messages.ts';
 
 /** Messages that `notifier` accepts. The notifier sends messages to external recipients, and to the notifiers of other servers. */
 export type NotifierCommand =

@@ -49,7 +49,7 @@ import type {
   SnapshotPart,
 } from '../log/protocol.ts';
 import type { LeaveReply, MembershipCommand, StayReply } from '../membership/protocol.ts';
-import type { HandedMessage } from '../notifier/handed-messages.ts';
+import type { HandedMessage } from '../notifier/core/handed-messages.ts';
 import type { NotifierCommand, TestReport } from '../notifier/protocol.ts';
 import type { ProcessorCommand } from '../processor/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Notifier } from '../../../../actors/notifier/notifier.ts';
+import { Notifier } from '../../../../actors/notifier/core/notifier.ts';
 import { epoch, type JobName, jobName, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import { readVersion } from '../../../../src/state/jobs/job-changes.ts';
 import { type Change, isTroubleChange, limits } from '../../../../src/state/machine/changes.ts';

@@ -1,9 +1,9 @@
-import type { JobName, WallMs } from '../../src/common/units.ts';
-import { headlineOf, type JobLabel } from '../../src/notifications/message-texts.ts';
-import type { Notification } from '../../src/notifications/notification.ts';
-import type { CauseIdentity } from '../../src/notifications/problem-causes.ts';
-import type { ReportedEvent } from '../../src/state/notifications/notify-policy.ts';
-import type { Recipient } from '../../src/state/notifications/recipients.ts';
+import type { JobName, WallMs } from '../../../src/common/units.ts';
+import { headlineOf, type JobLabel } from '../../../src/notifications/message-texts.ts';
+import type { Notification } from '../../../src/notifications/notification.ts';
+import type { CauseIdentity } from '../../../src/notifications/problem-causes.ts';
+import type { ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
+import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import type { FindAcknowledgement } from './acknowledgements.ts';
 
 /** How long the first message about a problem waits for more jobs with the same problem. */

@@ -1,11 +1,18 @@
-import { type JobName, type MonoMs, type WallMs, wallMs, wallMsOf, wallMsOfInstant } from '../../src/common/units.ts';
-import type { JobRecord } from '../../src/state/jobs/records.ts';
-import { type Change, isFailedStatus } from '../../src/state/machine/changes.ts';
-import { isLateExecution } from '../../src/state/machine/reads.ts';
-import type { NotifiedMark } from '../../src/state/notifications/records.ts';
-import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
-import { isFailedResult, isStoppedResult, type RunResult } from '../../src/state/runs/run-results.ts';
-import { groupRuns, isTrialRun, type StoredRun } from '../../src/state/runs/runs.ts';
+import {
+  type JobName,
+  type MonoMs,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallMsOfInstant,
+} from '../../../src/common/units.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { type Change, isFailedStatus } from '../../../src/state/machine/changes.ts';
+import { isLateExecution } from '../../../src/state/machine/reads.ts';
+import type { NotifiedMark } from '../../../src/state/notifications/records.ts';
+import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
+import { isFailedResult, isStoppedResult, type RunResult } from '../../../src/state/runs/run-results.ts';
+import { groupRuns, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 
 /** News about a job that the former leader may not have reported before its process died. */
 export interface UnreportedNews {

@@ -1,7 +1,7 @@
-import type { JobName, WallMs } from '../../src/common/units.ts';
-import { problemId } from '../../src/notifications/problem-causes.ts';
-import type { ReportedEvent } from '../../src/state/notifications/notify-policy.ts';
-import type { Acknowledgement } from '../../src/state/problems/records.ts';
+import type { JobName, WallMs } from '../../../src/common/units.ts';
+import { problemId } from '../../../src/notifications/problem-causes.ts';
+import type { ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
+import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 
 /**
  * Returns when a user has acknowledged a problem of a job. Null if nobody has, or if the acknowledgement has expired.

@@ -1,4 +1,4 @@
-import { assertNever } from '../../src/common/assert.ts';
+import { assertNever } from '../../../src/common/assert.ts';
 import {
   executionId,
   type JobName,
@@ -10,13 +10,13 @@ import {
   wallMsOf,
   wallMsOfInstant,
   wallNs,
-} from '../../src/common/units.ts';
-import { parseGoDuration } from '../../src/encoding/go-text.ts';
-import { ownOutputOf } from '../../src/notifications/failure-reason.ts';
-import { notificationLimits } from '../../src/notifications/limits.ts';
-import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
-import { isForPeople } from '../../src/notifications/named-webhooks.ts';
-import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
+} from '../../../src/common/units.ts';
+import { parseGoDuration } from '../../../src/encoding/go-text.ts';
+import { ownOutputOf } from '../../../src/notifications/failure-reason.ts';
+import { notificationLimits } from '../../../src/notifications/limits.ts';
+import { type JobLabel, mailTexts } from '../../../src/notifications/message-texts.ts';
+import { isForPeople } from '../../../src/notifications/named-webhooks.ts';
+import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
 import {
   createMails,
   createMessages,
@@ -33,30 +33,35 @@ import {
   type WebhookSource,
   wasStopped,
   withPause,
-} from '../../src/notifications/notifications.ts';
-import { type Delivery, type Message, refuse } from '../../src/notifications/outbox.ts';
-import { causeOfDelay, causeOfMissedRun, noServer } from '../../src/notifications/problem-causes.ts';
-import { type RunSummaryMessage, summaryNotification } from '../../src/notifications/run-summary.ts';
-import { originOf, type Senders } from '../../src/notifications/senders.ts';
-import type { NotificationSettings, Webhook } from '../../src/notifications/settings.ts';
-import { compileTemplate, TemplateError } from '../../src/notifications/template.ts';
-import { parseMemoryLimit } from '../../src/state/jobs/definition/shell-config.ts';
-import { isPausedByFailures, type JobRecord } from '../../src/state/jobs/records.ts';
-import { type Change, type DroppedEnd, isFailedStatus, isLateStart } from '../../src/state/machine/changes.ts';
-import { startNs } from '../../src/state/machine/reads.ts';
-import { maxNodesOf, neededTags } from '../../src/state/nodes/targets.ts';
+} from '../../../src/notifications/notifications.ts';
+import { type Delivery, type Message, refuse } from '../../../src/notifications/outbox.ts';
+import { causeOfDelay, causeOfMissedRun, noServer } from '../../../src/notifications/problem-causes.ts';
+import { type RunSummaryMessage, summaryNotification } from '../../../src/notifications/run-summary.ts';
+import { originOf, type Senders } from '../../../src/notifications/senders.ts';
+import type { NotificationSettings, Webhook } from '../../../src/notifications/settings.ts';
+import { compileTemplate, TemplateError } from '../../../src/notifications/template.ts';
+import { parseMemoryLimit } from '../../../src/state/jobs/definition/shell-config.ts';
+import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
+import { type Change, type DroppedEnd, isFailedStatus, isLateStart } from '../../../src/state/machine/changes.ts';
+import { startNs } from '../../../src/state/machine/reads.ts';
+import { maxNodesOf, neededTags } from '../../../src/state/nodes/targets.ts';
 import {
   alarmEvents,
   hasNotificationFor,
   type NotifiedEvent,
   type NotifyPolicy,
   type ReportedEvent,
-} from '../../src/state/notifications/notify-policy.ts';
-import { isMailbox, type Recipient, readAddresses, readRecipient } from '../../src/state/notifications/recipients.ts';
-import type { NotifiedMark } from '../../src/state/notifications/records.ts';
-import type { LateStartCause } from '../../src/state/runs/history/outcome-ranges.ts';
-import { isPausedReason, isRunStoppedReason } from '../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
+} from '../../../src/state/notifications/notify-policy.ts';
+import {
+  isMailbox,
+  type Recipient,
+  readAddresses,
+  readRecipient,
+} from '../../../src/state/notifications/recipients.ts';
+import type { NotifiedMark } from '../../../src/state/notifications/records.ts';
+import type { LateStartCause } from '../../../src/state/runs/history/outcome-ranges.ts';
+import { isPausedReason, isRunStoppedReason } from '../../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import {
   hasSucceeded,
   isFailedResult,
@@ -64,17 +69,17 @@ import {
   lastAttempts,
   type RunResult,
   resultOfNote,
-} from '../../src/state/runs/run-results.ts';
-import { groupRuns, isTrialRun } from '../../src/state/runs/runs.ts';
-import { scheduleLimits } from '../../src/state/schedules/limits.ts';
-import { formatDuration } from '../../src/state/schedules/local-time.ts';
-import type { UntaggedRule } from '../../src/state/settings/records.ts';
+} from '../../../src/state/runs/run-results.ts';
+import { groupRuns, isTrialRun } from '../../../src/state/runs/runs.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
+import { formatDuration } from '../../../src/state/schedules/local-time.ts';
+import type { UntaggedRule } from '../../../src/state/settings/records.ts';
+import type { OtherServers } from '../other-servers.ts';
+import type { NotificationChannel } from '../protocol.ts';
 import type { FindAcknowledgement } from './acknowledgements.ts';
 import { CombinedMessages } from './combined-messages.ts';
 import { type GeneralChannel, generalChannels, type HandedMessage } from './handed-messages.ts';
 import type { UnreportedNews } from './handover.ts';
-import type { OtherServers } from './other-servers.ts';
-import type { NotificationChannel } from './protocol.ts';
 
 interface DeliveryContext {
   readonly nodeName: NodeName;

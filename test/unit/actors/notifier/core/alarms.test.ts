@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Alarms } from '../../../../actors/notifier/alarms.ts';
-import { jobName, type WallMs, wallMs, wallNsOf } from '../../../../src/common/units.ts';
-import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
-import { alarmReads } from '../../../support/state/alarm-reads.ts';
-import { StateHarness } from '../../../support/state/state-harness.ts';
+import { Alarms } from '../../../../../actors/notifier/core/alarms.ts';
+import { jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
+import { alarmReads } from '../../../../support/state/alarm-reads.ts';
+import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 let state: StateHarness;
 let alarms: Alarms;

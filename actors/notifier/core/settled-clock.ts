@@ -1,5 +1,5 @@
-import type { Context } from '../../src/runtime/types.ts';
-import { scheduleLimits } from '../../src/state/schedules/limits.ts';
+import type { Context } from '../../../src/runtime/types.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 
 /** Smaller differences between the wall clock and the monotonic clock are drift or rounding errors. */
 const CLOCK_JUMP_MS = 500;

@@ -1,5 +1,5 @@
-import type { StringMap } from '../../src/common/string-map.ts';
-import type { NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
+import type { NotifiedExecution } from '../../../src/notifications/notification.ts';
 
 /** The notifications about all jobs, by the setting that enables them. */
 export const generalChannels = {

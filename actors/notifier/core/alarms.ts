@@ -6,19 +6,23 @@ import {
   wallMs,
   wallMsOf,
   wallMsOfInstant,
-} from '../../src/common/units.ts';
-import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
-import { deadlineNotification, overdueNotification, slowNotification } from '../../src/notifications/notifications.ts';
-import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
-import { selectsJob } from '../../src/state/jobs/job-selector.ts';
-import type { JobRecord } from '../../src/state/jobs/records.ts';
-import type { NotifiedMark } from '../../src/state/notifications/records.ts';
-import type { SchedulePause } from '../../src/state/pauses/records.ts';
-import { awaitsAll, parentsOf } from '../../src/state/runs/chains/after.ts';
-import { type DelayReads, findDelayReason } from '../../src/state/runs/explanations/delay-reason.ts';
-import { isPausedReason } from '../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
-import { LocalTimes, readLocalTime, zoneOfJob } from '../../src/state/schedules/local-time.ts';
+} from '../../../src/common/units.ts';
+import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
+import {
+  deadlineNotification,
+  overdueNotification,
+  slowNotification,
+} from '../../../src/notifications/notifications.ts';
+import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { NotifiedMark } from '../../../src/state/notifications/records.ts';
+import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
+import { type DelayReads, findDelayReason } from '../../../src/state/runs/explanations/delay-reason.ts';
+import { isPausedReason } from '../../../src/state/runs/note-reasons.ts';
+import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
+import { LocalTimes, readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { millisecondsOf, repeatMsOf } from './notifier.ts';
 
 /**

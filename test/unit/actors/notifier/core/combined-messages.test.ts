@@ -1,17 +1,17 @@
 import { beforeEach, expect, it } from 'vitest';
-import { findAcknowledgements } from '../../../../actors/notifier/acknowledgements.ts';
-import { CombinedMessages } from '../../../../actors/notifier/combined-messages.ts';
-import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
-import { mailTexts } from '../../../../src/notifications/message-texts.ts';
-import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
+import { findAcknowledgements } from '../../../../../actors/notifier/core/acknowledgements.ts';
+import { CombinedMessages } from '../../../../../actors/notifier/core/combined-messages.ts';
+import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
+import { mailTexts } from '../../../../../src/notifications/message-texts.ts';
+import type { Notification, NotifiedExecution } from '../../../../../src/notifications/notification.ts';
 import {
   failureNotification,
   lateNotification,
   missedNotification,
   runNotification,
-} from '../../../../src/notifications/notifications.ts';
-import { causeOfDelay, causeOfMissedRun } from '../../../../src/notifications/problem-causes.ts';
-import type { Acknowledgement } from '../../../../src/state/problems/records.ts';
+} from '../../../../../src/notifications/notifications.ts';
+import { causeOfDelay, causeOfMissedRun } from '../../../../../src/notifications/problem-causes.ts';
+import type { Acknowledgement } from '../../../../../src/state/problems/records.ts';
 
 const ann = { type: 'mail', to: 'ann@b.c' } as const;
 const chat = { type: 'slackWebhook', url: 'http://chat/x' } as const;
