@@ -3,6 +3,7 @@ import { type LogIndex, logIndex, type MonoMs, monoMs, type NodeName } from '../
 import { describeServedAddresses } from '../../src/config/addresses.ts';
 import type { LoginConfig } from '../../src/config/login.ts';
 import type { CalendarReader } from '../../src/importers/calendars/calendar-reader.ts';
+import { Timers } from '../../src/runtime/callback-timers.ts';
 import type { MetricsSource } from '../../src/runtime/counters.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
@@ -22,6 +23,7 @@ import type { StateReads } from '../../src/state/machine/reads.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
 import { StoredCalendars, StoredDefaultZone } from '../../src/state/schedules/schedule-sources.ts';
 import type { JobSecrets } from '../../src/state/secrets/job-secrets.ts';
+import type { FleetCommand } from '../fleet/protocol.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
@@ -35,12 +37,10 @@ import { HostCrontabs } from './crontabs/host-crontabs.ts';
 import { JobListing } from './jobs/job-index/listing.ts';
 import { JobJsonCache } from './jobs/job-json-cache.ts';
 import { ActorRequests } from './nodes/cluster-requests.ts';
-import { KnownCluster, LeaderClient, SecretKeyWatch, Timers } from './nodes/cluster-view.ts';
-import { SummarySchedule } from './notifications/summaries.ts';
+import { KnownCluster, LeaderClient, SecretKeyWatch } from './nodes/cluster-view.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
 import { FailureReader } from './problems/failures.ts';
-import { StallWatch } from './problems/stall-watch.ts';
 import type { ApiCommand } from './protocol.ts';
 import { RunReports } from './runs/report/reports.ts';
 import { ActiveWork } from './runs/running.ts';
@@ -288,8 +288,6 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #stateSubscription: StateSubscription;
   readonly #events: EventHub;
   readonly #api: Api;
-  readonly #stalls: StallWatch;
-  readonly #summaries: SummarySchedule;
   readonly #server: HttpServer;
   readonly #certificate: CertificateWatch | null;
   readonly #secretKeys: SecretKeyWatch;
@@ -357,8 +355,6 @@ class ApiActor implements Actor<ApiCommand> {
     const services = this.#services(ports);
     this.#api = new Api(services);
     this.#crontabs = services.crontabs;
-    this.#stalls = new StallWatch({ ...services, context });
-    this.#summaries = new SummarySchedule(services, context);
     const { certificate: look } = ports;
     const renewed = (): void => this.#server.renewCertificate();
     this.#certificate = look === null ? null : new CertificateWatch(context, { use: 'http', look, renewed });
@@ -405,6 +401,9 @@ class ApiActor implements Actor<ApiCommand> {
       case 'dispatcherRestarted':
         this.#outputs.dispatcherConnected(message.node, this.#events);
         return;
+      case 'hostRead':
+        this.#crontabs.hostRead(message);
+        return;
       case 'linkLost':
         return;
       case 'shareSecretKeys':
@@ -427,6 +426,9 @@ class ApiActor implements Actor<ApiCommand> {
       this.#context.send(localRef<StateCommand>('state'), { type: 'watchState', watcher: self, of: 'texts' });
     } else if (actor === 'dispatcher') {
       this.#dispatcherStarted();
+    } else if (actor === 'fleet') {
+      this.#crontabs.forgetHosts();
+      this.#context.send(localRef<FleetCommand>('fleet'), { type: 'watchHosts', watcher: self });
     } else if (actor === 'transport') {
       this.#context.send(localRef<TransportCommand>('transport'), { type: 'watchLinks', watcher: self });
     }
@@ -459,9 +461,6 @@ class ApiActor implements Actor<ApiCommand> {
     this.#certificate?.look();
     this.#keySharing.look();
     this.#secretKeys.look();
-    this.#stalls.look();
-    this.#crontabs.look();
-    this.#summaries.look();
     this.#context.gauge('event_clients', this.#events.connectionCount);
     const { output, others } = this.#events.keptBytes;
     this.#context.gauge('event_bytes_kept', others);
@@ -609,15 +608,7 @@ class ApiActor implements Actor<ApiCommand> {
       writes: this.#writes,
       requests: this.#requests,
       cluster: this.#cluster,
-      crontabs: new HostCrontabs({
-        ...clock,
-        context,
-        nodeName,
-        rules,
-        cluster: this.#cluster,
-        state: this.#state,
-        writes: this.#writes,
-      }),
+      crontabs: new HostCrontabs(context, clock.nowMs),
       access: this.#access,
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),

@@ -1,9 +1,10 @@
 import { AssertionFailed, assertNever } from '../../src/common/assert.ts';
 import { jobName } from '../../src/common/units.ts';
+import { secondOf } from '../../src/encoding/json-time.ts';
 import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
 import { routes } from './routes.ts';
-import { badTarget, emptyError, jsonError, pageNotFound, redirect, secondOf, textError } from './server/answers.ts';
+import { badTarget, emptyError, jsonError, pageNotFound, redirect, textError } from './server/answers.ts';
 import { accessRules, admit, type Caller, isCrossSite, mayAccessJob, secretIn } from './server/authentication.ts';
 import { Call, messageOf } from './server/call.ts';
 import { sentenceOf } from './server/errors.ts';

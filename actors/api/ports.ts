@@ -16,13 +16,9 @@ import { callS3 } from '../../src/notifications/senders.ts';
 import type { S3Account } from '../../src/notifications/settings.ts';
 import { connectionLimit, openFileLimit } from '../../src/platform/open-files.ts';
 import type { PortsContext } from '../../src/runtime/threads/module.ts';
-import { cronExtensions } from '../../src/schedule/cron-extensions.ts';
-import { IntlZones } from '../../src/schedule/time-zones.ts';
-import { ZonesWithDefault } from '../../src/schedule/zone-table.ts';
 import { type SecretKeySource, SecretKeys } from '../../src/security/secret-keys.ts';
 import { KeyPairFiles, keepServedCertificate } from '../../src/security/tls-files.ts';
 import { OWN_TOKEN_FILE } from '../../src/state/access/access.ts';
-import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { ListedJob } from '../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -32,6 +28,7 @@ import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { type DeclaredSecrets, JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store } from '../../src/store/port.ts';
+import { localRules } from '../local-rules.ts';
 import type { ApiConfig, ApiPorts } from './actor.ts';
 import { createOutputFinder } from './outputs/output-finder.ts';
 import type { HttpHandler, HttpServer, HttpServerFactory, HttpServerOptions } from './server/http.ts';
@@ -204,10 +201,7 @@ const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'l
     tls: config.tls,
     proxyHeaders: config.login.proxyHeaders,
   }),
-  rules: (calendars, readDefaultZone) => {
-    const zones = new ZonesWithDefault(new IntlZones(config.localZone), readDefaultZone);
-    return new ScheduleRules(zones, cronExtensions, calendars);
-  },
+  rules: localRules(config.localZone),
   secrets: new JobSecrets(config.declaredSecrets),
   secretKeys: new SecretKeys(config.secretKeys),
   metrics: world.metrics,

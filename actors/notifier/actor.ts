@@ -1,14 +1,15 @@
 import { assertNever } from '../../src/common/assert.ts';
+import { runInSlices } from '../../src/common/time-slices.ts';
 import { type JobName, monoMs, type NodeName, type WallMs, wallMs, wallMsOf } from '../../src/common/units.ts';
-import { failureReasonOf } from '../../src/notifications/failure-reason.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
-import { type JobLabel, titleOf } from '../../src/notifications/message-texts.ts';
-import type { NotifiedExecution } from '../../src/notifications/notification.ts';
-import { type WebhookSource, wasStopped } from '../../src/notifications/notifications.ts';
+import { compareTitles, type JobLabel, titleOf } from '../../src/notifications/message-texts.ts';
+import type { Notification } from '../../src/notifications/notification.ts';
 import { Outbox, SendRefused } from '../../src/notifications/outbox.ts';
+import type { WebhookSource } from '../../src/notifications/outgoing-messages.ts';
 import type { Senders } from '../../src/notifications/senders.ts';
 import { type NotificationSettings, reportsEveryRun } from '../../src/notifications/settings.ts';
 import type { Timers } from '../../src/platform/timers.ts';
+import { Timers as CallbackTimers } from '../../src/runtime/callback-timers.ts';
 import { runtimeLimits } from '../../src/runtime/limits.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
@@ -19,11 +20,11 @@ import type { JobRecord, SubmittedJob } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../src/state/nodes/targets.ts';
+import type { RunSummary } from '../../src/state/notifications/records.ts';
 import { StoredOutcomes } from '../../src/state/runs/history/outcomes.ts';
 import { runLimits } from '../../src/state/runs/limits.ts';
-import { describeNoteReason } from '../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
-import { hasSucceeded, resultOfNote } from '../../src/state/runs/run-results.ts';
+import { hasSucceeded } from '../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
@@ -37,83 +38,15 @@ import { findAcknowledgements } from './core/acknowledgements.ts';
 import { Alarms } from './core/alarms.ts';
 import { type GeneralChannel, generalChannels } from './core/handed-messages.ts';
 import { Handover } from './core/handover.ts';
-import { channelsIn, Notifier } from './core/notifier.ts';
+import { KnownCluster } from './core/known-cluster.ts';
+import { NotifierCore } from './core/notifier.ts';
 import { SettledClock } from './core/settled-clock.ts';
+import { SummarySchedule } from './core/summary-schedule.ts';
+import { channelsIn, Deliveries } from './deliveries.ts';
+import { FailureLog } from './failure-log.ts';
 import { OtherServers } from './other-servers.ts';
-import type { NotifierCommand, TestReport } from './protocol.ts';
-
-export const limits = {
-  /**
-   * Maximum number of log lines per second about failed, missed and skipped runs. The others are summarised in one
-   * line.
-   */
-  failureLinesPerSecond: 100,
-} as const;
-
-type EndedAttempt = Pick<
-  Extract<Change, { type: 'executionEnded' }>,
-  'job' | 'id' | 'node' | 'attempt' | 'outcome' | 'isRetried'
->;
-
-/**
- * Logs each run that failed, was lost, was missed or was skipped. If there are more than `limits.failureLinesPerSecond`
- * per second, the remaining ones are only counted.
- */
-class FailureLog {
-  readonly #context: Pick<Context<never>, 'log' | 'count'>;
-  #linesLeft: number = limits.failureLinesPerSecond;
-  #suppressed = 0;
-
-  constructor(context: Pick<Context<never>, 'log' | 'count'>) {
-    this.#context = context;
-  }
-
-  /** Logs how many runs were left out of the log in the last second. Must be called every second. */
-  nextSecond(): void {
-    if (this.#suppressed > 0) {
-      this.#context.log.warn('too many runs failed, were missed or were skipped, so some were not logged', {
-        suppressed: this.#suppressed,
-      });
-    }
-    this.#suppressed = 0;
-    this.#linesLeft = limits.failureLinesPerSecond;
-  }
-
-  /** `readRun` is only called if a line is logged, because reading the run takes time. */
-  ended(change: EndedAttempt, readRun: () => Pick<NotifiedExecution, 'output' | 'droppedBytes' | 'stop'> | null): void {
-    const { job, id, node, attempt, outcome, isRetried } = change;
-    if (outcome === 'success') return;
-    this.#context.count(`executions_failed_total{outcome="${outcome}"}`);
-    if (!this.#mayLog()) return;
-    const run = readRun();
-    const { exitCode, error, lastLine } = failureReasonOf(run ?? { output: '' });
-    const fields = { job, attempt, ...(exitCode === null ? {} : { exitCode }), error, lastLine, isRetried, node, id };
-    if (run !== null && wasStopped(run)) this.#context.log.info('a run was stopped', { ...fields, reason: run.stop });
-    else if (outcome === 'lost') this.#context.log.error('a run was lost', fields);
-    else this.#context.log.error('a run failed', fields);
-  }
-
-  noted({ job, kind, count, reason, fromMs, toMs }: RunNote): void {
-    const result = resultOfNote({ kind, reason });
-    this.#context.count(`launches_not_run_total{kind="${result}"}`, count);
-    if (!this.#mayLog()) return;
-    const due = new Date(fromMs).toISOString();
-    const fields = {
-      job,
-      reason: describeNoteReason(reason),
-      due,
-      ...(count === 1 ? {} : { until: new Date(toMs).toISOString(), runs: count }),
-    };
-    if (result === 'missed') this.#context.log.warn('a run was missed', fields);
-    else this.#context.log.info('a run was skipped', fields);
-  }
-
-  #mayLog(): boolean {
-    if (this.#linesLeft === 0) this.#suppressed += 1;
-    else this.#linesLeft -= 1;
-    return this.#suppressed === 0;
-  }
-}
+import type { NotifierCommand, SummaryReport, TestReport } from './protocol.ts';
+import { readSummary } from './summaries.ts';
 
 export interface NotifierConfig {
   readonly nodeName: NodeName;
@@ -152,7 +85,7 @@ const COMMITTED_MS = 500;
 const MAX_UNCONFIRMED = 65_536;
 
 /**
- * Reports failures and other events of jobs, in the log and by email, webhook or Slack. Only the notifier of the leader
+ * Reports failures and other events of jobs, in the log and by email, webhook or Slack, and sends summaries. Only the notifier of the leader
  * is active, so that each event is reported once.
  *
  * The notifier only observes the state, and no other actor waits for it. So a slow mail server can't delay any job.
@@ -160,7 +93,8 @@ const MAX_UNCONFIRMED = 65_536;
 class NotifierActor implements Actor<NotifierCommand> {
   readonly #context: Context<NotifierCommand>;
   readonly #reader: StateReader;
-  readonly #notifier: Notifier;
+  readonly #core: NotifierCore;
+  readonly #deliveries: Deliveries;
   readonly #alarms: Alarms;
   readonly #outbox: Outbox;
   readonly #failureLog: FailureLog;
@@ -168,6 +102,10 @@ class NotifierActor implements Actor<NotifierCommand> {
   readonly #others: OtherServers;
   readonly #proposer: Proposer;
   readonly #handover: Handover;
+  readonly #timers: CallbackTimers;
+  readonly #rules: JobRules;
+  readonly #cluster: KnownCluster;
+  readonly #summaries: SummarySchedule;
   /** Missed runs that are only reported if they are still in the past when the clock can be trusted. */
   readonly #unconfirmed: RunNote[] = [];
   #settings: NotificationSettings;
@@ -184,7 +122,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     const { nodeName, publicUrl, settings } = config;
     this.#context = context;
     this.#settings = settings;
-    this.#clock = new SettledClock(context);
+    this.#clock = new SettledClock(context.wallNow(), context.monoNow());
     this.#proposer = new Proposer(context, nodeName, { mayForward: true });
     this.#reader = new StateReader(ports.store.open('state', 'read'));
     this.#failureLog = new FailureLog(context);
@@ -197,6 +135,10 @@ class NotifierActor implements Actor<NotifierCommand> {
       timeoutMs: SEND_MS,
     });
     const rules = ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone()?.name ?? null);
+    this.#rules = rules;
+    this.#timers = new CallbackTimers(context);
+    this.#cluster = new KnownCluster(nodeName, () => this.#reader.list('cordons'), context.wallNow());
+    this.#summaries = new SummarySchedule(rules);
     const reads = {
       job: (name: Parameters<StateReader['job']>[0]) => this.#reader.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
@@ -205,6 +147,8 @@ class NotifierActor implements Actor<NotifierCommand> {
         this.#executions(job, runStamp),
       output: (record: ExecutionRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
+      webhook: (name: string) => this.#reader.get('webhooks', name),
+      hasChannelElsewhere: (channel: GeneralChannel) => this.#others.has(channel),
       waitOf: (name: JobName, dueMs: WallMs) => new StoredOutcomes(this.#reader, name, rules).waitOf(dueMs),
       offlineNode: (job: JobRecord) => {
         const needed = parseTags(neededTags(job));
@@ -219,21 +163,22 @@ class NotifierActor implements Actor<NotifierCommand> {
         ),
     };
     const post = (delivery: Parameters<Outbox['post']>[0]): void => this.#outbox.post(delivery);
-    const nowMs = (): WallMs => wallMsOf(context.wallNowNs());
     const webhooks: WebhookSource = {
-      find: (name) => this.#reader.get('webhooks', name),
+      find: reads.webhook,
       secretOf: (name) => this.#secretOf(name, nodeName, ports.secretKeys),
       publicUrl,
     };
     const labelOf = (name: JobName): JobLabel => {
       const job = this.#reader.job(name) ?? this.#deletedJob(name);
-      const times = new LocalTimes(zoneOfJob(rules, job), nowMs(), 'minute');
+      const times = new LocalTimes(zoneOfJob(rules, job), this.#nowMs, 'minute');
       return { title: job === undefined ? name : titleOf(job), times };
     };
     const others = new OtherServers(context, { nodeName, isEncrypted: config.isEncrypted === true });
     this.#others = others;
     const sending = { senders: others.assist(ports.senders), ownSenders: ports.senders, others };
-    this.#notifier = new Notifier({ nodeName, reads, webhooks, labelOf, ...sending, post, nowMs }, settings);
+    this.#core = new NotifierCore({ nodeName, reads, labelOf, compareTitles }, settings);
+    const settled = (notification: Notification): void => this.#core.settled(notification);
+    this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, post, settled }, settings);
     this.#handover = new Handover({
       jobsAfter: (name, limit) => this.#reader.jobsAfter(name, limit),
       notes: (name) => this.#reader.notes(name),
@@ -256,6 +201,14 @@ class NotifierActor implements Actor<NotifierCommand> {
     });
     this.#eachSecond();
     context.ready();
+  }
+
+  get #nowMs(): WallMs {
+    return wallMsOf(this.#context.wallNowNs());
+  }
+
+  #isClockSettled(): boolean {
+    return this.#clock.isSettled(this.#context.wallNow(), this.#context.monoNow());
   }
 
   #deletedJob(name: JobName): SubmittedJob | undefined {
@@ -287,13 +240,15 @@ class NotifierActor implements Actor<NotifierCommand> {
     switch (message.type) {
       case 'leadership':
         this.#proposer.leadershipChanged(message);
+        this.#cluster.setLeader(message.leader, this.#context.wallNow());
         if (message.isLeader && !this.#isLeader) {
           this.#alarms.begin();
+          this.#summaries.begin();
           this.#handover.begin(this.#context.monoNow());
         }
         if (this.#isLeader && !message.isLeader) {
           this.#ledUntilMs = this.#context.monoNow();
-          this.#notifier.flush();
+          this.#deliveries.perform(this.#core.flush(this.#nowMs));
         }
         this.#isLeader = message.isLeader;
         this.#defaultUntagged = message.untagged ?? 'all';
@@ -313,30 +268,26 @@ class NotifierActor implements Actor<NotifierCommand> {
         return;
       case 'useSettings':
         this.#settings = message.settings;
-        this.#notifier.useSettings(message.settings);
+        this.#core.useSettings(message.settings);
+        this.#deliveries.useSettings(message.settings);
         this.#watchState();
         return;
       case 'members':
         this.#others.update(message.members);
+        this.#cluster.setMembers(message.members);
         this.#offline = message.members.filter(({ status }) => status !== 'alive');
         if (this.#wantedChanges !== this.#watched) this.#watchState();
         return;
       case 'reportRun':
-        this.#notifier.reportRun(message.recipient, message.run);
+        this.#deliveries.perform(this.#core.reportRun(message.recipient, message.run, this.#nowMs));
         return;
-      case 'sendSummary': {
-        const { sent } = message;
-        this.#notifier.sendSummary(message, sent === null, (failure) =>
-          this.#context.enter(() => {
-            const report: TestReport = { failure };
-            if (sent !== null) this.#proposer.propose({ type: 'recordSentSummary', sent }, () => undefined);
-            if (token !== null) this.#context.reply(token, report);
-          }),
-        );
+      case 'sendSummary':
+        this.#sendSummary(message.summary, this.#context.wallNow(), true, (report) => {
+          if (token !== null) this.#context.reply(token, report);
+        });
         return;
-      }
       case 'sendForServer':
-        this.#notifier.sendForServer(message.message, (failure) => {
+        this.#deliveries.sendForServer(message.message, (failure) => {
           const report: TestReport = { failure };
           this.#context.enter(() => token !== null && this.#context.reply(token, report));
         });
@@ -345,7 +296,7 @@ class NotifierActor implements Actor<NotifierCommand> {
         if (token !== null) this.#context.reply(token, channelsIn(this.#settings));
         return;
       case 'sendTest':
-        this.#notifier.test(message.to, (failure) => {
+        this.#deliveries.test(message.to, this.#nowMs, (failure) => {
           const report: TestReport = { failure };
           this.#context.enter(() => token !== null && this.#context.reply(token, report));
         });
@@ -358,7 +309,8 @@ class NotifierActor implements Actor<NotifierCommand> {
   timer(key: string): void {
     if (key === DRAIN_TIMER) this.#stopped();
     else if (key === LAST_CHANGES_TIMER) this.#drain();
-    else if (!this.#proposer.timer(key)) this.#eachSecond();
+    else if (key === SECOND_TIMER) this.#eachSecond();
+    else if (!this.#proposer.timer(key)) this.#timers.timer(key);
   }
 
   stop(done: () => void): void {
@@ -369,7 +321,7 @@ class NotifierActor implements Actor<NotifierCommand> {
 
   #drain(): void {
     this.#reportMissed();
-    this.#notifier.flush();
+    this.#deliveries.perform(this.#core.flush(this.#nowMs));
     this.#outbox.whenIdle(() => this.#context.enter(() => this.#recordMark(() => this.#stopped())));
   }
 
@@ -385,18 +337,52 @@ class NotifierActor implements Actor<NotifierCommand> {
 
   #eachSecond(): void {
     this.#failureLog.nextSecond();
-    if (this.#clock.isSettled()) {
+    if (this.#isClockSettled()) {
       this.#reportMissed();
       const alarms = this.#isLeader ? this.#alarms.check(this.#context.wallNow()) : [];
-      for (const notification of alarms) this.#notifier.notify(notification);
+      for (const notification of alarms) this.#deliveries.perform(this.#core.notify(notification, this.#nowMs));
     }
-    if (this.#isLeader && this.#clock.isSettled())
-      this.#notifier.catchUp(this.#handover.check(this.#context.monoNow(), this.#context.wallNow()));
-    this.#notifier.check();
+    if (this.#isLeader && this.#isClockSettled())
+      this.#deliveries.perform(
+        this.#core.catchUp(this.#handover.check(this.#context.monoNow(), this.#context.wallNow()), this.#nowMs),
+      );
+    this.#deliveries.perform(this.#core.check(this.#nowMs));
+    if (this.#isLeader && this.#whenStopped === null) this.#sendDueSummaries();
     this.#recordMark(() => undefined);
     if (this.#watched !== null && this.#wantedChanges !== this.#watched) this.#watchState();
     this.#context.gauge('notifications_waiting', this.#outbox.held);
     this.#context.arm(SECOND_TIMER, monoMs(this.#context.monoNow() + 1_000));
+  }
+
+  #sendDueSummaries(): void {
+    for (const { summary, dueMs } of this.#summaries.takeDue(
+      this.#reader.list('runSummaries'),
+      this.#context.wallNow(),
+    )) {
+      const sent = { name: summary.name, dueMs };
+      this.#sendSummary(summary, dueMs, false, () =>
+        this.#proposer.propose({ type: 'recordSentSummary', sent }, () => undefined),
+      );
+    }
+  }
+
+  /** Calls `done` when all recipients have received the summary or can't be reached. */
+  #sendSummary(summary: RunSummary, toMs: WallMs, isOnce: boolean, done: (report: SummaryReport) => void): void {
+    this.#reader.refresh();
+    const sources = {
+      state: this.#reader,
+      rules: this.#rules,
+      cluster: this.#cluster,
+      nowMs: () => this.#context.wallNow(),
+    };
+    runInSlices(
+      readSummary(sources, summary, toMs),
+      (delayMs, turn) => this.#timers.after(delayMs, turn),
+      (message) =>
+        this.#deliveries.sendSummary({ to: summary.to, message }, isOnce, (failure) =>
+          this.#context.enter(() => done({ failure, message })),
+        ),
+    );
   }
 
   /** Stores which news people have received, if this has changed. Then calls `done`. */
@@ -404,7 +390,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     // A former leader doesn't know what has happened since then.
     const pastMs = this.#isLeader ? COMMITTED_MS : this.#context.monoNow() - this.#ledUntilMs;
     const mark = this.#handover.isDone
-      ? this.#notifier.takeMark(wallMs(Math.max(0, this.#context.wallNow() - pastMs)), this.#handover.isMarkMissing)
+      ? this.#core.takeMark(wallMs(Math.max(0, this.#context.wallNow() - pastMs)), this.#handover.isMarkMissing)
       : null;
     if (mark === null) {
       done();
@@ -421,7 +407,7 @@ class NotifierActor implements Actor<NotifierCommand> {
   #reportMissed(): void {
     const nowMs = this.#context.wallNow();
     for (const note of this.#unconfirmed.splice(0)) {
-      if (note.toMs <= nowMs) this.#notifier.changed({ type: 'launchNoted', note });
+      if (note.toMs <= nowMs) this.#deliveries.perform(this.#core.changed({ type: 'launchNoted', note }, this.#nowMs));
     }
   }
 
@@ -438,14 +424,14 @@ class NotifierActor implements Actor<NotifierCommand> {
   get #wantedChanges(): 'runs' | 'troubles' {
     const channels = Object.keys(generalChannels) as GeneralChannel[];
     const reportsRuns = reportsEveryRun(this.#settings) || channels.some((channel) => this.#others.has(channel));
-    return reportsRuns || this.#notifier.awaitsSuccess ? 'runs' : 'troubles';
+    return reportsRuns || this.#core.awaitsSuccess ? 'runs' : 'troubles';
   }
 
   #changed(change: Change): void {
     this.#handover.changed(change);
     if (change.type === 'executionEnded') {
       const { job, runStamp, id } = change;
-      this.#failureLog.ended(change, () => this.#notifier.run(job, runStamp, id));
+      this.#failureLog.ended(change, () => this.#core.run(job, runStamp, id));
     } else if (change.type === 'executionDropped' && change.end !== undefined) {
       const { execution, output } = change.end;
       const run = { ...execution, output: Buffer.from(output).toString() };
@@ -454,11 +440,11 @@ class NotifierActor implements Actor<NotifierCommand> {
     } else if (change.type === 'launchNoted') this.#failureLog.noted(change.note);
     else if (change.type === 'jobSet' && change.schedule.hasAlarm === true) this.#alarms.add(change.schedule.name);
     if (change.type === 'launchNoted' && this.#isUncertain(change.note)) this.#unconfirmed.push(change.note);
-    else this.#notifier.changed(change);
+    else this.#deliveries.perform(this.#core.changed(change, this.#nowMs));
   }
 
   #isUncertain({ kind }: RunNote): boolean {
-    return kind === 'missed' && !this.#clock.isSettled() && this.#unconfirmed.length < MAX_UNCONFIRMED;
+    return kind === 'missed' && !this.#isClockSettled() && this.#unconfirmed.length < MAX_UNCONFIRMED;
   }
 
   #executions(job: ExecutionRecord['job'], runStamp: ExecutionRecord['runStamp']): readonly ExecutionRecord[] {

@@ -3,7 +3,7 @@ import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import type { Replies } from '../../src/runtime/types.ts';
 import type { Recipient } from '../../src/state/notifications/recipients.ts';
-import type { SentSummary } from '../../src/state/notifications/records.ts';
+import type { RunSummary } from '../../src/state/notifications/records.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
 import type { ProposalApplied, StateEvent } from '../state/protocol.ts';
@@ -21,16 +21,8 @@ export type NotifierCommand =
   | ({ readonly type: 'sendTest'; readonly to: string } & Replies<TestReport>)
   /** Sends a message about a run to people who aren't in the job's `notify` setting. */
   | { readonly type: 'reportRun'; readonly recipient: Recipient; readonly run: NotifiedExecution }
-  /**
-   * Sends a summary of runs to its recipients. `sent`: what is recorded when all of them have received it, or can't be
-   * reached. Null if a user has requested the message. There is then only one attempt, whose result is the reply.
-   */
-  | ({
-      readonly type: 'sendSummary';
-      readonly to: readonly string[];
-      readonly message: RunSummaryMessage;
-      readonly sent: SentSummary | null;
-    } & Replies<TestReport>)
+  /** Sends a summary of the period until now, because a user has requested it. There is only one attempt. */
+  | ({ readonly type: 'sendSummary'; readonly summary: RunSummary } & Replies<SummaryReport>)
   /** Tries once to send a message for another server, which couldn't send it itself. */
   | ({ readonly type: 'sendForServer'; readonly message: HandedMessage } & Replies<TestReport>)
   | MembersEvent
@@ -48,4 +40,8 @@ export interface NotificationChannel {
 /** `failure` is null if the message was delivered. */
 export interface TestReport {
   readonly failure: string | null;
+}
+
+export interface SummaryReport extends TestReport {
+  readonly message: RunSummaryMessage;
 }

@@ -4,14 +4,9 @@ import type { FluentServer } from '../../src/notifications/fluent.ts';
 import { formatGoTime, GoTime } from '../../src/notifications/go-time.ts';
 import { type JobLabel, mailTexts } from '../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
-import {
-  createMails,
-  failureNotification,
-  findSlackTeam,
-  runNotification,
-  unknownTeam,
-} from '../../src/notifications/notifications.ts';
+import { failureNotification, runNotification } from '../../src/notifications/notifications.ts';
 import type { Message, Outbox } from '../../src/notifications/outbox.ts';
+import { createMails, findSlackTeam, unknownTeam } from '../../src/notifications/outgoing-messages.ts';
 import { originOf, type Senders } from '../../src/notifications/senders.ts';
 import type { ElasticCluster, MailAccount, SlackTeam } from '../../src/notifications/settings.ts';
 import type { Logger } from '../../src/runtime/types.ts';

@@ -1,4 +1,4 @@
-import type { Instant } from '../common/units.ts';
+import type { Instant, WallMs } from '../common/units.ts';
 import { type CivilDay, civilDay, parseRfc3339, SECONDS_PER_DAY } from './calendar.ts';
 import { decodeStringLiteral } from './json-reader.ts';
 
@@ -84,3 +84,6 @@ function formatOffset(offsetSeconds: number): string {
   if (offsetSeconds === 0) return 'Z';
   return `${offsetSeconds < 0 ? '-' : '+'}${pad(Math.floor(minutes / 60), 2)}:${pad(minutes % 60, 2)}`;
 }
+
+/** A time in UTC, without fractions of a second. */
+export const secondOf = (atMs: WallMs): string => formatInstant([Math.floor(atMs / 1_000), 0]);

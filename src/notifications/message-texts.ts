@@ -162,3 +162,6 @@ export function chatText(notification: Notification, label: JobLabel, publicUrl:
 /** Escapes the three characters that have a special meaning in Slack's markup. */
 export const escapeSlack = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+
+/** The order in which messages list the titles of jobs. */
+export const compareTitles = new Intl.Collator('en', { numeric: true }).compare;

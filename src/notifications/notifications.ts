@@ -1,9 +1,5 @@
-import { type JobName, jobName, type NodeName, stamp, type WallMs, wallNs } from '../common/units.ts';
-import { toPlainText } from '../encoding/plain-text.ts';
-import { isLoopback } from '../platform/loopback.ts';
+import type { JobName, NodeName, WallMs } from '../common/units.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
-import { isMailbox, type Recipient, readAddresses } from '../state/notifications/recipients.ts';
-import type { NamedWebhook } from '../state/notifications/records.ts';
 import { explainSkip } from '../state/runs/explanations/skip-reasons.ts';
 import { describeNoteReason } from '../state/runs/note-reasons.ts';
 import type { RunNote } from '../state/runs/records.ts';
@@ -12,30 +8,12 @@ import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
 import { failureReasonOf } from './failure-reason.ts';
 import { GoTime } from './go-time.ts';
-import type { HttpMessage } from './http.ts';
-import { notificationLimits } from './limits.ts';
-import type { Mail } from './mail.ts';
-import {
-  type ChatText,
-  chatText,
-  escapeSlack,
-  headlineOf,
-  type JobLabel,
-  linkOf,
-  mailTexts,
-  shownJobs,
-  shownOutput,
-} from './message-texts.ts';
-import { fillWebhook, messageText, outputEnd } from './named-webhooks.ts';
 import type { Notification, NotifiedExecution } from './notification.ts';
-import { type Message, refuse, SendRefused } from './outbox.ts';
 import { type CauseIdentity, causeOfFailure, causeOfMissedRun } from './problem-causes.ts';
-import { originOf, type Senders } from './senders.ts';
-import type { MailAccount, NotificationSettings, SlackTeam } from './settings.ts';
-import { type TemplateData, TemplateError } from './template.ts';
+import type { TemplateData } from './template.ts';
 
 /** Converts a time for templates. As in Dkron, an unfinished execution has Go's zero time, which is in year 1. */
-const timeOf = (ns: bigint): GoTime => new GoTime(ns === 0n ? -62_135_596_800_000_000_000n : ns);
+export const timeOf = (ns: bigint): GoTime => new GoTime(ns === 0n ? -62_135_596_800_000_000_000n : ns);
 
 /**
  * Returns the variables for notification templates, such as `.Report` and `.JobName`. They are formatted like in Dkron.
@@ -192,6 +170,12 @@ export const usageNotification = (
   limit: string,
 ): Notification => notice(event, run, `used ${used} on ${run.node}, more than ${limit}`);
 
+export const memoryNotification = (run: NotifiedExecution, usedBytes: number, limit: string): Notification =>
+  usageNotification('memory', run, `${Math.round(usedBytes / 2 ** 20).toLocaleString('en')} MB of memory`, limit);
+
+export const cpuNotification = (run: NotifiedExecution, usedMs: number, limit: string): Notification =>
+  usageNotification('cpu', run, `${Math.round(usedMs / 1_000).toLocaleString('en')} s of processor time`, limit);
+
 /** Reports a successful run that took less time than `least`. */
 export const fastNotification = (run: NotifiedExecution, took: string, least: string): Notification =>
   notice('fast', run, `succeeded on ${run.node} after only ${took}, less than ${least}`);
@@ -232,24 +216,6 @@ export const lateNotification = (
   return { ...notice('late', job, `${summary}${reason}`, headline), cause };
 };
 
-const words: Readonly<Record<ReportedEvent, string>> = {
-  failure: 'Failed',
-  recovery: 'Recovered',
-  missed: 'Missed',
-  not_run: 'Missed',
-  late: 'Late',
-  stopped: 'Stopped',
-  start: 'Started',
-  success: 'Succeeded',
-  output: 'Output of',
-  slow: 'Slow',
-  overdue: 'Overdue',
-  deadline: 'Deadline missed',
-  memory: 'High memory usage:',
-  cpu: 'High processor usage:',
-  fast: 'Unusually short:',
-};
-
 /** Returns the request body for webhooks without a template. */
 export function notificationJson(
   notification: Pick<Notification, 'job' | 'summary' | 'run'> & { readonly event: string },
@@ -274,287 +240,3 @@ export function notificationJson(
 }
 
 const isoTime = (ns: bigint): string => new Date(Number(ns / 1_000_000n)).toISOString();
-
-/** Access to the webhooks that are stored in the cluster. */
-export interface WebhookSource {
-  readonly find: (name: string) => NamedWebhook | undefined;
-  /** Returns the value of a secret. Throws an error if it can't be decrypted. */
-  readonly secretOf: (name: string) => string;
-  /** The URL of the web interface for links, ending in a slash. Empty if it isn't configured. */
-  readonly publicUrl: string;
-}
-
-interface DeliveryContext {
-  readonly nodeName: NodeName;
-  /** Returns how emails and chat messages refer to a job. */
-  readonly labelOf: (job: JobName) => JobLabel;
-  readonly senders: Senders;
-  readonly webhooks: WebhookSource;
-  /** The other servers. `mailElsewhere` returns a function that sends emails through them, or null if none can. */
-  readonly others?: { mailElsewhere(): ((mail: Mail) => Promise<void>) | null };
-}
-
-const withoutProblem: readonly ReportedEvent[] = ['recovery', 'start', 'success', 'output', 'stopped'];
-
-/**
- * Returns the variables for the templates of a named webhook. Some of them are empty if the event is not about a run.
- * `areLinksRejected`: the link is part of the text, and the variables for links are empty.
- */
-function alertData(
-  notification: Notification,
-  { nodeName, labelOf, webhooks: { publicUrl } }: WebhookContext,
-  areLinksRejected: boolean,
-): TemplateData {
-  const { event, job, summary, output, run, list } = notification;
-  const about = list?.title ?? job;
-  const text = `${about} ${summary}`;
-  const isProblem = !withoutProblem.includes(event);
-  const isRunSummary = list?.page !== undefined;
-  const ofRun =
-    run === null
-      ? { Report: '', StartTime: timeOf(0n), FinishedAt: timeOf(0n), Success: 'false', NodeName: '', Output: '' }
-      : templateData(run, nodeName);
-  const link = linkOf(notification, publicUrl);
-  const linkText = areLinksRejected ? `\n\n${link}` : '';
-  const hasLinks = publicUrl !== '' && !areLinksRejected;
-  return {
-    ...ofRun,
-    JobName: job,
-    ReportingNode: nodeName,
-    Event: event,
-    IsProblem: isProblem,
-    Title: isRunSummary ? text : `${words[event]}: ${about}`,
-    Text: text,
-    Message: `${messageText(text, list === undefined ? output : shownJobs(list, CHATTED_JOBS))}${linkText}`,
-    Headline: headlineOf(notification, labelOf(job)).replaceAll('```', "'''"),
-    OutputEnd: `${outputEnd(shownOutput(notification, CHATTED_JOBS))}${linkText}`.trim(),
-    Link: hasLinks ? link : '',
-    AcknowledgeLink:
-      hasLinks && isProblem && !isRunSummary ? `${publicUrl}ui/problems?acknowledge=${encodeURIComponent(job)}` : '',
-  };
-}
-
-/** Maximum number of characters of a list of jobs. All chat services accept messages of this size. */
-const CHATTED_JOBS = 1_400;
-
-type WebhookContext = Pick<DeliveryContext, 'nodeName' | 'labelOf' | 'webhooks'>;
-
-function createWebhookRequest(
-  webhook: Omit<NamedWebhook, 'name'>,
-  notification: Notification,
-  context: WebhookContext,
-  areLinksRejected = false,
-): HttpMessage {
-  const data = alertData(notification, context, areLinksRejected);
-  const request = fillWebhook(webhook, data, context.webhooks.secretOf);
-  return webhook.body === '' ? { ...request, body: notificationJson(notification, context.nodeName) } : request;
-}
-
-/** Fills in the templates for a sample failure and a sample recovery. Returns an error message if that fails. */
-export function findWebhookProblem(webhook: Omit<NamedWebhook, 'name'>, nodeName: NodeName): string | null {
-  const times = { startedAtNs: wallNs(0n), finishedAtNs: wallNs(0n) };
-  const run: NotifiedExecution = {
-    id: '1-n',
-    job: jobName('a'),
-    runStamp: stamp(1n),
-    node: nodeName,
-    attempt: 1,
-    output: '"',
-    ...times,
-    outcome: 'success',
-    executions: [],
-  };
-  // A webhook's URL may consist only of a secret, so the sample value for secrets must be a valid URL.
-  const secretOf = (): string => 'https://example.com/';
-  for (const publicUrl of ['', 'https://example.com/']) {
-    const webhooks = { find: () => undefined, secretOf, publicUrl };
-    const context = { nodeName, webhooks, labelOf: (title: JobName) => ({ title, times: null }) };
-    for (const notification of [failureNotification(run), runNotification('recovery', run)]) {
-      try {
-        const { headers, body } = createWebhookRequest(webhook, notification, context);
-        if (headers.get('Content-Type') === 'application/json') JSON.parse(body);
-      } catch (error) {
-        if (error instanceof TemplateError) return error.message;
-        if (error instanceof SyntaxError) return `the body is not valid JSON: ${error.message}`;
-        throw error;
-      }
-    }
-  }
-  return null;
-}
-
-const inOrder: readonly ReportedEvent[] = ['start', 'success', 'failure', 'recovery', 'stopped'];
-
-/**
- * Returns the `sequence` for a notification. If a failure has to be retried, the recovery must wait for it. Otherwise, an
- * on-call service would get the failure last, and show a problem that no longer exists. The order of other events
- * doesn't matter.
- */
-const orderOf = ({ event, job, orderedWith }: Notification, address: string): Pick<Message, 'sequence'> =>
-  orderedWith !== undefined || inOrder.includes(event)
-    ? { sequence: JSON.stringify([address, orderedWith ?? job]) }
-    : {};
-
-/**
- * Returns the name of the queue for a webhook. Each URL has its own, because one server often handles the webhooks of
- * many systems, and only some of them may work.
- */
-export const queueOfWebhook = (url: string): string => JSON.stringify(['webhook', url]);
-
-/** Creates the messages for one recipient in a job's `notify.to`. */
-export function createMessages(
-  recipient: Recipient,
-  notification: Notification,
-  settings: NotificationSettings,
-  context: DeliveryContext,
-): readonly Message[] {
-  const { nodeName, senders, webhooks, labelOf } = context;
-  switch (recipient.type) {
-    case 'namedWebhook': {
-      const { name } = recipient;
-      const send = async (): Promise<void> => {
-        const webhook = webhooks.find(name);
-        if (webhook === undefined)
-          throw new SendRefused(
-            `the webhook ${name} does not exist: add it in Settings, or with PUT /v1/webhooks/${name}`,
-          );
-        const trySend = (areLinksRejected: boolean): Promise<void> =>
-          senders.http(refusingMistakes(() => createWebhookRequest(webhook, notification, context, areLinksRejected)));
-        try {
-          await trySend(false);
-        } catch (error) {
-          // Telegram and Discord reject a message if it contains a link to a host without a dot, such as
-          // http://carillon:8080/. The message is more important than its link.
-          if (!(error instanceof SendRefused && error.status === 400) || webhooks.publicUrl === '') throw error;
-          await trySend(true);
-        }
-      };
-      const address = `webhook ${name}`;
-      return [{ address, ...orderOf(notification, address), send }];
-    }
-    case 'mail':
-      return createNotificationMails(recipient.to, notification, settings, context);
-    case 'webhook': {
-      const { url } = recipient;
-      const address = `webhook ${originOf(url)}`;
-      const body = notificationJson(notification, nodeName);
-      const send = (): Promise<void> => senders.http({ method: 'POST', url, headers: jsonHeaders, body });
-      return [{ address, queue: queueOfWebhook(url), ...orderOf(notification, address), send }];
-    }
-    case 'ping': {
-      const { url } = recipient;
-      // Monitoring services have a different URL for each event, so pings to the same server share a queue.
-      const address = `ping ${originOf(url)}`;
-      const send = (): Promise<void> => senders.http({ method: 'GET', url, headers: new Map(), body: '' });
-      return [{ address, ...orderOf(notification, address), send }];
-    }
-    case 'slackWebhook':
-    case 'slackTeam': {
-      const [name, channel] = recipient.type === 'slackTeam' ? [recipient.team, recipient.channel] : ['', ''];
-      const address = `slack ${recipient.type === 'slackTeam' ? `${name}${channel}` : originOf(recipient.url)}`;
-      const team =
-        recipient.type === 'slackTeam'
-          ? findSlackTeam(settings.slackTeams, name)
-          : { webhookUrl: recipient.url, botName: '' };
-      if (team === undefined) return [failed(address, unknownTeam(name))];
-      const text = chatText(notification, labelOf(notification.job), webhooks.publicUrl);
-      return [{ ...createChatMessage(address, team, channel, text, senders), ...orderOf(notification, address) }];
-    }
-  }
-}
-
-function createNotificationMails(
-  recipient: string,
-  notification: Notification,
-  { mail }: NotificationSettings,
-  { senders, others, labelOf, webhooks: { publicUrl } }: DeliveryContext,
-): readonly Message[] {
-  const address = `mail to ${recipient}`;
-  const isLocal = isMailbox(recipient);
-  // A local user may only exist on this machine.
-  const sendElsewhere = mail !== null || isLocal ? null : (others?.mailElsewhere() ?? null);
-  if (mail === null && sendElsewhere === null) return [failed(address, 'there is no mail server: set --mail-host')];
-  const account = mail?.account ?? noAccount;
-  if (isLocal && !isLoopback(account.host))
-    return [failed(address, 'the address has no domain, and the mail server is on another machine')];
-  const to = isLocal ? `${recipient}@localhost` : recipient;
-  const texts = mailTexts(notification, labelOf(notification.job), { prefix: account.subjectPrefix, publicUrl });
-  const sender = sendElsewhere === null ? senders : { mail: (_: MailAccount, one: Mail) => sendElsewhere(one) };
-  return createMails(to, texts, account, sender).map((message) => ({
-    ...message,
-    ...orderOf(notification, message.address),
-  }));
-}
-
-/** Stands for the account of another server. */
-const noAccount: MailAccount = { host: '', port: 0, username: '', password: '', from: '', subjectPrefix: '' };
-
-/** Runs `work`. If a template has an error, throws `SendRefused`, so that the message isn't sent again. */
-function refusingMistakes<Value>(work: () => Value): Value {
-  try {
-    return work();
-  } catch (error) {
-    throw error instanceof TemplateError ? new SendRefused(error.message) : error;
-  }
-}
-
-const jsonHeaders: ReadonlyMap<string, string> = new Map([['Content-Type', 'application/json']]);
-
-const failed = (address: string, reason: string): Message => ({ address, send: () => refuse(reason) });
-
-/**
- * Number of emails that are sent concurrently with one account, regardless of the recipients. Microsoft 365 allows
- * three connections per mailbox.
- */
-const MAX_CONCURRENT_MAILS = 2;
-
-/** Creates a separate email for each address in a list, so that a rejected address doesn't affect the others. */
-export function createMails(
-  list: string,
-  mail: Omit<Mail, 'to'>,
-  account: MailAccount,
-  senders: Pick<Senders, 'mail'>,
-): readonly Message[] {
-  const { addresses, invalid } = readAddresses(list);
-  const text = toPlainText(mail.text);
-  const queue = JSON.stringify(['mail', account.host, account.port, account.username]);
-  return [
-    ...addresses.map((to) => ({
-      address: `mail to ${to}`,
-      queue,
-      maxConcurrent: MAX_CONCURRENT_MAILS,
-      maxPerAddress: notificationLimits.deliveriesPerAddress,
-      timeoutMs: notificationLimits.mailMs,
-      send: () => senders.mail(account, { ...mail, text, to }),
-    })),
-    ...invalid.map((text) => ({ address: `mail to ${text}`, send: () => refuse('not a valid email address') })),
-  ];
-}
-
-/** Creates a chat message. Only one message is sent to a chat at a time, so that they arrive in order. */
-export function createChatMessage(
-  address: string,
-  team: SlackTeam,
-  channel: string,
-  { line, output, link }: ChatText,
-  senders: Senders,
-): Message {
-  const shown = escapeSlack(toPlainText(output).trim().replaceAll('```', "'''"));
-  const text = shown === '' ? line : `${line}\n\`\`\`${shown}\`\`\``;
-  const linked = link === '' ? text : `${text}\n<${link}|Open in Carillon>`;
-  return {
-    address,
-    queue: JSON.stringify(['slack', team.webhookUrl, team.botName, channel]),
-    maxConcurrent: 1,
-    send: () => senders.slack(team, { channel, text: linked }),
-  };
-}
-
-/** Returns the Slack team with this name, or the first one if the name is empty. */
-export function findSlackTeam(teams: Readonly<Record<string, SlackTeam>>, name: string): SlackTeam | undefined {
-  if (name === '') return Object.values(teams)[0];
-  return Object.hasOwn(teams, name) ? teams[name] : undefined;
-}
-
-export const unknownTeam = (team: string): string =>
-  `the Slack team ${JSON.stringify(team)} is not configured: add its webhook to carillon-processor-slack.yml`;

@@ -148,7 +148,8 @@ export class Router {
 export const MAIN = 'main';
 
 /**
- * How actors are distributed to threads. `threads`: each actor has its own thread. `grouped`: only actors with
+ * How actors are distributed to threads. `threads`: each actor has its own thread, except those with
+ * `ChildSpec.isOnMainThread`. `grouped`: only actors with
  * `ChildSpec.hasOwnThread` have their own thread, and the others share the main thread. `compact`: all actors run on
  * the main thread. The code of the actors is the same in all three cases.
  */
@@ -157,7 +158,9 @@ export type PlacementKind = 'threads' | 'grouped' | 'compact';
 /** Returns the thread for each actor in the table. */
 export function placeActors(table: SupervisionTable, kind: PlacementKind): Placement {
   checkTable(table);
-  const hasThread = (hasOwnThread = false): boolean => kind === 'threads' || (kind === 'grouped' && hasOwnThread);
-  const placed = table.children.map(({ id, hasOwnThread }) => [id, hasThread(hasOwnThread) ? id : MAIN] as const);
+  const placed = table.children.map(({ id, hasOwnThread = false, isOnMainThread = false }) => {
+    const hasThread = kind === 'threads' ? !isOnMainThread : kind === 'grouped' && hasOwnThread;
+    return [id, hasThread ? id : MAIN] as const;
+  });
   return new Map([[MAIN, MAIN], ...placed]);
 }

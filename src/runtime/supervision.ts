@@ -51,6 +51,11 @@ export interface ChildSpec {
   readonly terminable?: boolean;
   /** Whether the actor gets its own thread even if other actors share one. Defaults to false. */
   readonly hasOwnThread?: boolean;
+  /**
+   * Whether the actor runs on the main thread even if the others have their own, because it has too little work to
+   * justify the memory of a thread. Defaults to false.
+   */
+  readonly isOnMainThread?: boolean;
 }
 
 /** The supervision tree of a node. Actors are started in this order, group by group, and stopped in reverse order. */

@@ -4,6 +4,7 @@ import { quietPauseMs } from '../../../src/importers/crontab/quiet-time.ts';
 import type { MovedLines, Scheduler } from '../../../src/importers/crontab/reported-lines.ts';
 import { crontabKey } from '../../../src/state/crontabs/crontab-switches.ts';
 import { crontabLimits } from '../../../src/state/crontabs/limits.ts';
+import { managesCrontabs, openSwitches } from '../../../src/state/crontabs/managed-hosts.ts';
 import { matchesTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { CrontabsReply } from '../../crontabs/protocol.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -17,7 +18,6 @@ import { type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { CrontabJobs } from './crontab-jobs.ts';
 import { combineReports, fleetReportSchema, type ReportedNode } from './fleet-report.ts';
-import { managesCrontabs, openSwitches } from './host-crontabs.ts';
 
 const hostNotFound = describeError('host_not_found', 404, 'The cluster has no node with this name.');
 const hostOffline = describeError('host_offline', 409, 'The node is offline: repeat the request when it is back.');

@@ -32,9 +32,9 @@ import {
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
+import { liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { describeLostSecret, HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
 import { runsMembers } from '../runs/execution-texts.ts';
-import { liveTags } from '../runs/running.ts';
 import { type Caller, mayAccessJob } from '../server/authentication.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { codeOf, headerText } from '../server/errors.ts';

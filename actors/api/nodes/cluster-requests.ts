@@ -1,8 +1,8 @@
 import { voterId } from '../../../src/common/servers.ts';
 import type { NodeName } from '../../../src/common/units.ts';
 import { notificationLimits } from '../../../src/notifications/limits.ts';
-import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
 import { type AskOutcome, type Context, localRef, type Ref } from '../../../src/runtime/types.ts';
+import type { RunSummary } from '../../../src/state/notifications/records.ts';
 import type { BusyExecution, RefusingNode } from '../../dispatcher/protocol.ts';
 import type { TakeOverReport } from '../../dispatcher/take-over.ts';
 import type { LogCommand, RemovalReply, ServersReply } from '../../log/protocol.ts';
@@ -14,7 +14,7 @@ import type {
   KeyReport as MembershipKeyReport,
   StayReply,
 } from '../../membership/protocol.ts';
-import type { NotificationChannel, NotifierCommand, TestReport } from '../../notifier/protocol.ts';
+import type { NotificationChannel, NotifierCommand, SummaryReport, TestReport } from '../../notifier/protocol.ts';
 import { type Done, failure, type Result } from '../server/outcomes.ts';
 import { toApiErrorCode } from '../server/writes.ts';
 import type { ClusterMember, KnownCluster, LeaderClient, LeaderOutcome } from './cluster-view.ts';
@@ -50,7 +50,7 @@ export interface ClusterRequests {
   hasMailServer(done: (has: boolean | undefined) => void): void;
   sendTest(to: string, done: Done<TestReport>): void;
   /** Sends a summary of runs once, because a user has requested it. */
-  sendSummary(to: readonly string[], message: RunSummaryMessage, done: Done<TestReport>): void;
+  sendSummary(summary: RunSummary, done: Done<SummaryReport>): void;
 }
 
 export type KeyChange = KeyQuestion;
@@ -89,6 +89,8 @@ const BUSY_TIMEOUT_MS = 5_000;
 const KEYS_TIMEOUT_MS = 70_000;
 const LEAVE_TIMEOUT_MS = 30_000;
 const SERVERS_TIMEOUT_MS = 10_000;
+/** Time in which the notifier reads the runs for a summary, even with many jobs on a busy machine. */
+const SUMMARY_READ_MS = 120_000;
 /**
  * Time limit for asking the notifier whether a mail server is configured. The notifier runs on this node, so it
  * normally responds at once. While it restarts, jobs are saved without the warning that no mail server is configured.
@@ -206,11 +208,11 @@ export class ActorRequests<Message> implements ClusterRequests {
     this.#context.ask(notifier, { type: 'sendTest', to }, notificationLimits.sendMs + SERVERS_TIMEOUT_MS, answered);
   }
 
-  sendSummary(to: readonly string[], message: RunSummaryMessage, done: Done<TestReport>): void {
+  sendSummary(summary: RunSummary, done: Done<SummaryReport>): void {
     const notifier = localRef<NotifierCommand>('notifier');
-    const answered = (outcome: AskOutcome<TestReport>): void => done(answerOf(outcome));
-    const request = { type: 'sendSummary', to, message, sent: null } as const;
-    this.#context.ask(notifier, request, notificationLimits.sendMs + SERVERS_TIMEOUT_MS, answered);
+    const answered = (outcome: AskOutcome<SummaryReport>): void => done(answerOf(outcome));
+    const timeoutMs = SUMMARY_READ_MS + notificationLimits.sendMs + SERVERS_TIMEOUT_MS;
+    this.#context.ask(notifier, { type: 'sendSummary', summary }, timeoutMs, answered);
   }
 }
 

@@ -1,8 +1,10 @@
-import { monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
+import type { NodeName, WallMs } from '../../../src/common/units.ts';
+import type { Timers } from '../../../src/runtime/callback-timers.ts';
 import { type AskOutcome, type Context, localRef, type Ref, type Replies } from '../../../src/runtime/types.ts';
 import { readSealingKeyId, type SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { Cordon } from '../../../src/state/nodes/records.ts';
+import type { ClusterSituation } from '../../../src/state/runs/held-runs.ts';
 import { hasSecretKey } from '../../../src/state/secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { DispatcherCommand } from '../../dispatcher/protocol.ts';
@@ -15,7 +17,7 @@ export interface ClusterMember extends Pick<Member, 'name' | 'address' | 'port' 
 }
 
 /** The information that this node has about the cluster. Reading it doesn't send any request. */
-export interface ClusterView {
+export interface ClusterView extends ClusterSituation {
   members(): readonly ClusterMember[];
   /** The members in the region of this server. Jobs only run on these nodes. */
   regionMembers(): readonly ClusterMember[];
@@ -23,9 +25,6 @@ export interface ClusterView {
   statusSince(node: NodeName): WallMs | null;
   /** The ID of the cluster. Null if this server doesn't belong to one yet. */
   id(): string | null;
-  leader(): NodeName | null;
-  /** Since when this server has known no leader. Null if it knows one. */
-  leaderlessSince(): WallMs | null;
   /** Where jobs without tags run if nobody has changed that setting. */
   defaultUntagged(): UntaggedRule;
   isLeader(): boolean;
@@ -247,42 +246,6 @@ export class LeaderClient {
       else done({ ok: false, reason: 'no_leader' });
     };
     attempt();
-  }
-}
-
-const PREFIX = 'after:';
-
-/** Gives an actor any number of timers, each with its own callback. */
-export class Timers {
-  readonly #context: Pick<Context<never>, 'arm' | 'disarm' | 'monoNow'>;
-  readonly #turns = new Map<string, () => void>();
-  #last = 0;
-
-  constructor(context: Pick<Context<never>, 'arm' | 'disarm' | 'monoNow'>) {
-    this.#context = context;
-  }
-
-  /** Calls `turn` once after a delay. Returns a function that cancels the call. */
-  after(delayMs: number, turn: () => void): () => void {
-    this.#last += 1;
-    const key = `${PREFIX}${this.#last}`;
-    this.#turns.set(key, turn);
-    this.#context.arm(key, monoMs(this.#context.monoNow() + delayMs));
-    return () => {
-      if (this.#turns.delete(key)) this.#context.disarm(key);
-    };
-  }
-
-  /**
-   * Must be called when a timer of the actor fires. Calls the function that was passed to `after`. Returns false if the
-   * timer was not created by `after`.
-   */
-  timer(key: string): boolean {
-    const turn = this.#turns.get(key);
-    if (turn === undefined) return key.startsWith(PREFIX);
-    this.#turns.delete(key);
-    turn();
-    return true;
   }
 }
 

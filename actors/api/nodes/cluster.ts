@@ -17,11 +17,11 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { ownTokenName } from '../../../src/state/access/access.ts';
+import { hasNode, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { sharedSettingsTag } from '../../../src/state/nodes/targets.ts';
 import type { MemberStatus } from '../../membership/protocol.ts';
 import { tagsOf } from '../problems/problems.ts';
 import { busyJson } from '../runs/executions.ts';
-import { hasNode, liveTags } from '../runs/running.ts';
 import { ERROR_HEADER, plainAnswer } from '../server/answers.ts';
 import { isListed } from '../server/authentication.ts';
 import { askCodes, failure, jsonOf } from '../server/documentation.ts';

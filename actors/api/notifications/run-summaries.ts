@@ -8,7 +8,6 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { readSummary, type SummarySources } from './summaries.ts';
 
 const limits = {
   /** Maximum number of run summaries, and of recipients of each. A backup contains all of them in one record. */
@@ -114,18 +113,15 @@ const sendSummary = route('POST /v1/summaries/:summary/send', {
   access: 'admin',
   answers: { 200: ['The text of the message, which all recipients have accepted.', objectOf({ text })] },
   errors: [summaryNotFound, 'test_failed', ...askCodes],
-  handle({ path: { summary: name } }, services: SummarySources & Pick<Services, 'requests'>) {
+  handle({ path: { summary: name } }, services: Pick<Services, 'state' | 'requests'>) {
     const summary = findSummary(services, name);
     return ({ whenDone }) =>
-      readSummary(services, summary, services.nowMs(), (message) =>
-        services.requests.sendSummary(
-          summary.to,
-          message,
-          whenDone(({ failure }) =>
-            failure === null
-              ? { text: [`${message.title} ${message.headline}`, ...message.lines.map((line) => line.text)].join('\n') }
-              : refuse('test_failed', failure),
-          ),
+      services.requests.sendSummary(
+        summary,
+        whenDone(({ failure, message }) =>
+          failure === null
+            ? { text: [`${message.title} ${message.headline}`, ...message.lines.map((line) => line.text)].join('\n') }
+            : refuse('test_failed', failure),
         ),
       );
   },

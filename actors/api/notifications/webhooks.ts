@@ -1,6 +1,6 @@
 import { lenient, listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hideWebhookSecrets, secretsIn } from '../../../src/notifications/named-webhooks.ts';
-import { findWebhookProblem } from '../../../src/notifications/notifications.ts';
+import { findWebhookProblem } from '../../../src/notifications/outgoing-messages.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { isWebhookName } from '../../../src/state/notifications/recipients.ts';

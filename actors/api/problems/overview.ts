@@ -26,6 +26,8 @@ import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { latenessNs, type RecentPage, type RecentQuery, type StateReads } from '../../../src/state/machine/reads.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
+import type { Running } from '../../../src/state/runs/active-runs.ts';
+import { awaitedNodeReason, awaitsNode, type HeldRun } from '../../../src/state/runs/held-runs.ts';
 import {
   addStats,
   countAbove,
@@ -44,7 +46,6 @@ import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { readActivity } from '../runs/activity.ts';
 import { findEndedLast } from '../runs/ended-last.ts';
 import { runListLimits } from '../runs/limits.ts';
-import { awaitedNodeReason, awaitsNode, type HeldRun, type Running } from '../runs/running.ts';
 import { timeJson } from '../server/answers.ts';
 import { isListed, local, visibleJobs } from '../server/authentication.ts';
 import type { Call } from '../server/call.ts';

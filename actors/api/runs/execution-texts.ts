@@ -4,13 +4,9 @@ import { jsonBytes, jsonString } from '../../../src/encoding/json-writer.ts';
 import { httpStatus } from '../../../src/notifications/problem-causes.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
-import { explainFailure, SEARCHED_BYTES } from '../../../src/state/problems/failure-line.ts';
+import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
-
-/** Maximum length of an error message in the list. Longer ones are cut off. */
-const LINE_BYTES = 256;
-const NEWLINE = 0x0a;
 
 interface FailureText {
   /** The line that the executor has added before the output. */
@@ -25,28 +21,12 @@ interface FailureText {
 
 /** Returns texts that explain why an execution failed. They are empty if it is running or has succeeded. */
 export function failureText(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): FailureText {
-  const { outcome, droppedBytes, outputBytes, late } = execution;
-  if (outcome === 'running' || hasSucceeded(execution) || outputBytes === 0)
-    return { error: '', lastLine: '', context: [], members: '' };
-  // If the output was too long, its beginning was dropped, including the error line.
-  const error = droppedBytes > 0 ? EMPTY : firstLine(state.outputPart(execution, 0, LINE_BYTES));
-  const errorBytes = error.length === 0 ? 0 : error.length + 1;
-  const restBytes = Math.min(outputBytes - errorBytes, SEARCHED_BYTES);
-  const rest = restBytes <= 0 ? EMPTY : state.outputPart(execution, -restBytes);
-  const text = decoder.decode(rest);
-  // If only the end of the output was read, its first line is incomplete.
-  const isCut = restBytes < outputBytes - errorBytes;
-  const { line, context } = explainFailure(isCut ? text.slice(text.indexOf('\n') + 1) : text);
-  // The stored line says that the execution may still be running.
-  const shownError = late === 'failed' ? encodeText('execution lost: its node later reported that it failed') : error;
-  const members = member('error', shownError) + member('last_line', encodeText(line).subarray(0, LINE_BYTES));
-  const shown = httpStatus(execution.values) === undefined ? context : [line, ...context];
-  return {
-    error: decoder.decode(shownError),
-    lastLine: line,
-    context: shown.slice(0, 2).map((one) => one.slice(0, LINE_BYTES)),
-    members,
-  };
+  const failure = readFailure(state, execution);
+  if (failure === null) return errorText('');
+  const { errorBytes, error, lastLine, context } = failure;
+  const members = member('error', errorBytes) + member('last_line', encodeText(lastLine).subarray(0, LINE_BYTES));
+  const shown = httpStatus(execution.values) === undefined ? context : [lastLine, ...context];
+  return { error, lastLine, context: shown.slice(0, 2).map((one) => one.slice(0, LINE_BYTES)), members };
 }
 
 /** Returns this error instead of one from an output. */
@@ -60,14 +40,6 @@ export const errorText = (error: string): FailureText => ({
 /** The texts of `failureText` as JSON members. */
 export const errorMembers = (state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): string =>
   failureText(state, execution).members;
-
-const EMPTY = new Uint8Array(0);
-const decoder = new TextDecoder();
-
-function firstLine(bytes: Uint8Array): Uint8Array {
-  const end = bytes.indexOf(NEWLINE);
-  return end < 0 ? bytes : bytes.subarray(0, end);
-}
 
 const member = (name: string, line: Uint8Array): string => (line.length === 0 ? '' : `,"${name}":${jsonBytes(line)}`);
 

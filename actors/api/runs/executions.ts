@@ -26,6 +26,7 @@ import {
 } from '../../../src/state/machine/reads.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
 import { fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
+import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
@@ -62,7 +63,7 @@ import { runListLimits } from './limits.ts';
 import { nextAttemptMembers, shownAttempt } from './next-attempts.ts';
 import { inputJson } from './run-input.ts';
 import { runMembers, type TriggerSources } from './run-members.ts';
-import { type HeldRun, type HeldTimes, heldTimes } from './running.ts';
+import { type HeldTimes, heldTimes } from './running.ts';
 
 export const limits = {
   /**

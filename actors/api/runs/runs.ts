@@ -5,6 +5,7 @@ import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { findNearest } from '../../../src/state/jobs/definition/job-warnings.ts';
 import { configKeys } from '../../../src/state/jobs/executors.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { cordonText, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
@@ -23,7 +24,6 @@ import { findJob, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 import { type RunReads, runJson, runNotFound, runWithOutput } from './run-details.ts';
 import { checkInput, runInput } from './run-input.ts';
-import { cordonText, liveTags, noNodeReason } from './running.ts';
 
 type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets'>;
 

@@ -1,8 +1,9 @@
 import type { NodeName } from '../../../src/common/units.ts';
+import type { Timers } from '../../../src/runtime/callback-timers.ts';
 import type { Context, Ref } from '../../../src/runtime/types.ts';
 import { newSecretsKey, type SecretKeys } from '../../../src/security/secret-keys.ts';
 import { secretKeysTag } from '../../../src/state/nodes/targets.ts';
-import type { ClusterView, Timers } from '../nodes/cluster-view.ts';
+import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { ApiCommand, SharedSecretKeys, ShareSecretKeys } from '../protocol.ts';
 
 interface SharingOptions {

@@ -39,9 +39,6 @@ export const plainAnswer = (status: number, contentType: string, body: string): 
   body,
 });
 
-/** A time in UTC, without fractions of a second. */
-export const secondOf = (atMs: WallMs): string => formatInstant([Math.floor(atMs / 1_000), 0]);
-
 /** A time as JSON: a string in UTC, or null. */
 export const timeJson = (at: WallMs | null): string => (at === null ? 'null' : `"${formatInstant(instantOfMs(at))}"`);
 

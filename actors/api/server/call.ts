@@ -1,6 +1,7 @@
 import type { WallMs } from '../../../src/common/units.ts';
+import { secondOf } from '../../../src/encoding/json-time.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
-import { emptyError, jsonAnswer, jsonError, secondOf, textError } from './answers.ts';
+import { emptyError, jsonAnswer, jsonError, textError } from './answers.ts';
 import type { Caller } from './authentication.ts';
 import { sentenceOf } from './errors.ts';
 import type { AnswerHead, AnswerStream, Exchange, Header, HttpAnswer, HttpRequest } from './http.ts';

@@ -1,8 +1,8 @@
 import type { LogIndex } from '../../../src/common/units.ts';
+import type { Timers } from '../../../src/runtime/callback-timers.ts';
 import { type Context, localRef } from '../../../src/runtime/types.ts';
 import type { LogCommand, ReadIndexReply } from '../../log/protocol.ts';
 import type { StateCommand } from '../../state/protocol.ts';
-import type { Timers } from '../nodes/cluster-view.ts';
 
 /** How long a request waits for a leader. Most elections are faster. */
 const LEADER_TIMEOUT_MS = 10_000;

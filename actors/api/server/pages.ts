@@ -1,6 +1,6 @@
 import { extname } from 'node:path';
 import { named, objectOf, oneOf } from '../../../src/encoding/json-schema.ts';
-import { findImpairment } from '../problems/stall-watch.ts';
+import { findImpairment } from '../problems/impairment.ts';
 import { emptyError, htmlAnswer, pageNotFound, redirect } from './answers.ts';
 import type { Call } from './call.ts';
 import { answered, failures, htmlContent, location } from './documentation.ts';

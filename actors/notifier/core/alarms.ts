@@ -23,7 +23,7 @@ import { type DelayReads, findDelayReason } from '../../../src/state/runs/explan
 import { isPausedReason } from '../../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
-import { millisecondsOf, repeatMsOf } from './notifier.ts';
+import { millisecondsOf, repeatMsOf } from './durations.ts';
 
 /**
  * A new leader reads all jobs to find those with alarms, but only this many per second. That takes a few milliseconds.

@@ -78,6 +78,7 @@ class Problem {
   dueMs = Number.POSITIVE_INFINITY;
   readonly #kind: ReportedEvent;
   readonly #cause: CauseIdentity;
+  readonly #compareTitles: CompareTitles;
   /** The affected jobs, and whether the recipient is notified when they succeed again. */
   readonly #open = new Map<JobName, boolean>();
   /** Number of affected jobs whose recovery will be reported. */
@@ -97,7 +98,8 @@ class Problem {
   /** When a job was affected that the acknowledgement didn't include. Earlier acknowledgements have ended. */
   #worseMs = Number.NEGATIVE_INFINITY;
 
-  constructor(kind: ReportedEvent, cause: CauseIdentity) {
+  constructor(kind: ReportedEvent, cause: CauseIdentity, compareTitles: CompareTitles) {
+    this.#compareTitles = compareTitles;
     this.#kind = kind;
     this.#cause = cause;
   }
@@ -206,7 +208,7 @@ class Problem {
   }
 
   #takeNews(nowMs: WallMs, findAcknowledgement: FindAcknowledgement): readonly Notification[] {
-    const news = sorted(this.#news);
+    const news = sorted(this.#news, this.#compareTitles);
     const added = news.filter(([job]) => this.#newJobs.has(job)).length;
     this.#news.clear();
     this.#newJobs.clear();
@@ -229,7 +231,7 @@ class Problem {
   }
 
   #takeRecovered(): readonly Notification[] {
-    const recovered = sorted(this.#recovered);
+    const recovered = sorted(this.#recovered, this.#compareTitles);
     this.#recovered.clear();
     if (recovered.length === 0) return [];
     const all = this.#involved.size;
@@ -245,11 +247,14 @@ class Problem {
   }
 }
 
-const order = new Intl.Collator('en', { numeric: true });
+type CompareTitles = (a: string, b: string) => number;
 
 /** Sorts the jobs by their titles, so that people find theirs in a long list. Jobs that aren't listed come last. */
-const sorted = (news: ReadonlyMap<JobName, JobNews>): readonly (readonly [JobName, JobNews])[] =>
-  [...news].sort(([, a], [, b]) => Number(a.title === '') - Number(b.title === '') || order.compare(a.title, b.title));
+const sorted = (
+  news: ReadonlyMap<JobName, JobNews>,
+  compare: CompareTitles,
+): readonly (readonly [JobName, JobNews])[] =>
+  [...news].sort(([, a], [, b]) => Number(a.title === '') - Number(b.title === '') || compare(a.title, b.title));
 
 /** Returns a text such as `failed, did not run or started late`. */
 function listVerbs(news: readonly (readonly [JobName, JobNews])[]): string {
@@ -305,9 +310,15 @@ interface Inbox {
   sentMs: readonly WallMs[];
 }
 
+/** A message that has to be sent now. */
+export interface DueMessage {
+  readonly recipient: Recipient;
+  readonly notification: Notification;
+}
+
 interface CombinedMessagesOptions {
   readonly labelOf: (job: JobName) => JobLabel;
-  readonly send: (recipient: Recipient, notification: Notification) => void;
+  readonly compareTitles: CompareTitles;
   /** Reads the acknowledged problems. */
   readonly acknowledgements: (nowMs: WallMs) => FindAcknowledgement;
 }
@@ -328,8 +339,11 @@ export class CombinedMessages {
     this.#options = options;
   }
 
-  /** `isAwaited`: whether the recipient is notified when the job succeeds again. */
-  add(recipient: Recipient, notification: Notification, isAwaited: boolean, nowMs: WallMs): void {
+  /**
+   * Returns the messages that are sent immediately. `isAwaited`: whether the recipient is notified when the job succeeds
+   * again.
+   */
+  add(recipient: Recipient, notification: Notification, isAwaited: boolean, nowMs: WallMs): readonly DueMessage[] {
     const { event, job, cause = { key: '', title: '' } } = notification;
     const id = JSON.stringify(recipient);
     const inbox: Inbox = this.#inboxes.get(id) ?? {
@@ -343,7 +357,7 @@ export class CombinedMessages {
     this.#inboxes.set(id, inbox);
     const problems = [...inbox.problems.values()];
     if (event === 'recovery' || event === 'success') {
-      if (problems.some((problem) => problem.hasRecovered(job))) return;
+      if (problems.some((problem) => problem.hasRecovered(job))) return [];
       const solved = problems.filter((problem) => problem.awaits(job));
       // If the job had failed after a single missed run, its success is only reported as the end of the failure.
       const reported = solved.filter((problem) => problem.isOutage || problem.has(job, 'failure'));
@@ -352,23 +366,21 @@ export class CombinedMessages {
           problem.recover(job, this.#newsOf(notification), nowMs);
         else problem.forget(job);
       }
-      if (solved.length > 0) return;
+      if (solved.length > 0) return [];
     }
     if (isPlain(event) && recipient.type === 'mail') {
       // Each of these emails contains the output of a run.
-      this.#options.send(recipient, notification);
-      return;
+      return [{ recipient, notification }];
     }
     if (isPlain(event)) {
       this.#addOther(inbox, notification);
-      this.#send(inbox, nowMs);
-      return;
+      return this.#takeDue(inbox, nowMs);
     }
     const kind = kindOf(notification);
     const key = `${kind} ${cause.key}`;
     // If a job fails again for another reason, that is still the same problem.
     const known = problems.find((problem) => problem.has(job, kind)) ?? inbox.problems.get(key);
-    const problem = known ?? new Problem(kind, cause);
+    const problem = known ?? new Problem(kind, cause, this.#options.compareTitles);
     if (known === undefined) {
       const [oldest] = inbox.problems.keys();
       if (oldest !== undefined && inbox.problems.size >= PROBLEMS_PER_RECIPIENT) {
@@ -379,6 +391,7 @@ export class CombinedMessages {
       inbox.problems.set(key, problem);
     }
     problem.report(job, this.#newsOf(notification), isAwaited && hasEnd(kind), nowMs);
+    return [];
   }
 
   /** The jobs about which there is news that has not been sent to all recipients. */
@@ -426,25 +439,29 @@ export class CombinedMessages {
     } else inbox.unlisted += 1;
   }
 
-  /** Sends the messages that are due. Must be called every second. */
-  check(nowMs: WallMs): void {
+  /** Returns the messages that are due. Must be called every second. */
+  check(nowMs: WallMs): readonly DueMessage[] {
+    const due: DueMessage[] = [];
     this.#hasOutage = false;
     for (const [id, inbox] of this.#inboxes) {
-      this.#send(inbox, nowMs);
+      due.push(...this.#takeDue(inbox, nowMs));
       for (const [key, problem] of inbox.problems) if (problem.isOver(nowMs)) inbox.problems.delete(key);
       this.#hasOutage ||= [...inbox.problems.values()].some(({ isOutage }) => isOutage);
       if (inbox.problems.size + inbox.others.length + inbox.sentMs.length === 0) this.#inboxes.delete(id);
     }
+    return due;
   }
 
-  /** Sends all messages immediately. Must be called when this node stops leading, and when it shuts down. */
-  flush(nowMs: WallMs): void {
+  /** Returns all waiting messages. Must be called when this node stops leading, and when it shuts down. */
+  flush(nowMs: WallMs): readonly DueMessage[] {
+    const due: DueMessage[] = [];
     for (const inbox of this.#inboxes.values()) {
       inbox.sentMs = [];
       for (const problem of inbox.problems.values()) problem.dueMs = Math.min(problem.dueMs, nowMs);
-      this.#send(inbox, nowMs);
+      due.push(...this.#takeDue(inbox, nowMs));
     }
     this.#inboxes.clear();
+    return due;
   }
 
   /** Combines messages about different problems. */
@@ -462,15 +479,15 @@ export class CombinedMessages {
     return listOf(news, { title, summary: listVerbs(news), shown: 'line', unlisted: hidden });
   }
 
-  #send(inbox: Inbox, nowMs: WallMs): void {
+  #takeDue(inbox: Inbox, nowMs: WallMs): readonly DueMessage[] {
     const { recipient, problems, others } = inbox;
     inbox.sentMs = inbox.sentMs.filter((sentMs) => nowMs - sentMs < 60_000);
     const left = MESSAGES_PER_MINUTE - inbox.sentMs.length;
     const due = [...problems.values()].filter(({ dueMs }) => dueMs <= nowMs);
-    if (others.length + due.length === 0) return;
+    if (others.length + due.length === 0) return [];
     if (left === 0) {
       inbox.isDelayed = true;
-      return;
+      return [];
     }
     const find = this.#options.acknowledgements(nowMs);
     const news = due.flatMap((problem) => problem.take(nowMs, find));
@@ -485,9 +502,8 @@ export class CombinedMessages {
     const rest = messages.slice(single.length);
     const last = rest.length === 0 ? [] : [this.#digestOf(rest, 'more ', inbox.unlisted)];
     inbox.unlisted = 0;
-    for (const message of [...single, ...last]) {
-      inbox.sentMs = [...inbox.sentMs, nowMs];
-      this.#options.send(recipient, message);
-    }
+    const sent = [...single, ...last];
+    inbox.sentMs = [...inbox.sentMs, ...sent.map(() => nowMs)];
+    return sent.map((notification) => ({ recipient, notification }));
   }
 }

@@ -1,4 +1,4 @@
-import type { Context } from '../../../src/runtime/types.ts';
+import type { MonoMs, WallMs } from '../../../src/common/units.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 
 /** Smaller differences between the wall clock and the monotonic clock are drift or rounding errors. */
@@ -10,23 +10,20 @@ const CLOCK_JUMP_MS = 500;
  * starts at the right time.
  */
 export class SettledClock {
-  readonly #context: Pick<Context<never>, 'wallNow' | 'monoNow'>;
   #offsetMs: number;
   #changedAtMs: number;
 
-  constructor(context: Pick<Context<never>, 'wallNow' | 'monoNow'>) {
-    this.#context = context;
-    this.#changedAtMs = context.monoNow();
-    this.#offsetMs = context.wallNow() - this.#changedAtMs;
+  constructor(nowMs: WallMs, atMs: MonoMs) {
+    this.#changedAtMs = atMs;
+    this.#offsetMs = nowMs - atMs;
   }
 
   /**
    * Whether the clock has not been changed for `scheduleLimits.clockSettlesMs`. A start counts as a change. Must be called
    * every second, because it compares the clocks.
    */
-  isSettled(): boolean {
-    const atMs = this.#context.monoNow();
-    const offsetMs = this.#context.wallNow() - atMs;
+  isSettled(nowMs: WallMs, atMs: MonoMs): boolean {
+    const offsetMs = nowMs - atMs;
     if (Math.abs(offsetMs - this.#offsetMs) >= CLOCK_JUMP_MS) this.#changedAtMs = atMs;
     this.#offsetMs = offsetMs;
     return atMs - this.#changedAtMs >= scheduleLimits.clockSettlesMs;

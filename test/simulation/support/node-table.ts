@@ -3,6 +3,7 @@ import { definition as dispatcherDefinition } from '../../../actors/dispatcher/a
 import { executorActor } from '../../../actors/executor/actor.ts';
 import { definition as logDefinition } from '../../../actors/log/actor.ts';
 import { definition as membershipDefinition } from '../../../actors/membership/actor.ts';
+import { definition as monitorDefinition } from '../../../actors/monitor/actor.ts';
 import { processorActor } from '../../../actors/processor/actor.ts';
 import { definition as schedulerDefinition } from '../../../actors/scheduler/actor.ts';
 import { definition as stateDefinition } from '../../../actors/state/actor.ts';
@@ -47,6 +48,7 @@ const patient = { intensity: { restarts: 1_000, withinMs: 60_000 }, backoff: { f
 
 const groups: SimulationTable['groups'] = [
   { id: 'cluster', strategy: 'rest_for_one', ...patient },
+  { id: 'reporting', strategy: 'one_for_one', ...patient },
   { id: 'scheduling', strategy: 'rest_for_one', ...patient },
   { id: 'work', strategy: 'one_for_one', ...patient },
   { id: 'edge', strategy: 'one_for_one', ...patient },
@@ -139,6 +141,13 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
       gossip,
       simulationRow({ id: 'log', ...cluster, definition: logDefinition, config: log }),
       simulationRow({ id: 'state', ...cluster, definition: stateDefinition, config: { nodeName: name } }),
+      simulationRow({
+        id: 'monitor',
+        group: 'reporting',
+        shutdownMs: 5_000,
+        definition: monitorDefinition,
+        config: {},
+      }),
       simulationRow({ id: 'scheduler', ...scheduling, definition: schedulerDefinition, config: { nodeName: name } }),
       simulationRow({
         id: 'dispatcher',

@@ -1,16 +1,14 @@
 import { noGuard } from '../../../actors/executor/guard.ts';
+import { localRules } from '../../../actors/local-rules.ts';
 import type { ProposalOutcome } from '../../../actors/log/client.ts';
 import type { Processor } from '../../../actors/processor/types.ts';
 import { limits } from '../../../actors/state/actor.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { localRef } from '../../../src/runtime/types.ts';
-import type { CalendarSource } from '../../../src/schedule/calendars.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
-import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
-import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
@@ -173,16 +171,17 @@ export class OneNode {
       }
       case 'processor':
         return { processors: () => new Map([['simulated', shouting(world)]]), flush: () => {} };
+      case 'monitor':
+        return {
+          store,
+          metrics: { readGauges: () => this.node.metrics.readGauges() },
+          rules: localRules(this.#localZone),
+        };
       case 'api':
         return {
           state: () => new StateReader(store.open('state', 'read')),
           server: this.http.factoryFor(world),
-          rules: (calendars: CalendarSource, readDefaultZone: () => string | null) =>
-            new ScheduleRules(
-              new ZonesWithDefault(new IntlZones(this.#localZone), readDefaultZone),
-              cronExtensions,
-              calendars,
-            ),
+          rules: localRules(this.#localZone),
           secrets: new JobSecrets(),
           secretKeys: new SecretKeys(null),
           metrics: {

@@ -22,7 +22,10 @@ import { OutputFollowers, storedOutput } from '../../../actors/api/server/subscr
 import type { ManualRunRequest, Writes } from '../../../actors/api/server/writes.ts';
 import type { BusyExecution, RefusingNode } from '../../../actors/dispatcher/protocol.ts';
 import type { TakeOverReport } from '../../../actors/dispatcher/take-over.ts';
+import { Fleet } from '../../../actors/fleet/fleet.ts';
+import { readSummary } from '../../../actors/notifier/summaries.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
+import { runToCompletion } from '../../../src/common/time-slices.ts';
 import { executionId, type NodeName, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { CalendarOutcome } from '../../../src/importers/calendars/calendar-reader.ts';
 import { readCalendar } from '../../../src/importers/calendars/read-calendar.ts';
@@ -109,6 +112,7 @@ export class ApiHarness {
     (job, id) => storedOutput(this.state.reader, job, id),
   );
   readonly api: Api;
+  readonly #fleet: Fleet;
   readonly #turns: (() => void)[] = [];
   #problemReads = 0;
   readonly #jobTexts = new JobJsonCache();
@@ -169,6 +173,19 @@ export class ApiHarness {
     const calendars = new StoredCalendars(this.state.reader);
     const zonesOfCluster = new ZonesWithDefault(zones, () => this.state.reader.timezone()?.name ?? null);
     const rules = new ScheduleRules(zonesOfCluster, cronExtensions, calendars);
+    this.#fleet = new Fleet({
+      nodeName: NODE,
+      context: {
+        ask: (to, message, _, done) =>
+          this.askAgent(to.node ?? NODE, message, done as (outcome: AskOutcome<unknown>) => void),
+        log: { info: () => undefined },
+      },
+      state: this.state.reader,
+      rules,
+      nowMs: () => this.state.nowMs,
+      propose: (command, done) => done({ type: 'applied', result: this.state.apply(command) }),
+      publish: (event) => this.services.crontabs.hostRead(event),
+    });
     this.services = {
       node: { name: NODE, version: 'devel', region: 'global', encrypted: false, ui },
       state: this.state.reader,
@@ -245,20 +262,13 @@ export class ApiHarness {
         done(true);
       },
       cluster: this.#cluster(),
-      crontabs: new HostCrontabs({
-        nodeName: NODE,
-        context: {
-          ask: (to, message, _, done) =>
-            this.askAgent(to.node ?? NODE, message, done as (outcome: AskOutcome<unknown>) => void),
-          log: { info: () => undefined },
+      crontabs: new HostCrontabs(
+        {
+          ask: (_to, request, _timeoutMs, done) =>
+            this.#fleet.handle(request as never, (reply) => done({ ok: true, reply: reply as never })),
         },
-        cluster: this.#cluster(),
-        state: this.state.reader,
-        writes: this.#writes(),
-        rules,
-        nowMs: () => this.state.nowMs,
-        after: (delayMs, turn) => this.#after(delayMs, turn),
-      }),
+        () => this.state.nowMs,
+      ),
       rules,
       secrets: new JobSecrets(),
       secretKeys: new SecretKeys({ file: '', keys: secretsKey }),
@@ -403,6 +413,11 @@ export class ApiHarness {
     return () => undefined;
   }
 
+  /** Does what the actor `fleet` does every second. */
+  lookAtHosts(): void {
+    this.#fleet.look(this.members, this.leader === NODE);
+  }
+
   #cluster(): ClusterView {
     return {
       members: () => this.members,
@@ -475,9 +490,11 @@ export class ApiHarness {
       hasMailServer: (done) => done(this.hasMailServer),
       sendTest: (to, done) =>
         done(this.#takeFailure() ?? { ok: true, value: { failure: to === 'webhook' ? 'HTTP 500' : null } }),
-      sendSummary: (to, message, done) => {
-        this.summaries.push({ to, message });
-        done(this.#takeFailure() ?? { ok: true, value: { failure: null } });
+      sendSummary: (summary, done) => {
+        const sources = { ...this.services, state: this.state.reader };
+        const message = runToCompletion(readSummary(sources, summary, this.state.nowMs));
+        this.summaries.push({ to: summary.to, message });
+        done(this.#takeFailure() ?? { ok: true, value: { failure: null, message } });
       },
       changeKeys: (change, done) => {
         this.keyChanges.push(change);

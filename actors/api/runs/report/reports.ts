@@ -1,12 +1,12 @@
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../../src/common/units.ts';
+import { groupJobs, type JobGroup } from '../../../../src/notifications/job-groups.ts';
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../../../src/state/machine/reads.ts';
+import { type ReportQuery, type RunReport, reportRuns } from '../../../../src/state/runs/report/report.ts';
 import type { JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { JobListing } from '../../jobs/job-index/listing.ts';
 import { CoalescedRead } from '../../server/shared-reads.ts';
-import { groupJobs, type JobGroup } from './groups.ts';
-import { type ReportQuery, type RunReport, reportRuns } from './report.ts';
 
 const limits = {
   /** Number of reports that are cached at the same time. Each takes up to a few megabytes. */

@@ -3,8 +3,10 @@ import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { jsonString } from '../../../../src/encoding/json-writer.ts';
+import type { GroupedJob } from '../../../../src/notifications/job-groups.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
+import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
 import { findExecution } from '../../../../src/state/runs/runs.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { Repetitions } from '../../reruns/repetitions.ts';
@@ -17,8 +19,7 @@ import type { Services } from '../../server/services.ts';
 import { durationMs, errorMembers } from '../execution-texts.ts';
 import { runListLimits } from '../limits.ts';
 import { runMembers, type TriggerSources } from '../run-members.ts';
-import { type GroupedJob, type JobStates, readJobStates } from './groups.ts';
-import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from './report.ts';
+import { type JobStates, readJobStates } from './groups.ts';
 import type { GroupedReport } from './reports.ts';
 import { period, reportedRun, reportSummary } from './schemas.ts';
 

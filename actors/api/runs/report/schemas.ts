@@ -1,8 +1,8 @@
 import { count, flag, listOf, nullable, objectOf, optional, text, time } from '../../../../src/encoding/json-schema.ts';
+import { reportLimits } from '../../../../src/state/runs/report/limits.ts';
 import { localTime, runResults, runStatuses } from '../../server/query.ts';
 import { trigger } from '../../server/schemas.ts';
 import { repeatedBy } from '../execution-properties.ts';
-import { reportLimits } from './limits.ts';
 
 /** The parameters with which both routes select runs. */
 export const period = {

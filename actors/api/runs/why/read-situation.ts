@@ -11,6 +11,7 @@ import { dateOfDay } from '../../../../src/schedule/calendars.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition } from '../../../../src/state/jobs/records.ts';
+import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
 import {
   describeCaseMismatch,
   isReservedTag,
@@ -32,7 +33,6 @@ import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import type { Services } from '../../server/services.ts';
 import { usualMs } from '../execution-texts.ts';
-import { liveTags, noNodeReason } from '../running.ts';
 import type { DefinitionInForce, DueInfo, Situation } from './situation.ts';
 
 /** A definition with the period in which it was in force. The end is exclusive, and infinite for the current one. */

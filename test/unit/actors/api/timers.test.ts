@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Timers } from '../../../../actors/api/nodes/cluster-view.ts';
 import { runInSlices } from '../../../../src/common/time-slices.ts';
+import { Timers } from '../../../../src/runtime/callback-timers.ts';
 import { type ActorDefinition, localRef } from '../../../../src/runtime/types.ts';
 import { Simulation } from '../../../simulation/host/simulation.ts';
 import { simulationRow } from '../../../simulation/host/table.ts';

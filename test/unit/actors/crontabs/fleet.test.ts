@@ -32,7 +32,7 @@ const enabled = (): readonly string[] => api.names().filter((name) => api.harnes
 async function problems(): Promise<readonly string[]> {
   for (let second = 0; second < 60; second += 1) {
     api.harness.state.nowMs = wallMs(api.harness.state.nowMs + 1_000);
-    api.harness.services.crontabs.look();
+    api.harness.lookAtHosts();
     await new Promise((resume) => setTimeout(resume, 0));
   }
   const found = JSON.parse((await api.cli(['problems', 'list', '--json'])).out);
@@ -321,7 +321,7 @@ describe('a move of crontab lines that is interrupted', () => {
   const recover = async (): Promise<void> => {
     for (let second = 0; second < 8; second += 1) {
       api.harness.state.nowMs = wallMs(api.harness.state.nowMs + 1_000);
-      api.harness.services.crontabs.look();
+      api.harness.lookAtHosts();
       await new Promise((resume) => setTimeout(resume, 0));
     }
   };

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { definition, type NotifierConfig, limits as notifierActorLimits } from '../../../../actors/notifier/actor.ts';
+import { definition, type NotifierConfig } from '../../../../actors/notifier/actor.ts';
 import { Alarms } from '../../../../actors/notifier/core/alarms.ts';
+import { limits as notifierActorLimits } from '../../../../actors/notifier/failure-log.ts';
 import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
 import { epoch, instantOfMs, jobName, logIndex, term, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';

@@ -1,12 +1,21 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Notifier } from '../../../../actors/notifier/core/notifier.ts';
+import { NotifierCore } from '../../../../actors/notifier/core/notifier.ts';
+import { Deliveries } from '../../../../actors/notifier/deliveries.ts';
 import { epoch, type JobName, jobName, wallMs, wallNsOf } from '../../../../src/common/units.ts';
+import { compareTitles } from '../../../../src/notifications/message-texts.ts';
+import type { Senders } from '../../../../src/notifications/senders.ts';
 import { readVersion } from '../../../../src/state/jobs/job-changes.ts';
 import { type Change, isTroubleChange, limits } from '../../../../src/state/machine/changes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { NODE, StateHarness } from '../../../support/state/state-harness.ts';
 
-type Options = ConstructorParameters<typeof Notifier>[0];
+type Options = ConstructorParameters<typeof NotifierCore>[0];
+
+/** The core, whose effects are sent immediately. */
+interface Notifier {
+  changed(change: Change): void;
+  flush(): void;
+}
 
 let state: StateHarness;
 let sent: string[];
@@ -20,7 +29,7 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
   const { reader } = state;
   const executions: Options['reads']['executions'] = (job, runStamp) =>
     reader.executions(job).filter((record) => record.runStamp === runStamp);
-  const senders: Options['senders'] = {
+  const senders: Senders = {
     http: async ({ url, body }) => void sent.push(`${url} ${body}`),
     mail: async (_, { to, subject }) => void sent.push(`${to}: ${subject}`),
     fluent: async () => undefined,
@@ -33,30 +42,43 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
     executions,
     output: reader.output.bind(reader),
     untagged: () => 'all' as const,
+    webhook: () => undefined,
+    hasChannelElsewhere: () => false,
     waitOf: () => null,
     offlineNode: () => null,
     awaitsPool: () => false,
     acknowledgements: () => () => null,
   };
   const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
-  return new Notifier(
+  const settings = {
+    mail: { account, payload: '' },
+    preWebhook: null,
+    webhook: { endpoint: 'http://all', payload: '{{.JobName}} {{.Success}}', headers: {} },
+    cronitorEndpoint: '',
+    slackTeams: {},
+  };
+  const shared = {
+    nodeName: NODE,
+    reads: { ...stored, ...reads },
+    labelOf: (title: string) => ({ title, times: null }),
+  };
+  const core = new NotifierCore({ ...shared, compareTitles }, settings);
+  const deliveries = new Deliveries(
     {
-      nodeName: NODE,
-      reads: { ...stored, ...reads },
+      ...shared,
       webhooks: { find: () => undefined, secretOf: () => '', publicUrl: '' },
       senders,
-      labelOf: (title) => ({ title, times: null }),
+      ownSenders: senders,
+      others: { send: async () => undefined, mailElsewhere: () => null },
       post: ({ send }) => void send(),
-      nowMs: () => state.nowMs,
+      settled: (notification) => core.settled(notification),
     },
-    {
-      mail: { account, payload: '' },
-      preWebhook: null,
-      webhook: { endpoint: 'http://all', payload: '{{.JobName}} {{.Success}}', headers: {} },
-      cronitorEndpoint: '',
-      slackTeams: {},
-    },
+    settings,
   );
+  return {
+    changed: (change) => deliveries.perform(core.changed(change, state.nowMs)),
+    flush: () => deliveries.perform(core.flush(state.nowMs)),
+  };
 }
 
 /** Reports the changes since the last call to the notifier. Returns the messages that it has sent. */

@@ -3,7 +3,6 @@ import { jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../src/comm
 import { chatText, mailTexts, titleOf } from '../../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import {
-  createChatMessage,
   deadlineNotification,
   failureNotification,
   lateNotification,
@@ -13,6 +12,7 @@ import {
   slowNotification,
   usageNotification,
 } from '../../../../src/notifications/notifications.ts';
+import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
 import { overlapReason } from '../../../../src/state/runs/launch-rules.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';

@@ -2,13 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
 import { notificationLimits } from '../../../../src/notifications/limits.ts';
 import type { Notification } from '../../../../src/notifications/notification.ts';
-import {
-  createChatMessage,
-  createMails,
-  createMessages,
-  failureNotification,
-  runNotification,
-} from '../../../../src/notifications/notifications.ts';
+import { failureNotification, runNotification } from '../../../../src/notifications/notifications.ts';
 import {
   type Delivery,
   limits,
@@ -18,6 +12,7 @@ import {
   SendRefused,
   SendTimeout,
 } from '../../../../src/notifications/outbox.ts';
+import { createChatMessage, createMails, createMessages } from '../../../../src/notifications/outgoing-messages.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
 import { readRecipient } from '../../../../src/state/notifications/recipients.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { nodeName } from '../../../../src/common/units.ts';
-import { createMessages } from '../../../../src/notifications/notifications.ts';
+import { createMessages } from '../../../../src/notifications/outgoing-messages.ts';
 import { summaryNotification } from '../../../../src/notifications/run-summary.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';
 

@@ -5,13 +5,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
 import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import {
-  createMessages,
   deadlineNotification,
   failureNotification,
-  findWebhookProblem,
   overdueNotification,
   runNotification,
 } from '../../../../src/notifications/notifications.ts';
+import { createMessages, findWebhookProblem } from '../../../../src/notifications/outgoing-messages.ts';
 import { senders } from '../../../../src/notifications/senders.ts';
 import { type WebhookRecipe, webhookRecipes } from '../../../../src/notifications/webhook-recipes.ts';
 

@@ -1,6 +1,4 @@
 import { beforeEach, expect, it } from 'vitest';
-import { SummarySchedule } from '../../../../../actors/api/notifications/summaries.ts';
-import type { NotifierCommand } from '../../../../../actors/notifier/protocol.ts';
 import { type WallMs, wallMs } from '../../../../../src/common/units.ts';
 import { mailTexts } from '../../../../../src/notifications/message-texts.ts';
 import { summaryNotification } from '../../../../../src/notifications/run-summary.ts';
@@ -8,8 +6,6 @@ import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 
 const at = (hour: number, minute = 0): WallMs => wallMs(Date.UTC(2026, 10, 21, hour, minute));
 let api: ApiHarness;
-let messages: Extract<NotifierCommand, { type: 'sendSummary' }>[];
-let schedule: SummarySchedule;
 
 const put = (summary: object, name = 'night') =>
   api.send('PUT', `/v1/summaries/${name}`, {
@@ -26,43 +22,6 @@ function run(name: string, atMs: WallMs, outcome: 'success' | 'failed', output =
 beforeEach(() => {
   api = new ApiHarness();
   api.state.nowMs = at(-6);
-  messages = [];
-  schedule = new SummarySchedule(api.services, { send: (_, message) => void messages.push(message as never) });
-});
-
-/** Returns the headlines of the messages that are sent at this time. */
-function look(atMs: WallMs): readonly string[] {
-  api.state.nowMs = atMs;
-  schedule.look();
-  return messages.splice(0).map(({ message, sent }) => {
-    if (sent !== null) api.state.apply({ type: 'recordSentSummary', sent });
-    return message.headline;
-  });
-}
-
-it('sends the summary of a night once, in its time zone, also after the leader has changed', () => {
-  for (const name of ['backup', 'report']) api.state.setJob(name, { schedule: '0 0 * * * *' });
-  put({ since: '18:00', timezone: 'Europe/Berlin' });
-  run('backup', at(1), 'failed', 'exit status 1\ndisk full\n');
-  run('report', at(2), 'success');
-  expect(look(at(6, 29))).toEqual([]);
-  expect(look(at(6, 30))).toEqual(['1 job failed, 1 run succeeded']);
-  schedule = new SummarySchedule(api.services, { send: (_, message) => void messages.push(message as never) });
-  expect(look(at(6, 31))).toEqual([]);
-  run('backup', at(25), 'success');
-  expect(look(at(30, 30))).toEqual(['1 run succeeded']);
-});
-
-it('sends a summary again if the leader was killed before it was delivered, but not half a day later', () => {
-  put({});
-  api.state.nowMs = at(7, 30);
-  schedule.look();
-  expect(messages.splice(0)).toHaveLength(1);
-  schedule.look();
-  expect(messages).toEqual([]);
-  schedule = new SummarySchedule(api.services, { send: (_, message) => void messages.push(message as never) });
-  expect(look(at(8))).toEqual(['no runs']);
-  expect(look(at(24 + 20))).toEqual([]);
 });
 
 it('"Send now" sends what failed, what did not run and what is running, with links', () => {

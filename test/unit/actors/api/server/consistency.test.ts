@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { dependsOnStoredState } from '../../../../../actors/api/jobs/jobs.ts';
-import { Timers } from '../../../../../actors/api/nodes/cluster-view.ts';
 import { Consistency } from '../../../../../actors/api/server/consistency.ts';
 import { Query } from '../../../../../actors/api/server/query.ts';
 import { logIndex } from '../../../../../src/common/units.ts';
+import { Timers } from '../../../../../src/runtime/callback-timers.ts';
 import type { Actor, AskOutcome, Context } from '../../../../../src/runtime/types.ts';
 import { ActorHarness, type MadeAsk } from '../../../../support/fakes/fake-context.ts';
 

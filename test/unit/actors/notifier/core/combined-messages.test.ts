@@ -1,8 +1,8 @@
 import { beforeEach, expect, it } from 'vitest';
 import { findAcknowledgements } from '../../../../../actors/notifier/core/acknowledgements.ts';
-import { CombinedMessages } from '../../../../../actors/notifier/core/combined-messages.ts';
+import { CombinedMessages, type DueMessage } from '../../../../../actors/notifier/core/combined-messages.ts';
 import { jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
-import { mailTexts } from '../../../../../src/notifications/message-texts.ts';
+import { compareTitles, mailTexts } from '../../../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../../../../src/notifications/notification.ts';
 import {
   failureNotification,
@@ -21,15 +21,20 @@ let sent: string[];
 let acknowledged: Acknowledgement[];
 let messages: CombinedMessages;
 
+const labelOf = (title: string) => ({ title, times: null });
+
+function send(due: readonly DueMessage[]): void {
+  for (const { recipient, notification } of due) {
+    const { subject, text } = mailTexts(notification, labelOf(notification.job), { prefix: '', publicUrl: '' });
+    sent.push(`${recipient.type === 'mail' ? '' : 'chat: '}${subject}`, text);
+  }
+}
+
 beforeEach(() => {
   [nowMs, sent, acknowledged] = [wallMs(1_000_000), [], []];
-  const labelOf = (title: string) => ({ title, times: null });
   messages = new CombinedMessages({
     labelOf,
-    send: (recipient, notification) => {
-      const { subject, text } = mailTexts(notification, labelOf(notification.job), { prefix: '', publicUrl: '' });
-      sent.push(`${recipient.type === 'mail' ? '' : 'chat: '}${subject}`, text);
-    },
+    compareTitles,
     acknowledgements: (atMs) => findAcknowledgements(acknowledged, atMs, () => false),
   });
 });
@@ -44,14 +49,14 @@ const failed = (name: string, line = 'database is down'): Notification =>
 const recovered = (name: string): Notification => runNotification('recovery', runOf(name, 'success'));
 
 function report(notifications: readonly Notification[], to: typeof ann | typeof chat = ann): void {
-  for (const notification of notifications) messages.add(to, notification, true, nowMs);
+  for (const notification of notifications) send(messages.add(to, notification, true, nowMs));
 }
 
 /** Returns the subjects of the messages that are sent in this time. */
 function after(seconds: number): readonly string[] {
   for (let second = 0; second < seconds; second += 1) {
     nowMs = wallMs(nowMs + 1_000);
-    messages.check(nowMs);
+    send(messages.check(nowMs));
   }
   return sent.splice(0).filter((_, index) => index % 2 === 0);
 }
@@ -62,7 +67,7 @@ it('200 jobs that fail for one reason cause one message, and one when all of the
   report(names(200).map((name) => failed(name)));
   expect(after(1)).toEqual([]);
   nowMs = wallMs(nowMs + 1_000);
-  messages.check(nowMs);
+  send(messages.check(nowMs));
   expect(sent[0]).toBe('200 jobs failed: database is down');
   expect(sent[1]?.split('\n').filter((line) => line.startsWith('job'))).toEqual(names(200));
   after(0);
@@ -137,7 +142,7 @@ it('jobs that missed a run in an outage are not reported as late only, and are l
     report([lateNotification(jobName(name), node, times, causeOfDelay('launch', '', node))]);
   }
   nowMs = wallMs(nowMs + 3_000);
-  messages.check(nowMs);
+  send(messages.check(nowMs));
   expect(sent[0]).toBe('2 jobs did not run: no server was available in time');
   expect(sent[1]).toContain('\njob9\njob10\n');
 });
@@ -210,7 +215,7 @@ it('a chat gets at most ten messages per minute, the last of which lists the oth
 
 it('a node that stops leading sends everything immediately', () => {
   report([failed('a'), failed('b')]);
-  messages.flush(nowMs);
+  send(messages.flush(nowMs));
   expect(after(600)).toEqual(['2 jobs failed: database is down']);
 });
 

@@ -1,8 +1,7 @@
-import { type WallMs, wallMs } from '../../../../src/common/units.ts';
-import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
-import { isTrial } from '../../../../src/state/runs/history/outcomes.ts';
-import { resultOfNote } from '../../../../src/state/runs/run-results.ts';
-import type { runResults } from '../../server/query.ts';
+import { type WallMs, wallMs } from '../../../common/units.ts';
+import type { OutcomeRange } from '../history/outcome-ranges.ts';
+import { isTrial } from '../history/outcomes.ts';
+import { resultOfNote } from '../run-results.ts';
 
 /** A period from the first time (inclusive) to the second (exclusive). */
 export interface Period {
@@ -10,7 +9,7 @@ export interface Period {
   readonly toMs: WallMs;
 }
 
-export type ReportedOutcome = (typeof runResults)[number];
+export type ReportedOutcome = Exclude<OutcomeRange['kind'], 'replaced' | 'waited' | 'repeated'>;
 
 /**
  * Returns how the runs for a range of due times ended. Returns null if the range is only additional information: that

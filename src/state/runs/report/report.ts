@@ -1,14 +1,12 @@
-import type { TimeSliced } from '../../../../src/common/time-slices.ts';
-import { type JobName, jobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
-import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
-import type { StateReads } from '../../../../src/state/machine/reads.ts';
-import { includesTime, type OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
-import type { OutcomeRecord } from '../../../../src/state/runs/history/outcome-records.ts';
-import { isTrial } from '../../../../src/state/runs/history/outcomes.ts';
-import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { exactRanges } from '../../../../src/state/schedules/exact-ranges.ts';
-import type { IndexedJob, JobIndex } from '../../jobs/job-index/job-index.ts';
-import type { runStatuses } from '../../server/query.ts';
+import type { TimeSliced } from '../../../common/time-slices.ts';
+import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
+import type { JobRules } from '../../jobs/definition/job-rules.ts';
+import type { StateReads } from '../../machine/reads.ts';
+import { exactRanges } from '../../schedules/exact-ranges.ts';
+import { includesTime, type OutcomeRange } from '../history/outcome-ranges.ts';
+import type { OutcomeRecord } from '../history/outcome-records.ts';
+import { isTrial } from '../history/outcomes.ts';
+import { runLimits } from '../limits.ts';
 import {
   countIn,
   firstAfter,
@@ -28,7 +26,19 @@ export interface ReportQuery extends Period {
   readonly prefix: string;
 }
 
-export type RunStatus = (typeof runStatuses)[number];
+/** `recovered`: the run failed, but a later run of the job has succeeded. */
+export type RunStatus = Exclude<ReportedOutcome, 'partially_failed' | 'lost'> | 'recovered';
+
+interface OwnedJob {
+  readonly owner: string;
+}
+
+/** The owners of all jobs. */
+export interface JobOwners {
+  /** Undefined if the job was deleted. */
+  find(name: JobName): OwnedJob | undefined;
+  ownedBy(owner: string): readonly JobName[];
+}
 
 export interface ReportedRun {
   readonly job: JobName;
@@ -113,7 +123,7 @@ interface Sources {
  * Finds out how all runs in a period ended. The results are stored compactly for a week, so a million runs can be counted
  * quickly.
  */
-export function* reportRuns({ state, rules }: Sources, index: JobIndex, query: ReportQuery): TimeSliced<RunReport> {
+export function* reportRuns({ state, rules }: Sources, index: JobOwners, query: ReportQuery): TimeSliced<RunReport> {
   const builder = new ReportBuilder(query);
   let isFirst = true;
   const { owner, prefix } = query;
@@ -209,7 +219,7 @@ class ReportBuilder {
   }
 
   /** `job` is undefined if the job was deleted. Its runs are listed, but nobody has to solve its problems any more. */
-  add(name: JobName, job: IndexedJob | undefined, ranges: readonly OutcomeRange[]): void {
+  add(name: JobName, job: OwnedJob | undefined, ranges: readonly OutcomeRange[]): void {
     const owner = job?.owner ?? '';
     const successes = ranges.filter((range) => range.kind === 'succeeded' && !isTrial(range));
     const repetitions = ranges.filter(({ kind }) => kind === 'repeated');

@@ -1,16 +1,15 @@
-import { executionId, type JobName, type WallMs, wallMsOf } from '../../../src/common/units.ts';
-import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
-import type { Period } from '../runs/report/due-times.ts';
-import type { GroupedJob, JobGroup } from '../runs/report/groups.ts';
-import type { StepTotals } from '../runs/report/report.ts';
-import type { GroupedReport } from '../runs/report/reports.ts';
-import type { HeldRun } from '../runs/running.ts';
+import { executionId, type JobName, type WallMs, wallMsOf } from '../../src/common/units.ts';
+import type { GroupedJob, JobGroup } from '../../src/notifications/job-groups.ts';
+import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
+import type { HeldRun } from '../../src/state/runs/held-runs.ts';
+import type { ExecutionRecord } from '../../src/state/runs/records.ts';
+import type { Period } from '../../src/state/runs/report/due-times.ts';
+import type { RunReport, StepTotals } from '../../src/state/runs/report/report.ts';
+import { formatDuration, type LocalTimes } from '../../src/state/schedules/local-time.ts';
 
 export interface SummaryFacts extends Period {
   readonly owner: string;
-  readonly report: Pick<GroupedReport, 'groups' | 'jobs' | 'steps'>;
+  readonly report: Pick<RunReport, 'jobs' | 'steps'> & { readonly groups: readonly JobGroup[] };
   /** The runs that are running now, longest first. */
   readonly running: readonly ExecutionRecord[];
   /** The runs that are due but have not started. */

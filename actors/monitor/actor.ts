@@ -1,0 +1,90 @@
+import { runInSlices } from '../../src/common/time-slices.ts';
+import { Timers } from '../../src/runtime/callback-timers.ts';
+import type { MetricsSource } from '../../src/runtime/counters.ts';
+import { type Actor, type ActorDefinition, type Context, localRef } from '../../src/runtime/types.ts';
+import type { CalendarSource } from '../../src/schedule/calendars.ts';
+import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { readOverdueRuns } from '../../src/state/runs/held-runs.ts';
+import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
+import type { StorePort } from '../../src/store/port.ts';
+import type { LogCommand } from '../log/protocol.ts';
+import { type OverdueRun, StallWatch } from './core/stall-watch.ts';
+import type { MonitorCommand } from './protocol.ts';
+
+export interface MonitorPorts {
+  readonly store: StorePort;
+  readonly metrics: Pick<MetricsSource, 'readGauges'>;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: () => string | null) => JobRules;
+}
+
+const CHECK_INTERVAL_MS = 1_000;
+
+/**
+ * Detects that this server is the leader, but doesn't launch jobs that are due, whatever the reason is. It only reads
+ * the stored state, and waits for none of the actors that may be stalled.
+ */
+class MonitorActor implements Actor<MonitorCommand> {
+  readonly #context: Context<MonitorCommand>;
+  readonly #metrics: MonitorPorts['metrics'];
+  readonly #reader: StateReader;
+  readonly #rules: JobRules;
+  readonly #timers: Timers;
+  readonly #watch = new StallWatch();
+  #isLeader = false;
+  #isStalled = false;
+
+  constructor(context: Context<MonitorCommand>, ports: MonitorPorts) {
+    this.#context = context;
+    this.#metrics = ports.metrics;
+    this.#reader = new StateReader(ports.store.open('state', 'read'));
+    this.#rules = ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone()?.name ?? null);
+    this.#timers = new Timers(context);
+    this.#check();
+    context.ready();
+  }
+
+  peerStarted(actor: string): void {
+    if (actor === 'log')
+      this.#context.send(localRef<LogCommand>(actor), { type: 'watchLeadership', watcher: this.#context.self });
+  }
+
+  receive({ isLeader }: MonitorCommand): void {
+    this.#isLeader = isLeader;
+  }
+
+  timer(key: string): void {
+    this.#timers.timer(key);
+  }
+
+  #check(): void {
+    // Other servers launch nothing, and a leader with too many due jobs is only busy.
+    if (!this.#isLeader || this.#metrics.readGauges().get('scheduler_due_held') === 1) {
+      this.#checked(undefined);
+      return;
+    }
+    this.#reader.refresh();
+    const sources = { state: this.#reader, rules: this.#rules, nowMs: () => this.#context.wallNow() };
+    runInSlices(
+      readOverdueRuns(sources, null, ({ name }, dueAtMs) => ({ job: name, dueAtMs })),
+      (delayMs, turn) => this.#timers.after(delayMs, turn),
+      ([run]) => this.#checked(run),
+    );
+  }
+
+  #checked(run: OverdueRun | undefined): void {
+    const { log } = this.#context;
+    const wasStalled = this.#isStalled;
+    this.#isStalled = this.#watch.isStalled(run, this.#context.monoNow());
+    this.#context.gauge('launches_stalled', this.#isStalled ? 1 : 0);
+    if (this.#isStalled && !wasStalled)
+      log.error('THIS SERVER IS THE LEADER, BUT DOES NOT START JOBS THAT ARE DUE', { job: run?.job ?? '' });
+    if (wasStalled && !this.#isStalled) log.info('due jobs start again');
+    this.#timers.after(CHECK_INTERVAL_MS, () => this.#check());
+  }
+}
+
+export const definition: ActorDefinition<MonitorCommand, unknown, MonitorPorts> = {
+  mailbox: { capacity: 256, overflow: { policy: 'credit' } },
+  start: (context, _config, ports) => new MonitorActor(context, ports),
+};

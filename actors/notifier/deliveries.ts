@@ -1,0 +1,236 @@
+import { assertNever } from '../../src/common/assert.ts';
+import { jobName, stamp, type WallMs, wallNs } from '../../src/common/units.ts';
+import { notificationLimits } from '../../src/notifications/limits.ts';
+import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
+import { runNotification } from '../../src/notifications/notifications.ts';
+import { type Delivery, type Message, refuse } from '../../src/notifications/outbox.ts';
+import { createMails, createMessages, type WebhookSource } from '../../src/notifications/outgoing-messages.ts';
+import { type RunSummaryMessage, summaryNotification } from '../../src/notifications/run-summary.ts';
+import { originOf, type Senders } from '../../src/notifications/senders.ts';
+import type { NotificationSettings } from '../../src/notifications/settings.ts';
+import { type Recipient, readRecipient } from '../../src/state/notifications/recipients.ts';
+import type { Effect } from './core/effects.ts';
+import { generalChannels, type HandedMessage } from './core/handed-messages.ts';
+import {
+  cronitorDelivery,
+  type DeliveryContext,
+  dkronDeliveries,
+  sequenceOf,
+  sizeOf,
+  webhookDelivery,
+} from './general-deliveries.ts';
+import type { OtherServers } from './other-servers.ts';
+import type { NotificationChannel } from './protocol.ts';
+
+type DeliveriesOptions = DeliveryContext & {
+  readonly webhooks: WebhookSource;
+  readonly others: Pick<OtherServers, 'send' | 'mailElsewhere'>;
+  /** Like `senders`, but without the help of other servers. */
+  readonly ownSenders: Senders;
+  readonly post: (delivery: Delivery) => void;
+  /** Called when a message to people was delivered or dropped. */
+  readonly settled: (notification: Notification) => void;
+};
+
+/** Turns the decisions of `NotifierCore`, and the requests of users and other servers, into messages for the outbox. */
+export class Deliveries {
+  readonly #options: DeliveriesOptions;
+  #settings: NotificationSettings;
+
+  constructor(options: DeliveriesOptions, settings: NotificationSettings) {
+    this.#options = options;
+    this.#settings = settings;
+  }
+
+  useSettings(settings: NotificationSettings): void {
+    this.#settings = settings;
+  }
+
+  perform(effects: readonly Effect[]): void {
+    for (const effect of effects) for (const delivery of this.#deliveriesOf(effect)) this.#options.post(delivery);
+  }
+
+  #deliveriesOf(effect: Effect): readonly Delivery[] {
+    switch (effect.type) {
+      case 'notifyPeople':
+      case 'notifyProgram': {
+        const { recipient, notification } = effect;
+        const settled = (): void => {
+          if (effect.type === 'notifyPeople') this.#options.settled(notification);
+        };
+        const about = { bytes: sizeOf(notification.output), job: notification.job, settled };
+        const messages = createMessages(recipient, notification, this.#settings, this.#options);
+        return messages.map((message) => ({ ...message, ...about }));
+      }
+      case 'rejectAddress': {
+        const send = (): Promise<void> => refuse('not a valid email address');
+        return [{ address: `mail to ${effect.to}`, bytes: 0, job: effect.job, send }];
+      }
+      case 'executionBegan':
+        return dkronDeliveries.begun(effect.run, this.#settings, this.#options);
+      case 'executionEnded':
+        return dkronDeliveries.ended(effect.run, effect.ownerEmail, this.#settings, this.#options);
+      case 'handOver': {
+        const { channel, ownerEmail, run } = effect;
+        const address = `${channel} of another server`;
+        const send = (): Promise<void> => this.#options.others.send({ type: 'run', channel, ownerEmail, run });
+        const about = { bytes: sizeOf(run.output), job: run.job, timeoutMs: notificationLimits.mailMs };
+        return [{ address, ...about, sequence: sequenceOf(address, run, this.#options), send }];
+      }
+      default:
+        return assertNever(effect);
+    }
+  }
+
+  /** Sends a test message. Calls `done` once, with null if it was delivered and otherwise with the reason. */
+  test(to: string, nowMs: WallMs, done: (failure: string | null) => void): void {
+    const nowNs = wallNs(BigInt(nowMs) * 1_000_000n);
+    const node = this.#options.nodeName;
+    const ended = { startedAtNs: nowNs, finishedAtNs: nowNs, outcome: 'success', node } as const;
+    const [job, runStamp] = [jobName('test'), stamp(nowNs)];
+    const summary = 'is a test of notifications. No action is required';
+    const output = `This ${summary}\n`;
+    const run: NotifiedExecution = {
+      ...ended,
+      id: `${nowNs}-${node}`,
+      job,
+      runStamp,
+      attempt: 1,
+      output,
+      executions: [ended],
+    };
+    const { webhook, preWebhook, cronitorEndpoint } = this.#settings;
+    const read = readRecipient(to);
+    const messages: readonly Message[] =
+      to === 'webhook'
+        ? webhookDelivery(run, webhook, this.#options)
+        : to === 'pre_webhook'
+          ? webhookDelivery(run, preWebhook, this.#options)
+          : to === 'cronitor'
+            ? cronitorDelivery(run, cronitorEndpoint, 'complete', this.#options)
+            : read.ok
+              ? createMessages(
+                  read.recipient,
+                  // On-call services only show problems, so the test message is sent as a failure.
+                  {
+                    ...runNotification('success', run),
+                    summary,
+                    headline: () => summary,
+                    event: isNamed(read.recipient) ? 'failure' : 'success',
+                  },
+                  this.#settings,
+                  { ...this.#options, labelOf: () => ({ title: 'This', times: null }) },
+                )
+              : [];
+    const [message] = messages;
+    if (message === undefined) done(read.ok ? 'it contains no recipient' : read.problem);
+    else {
+      // The user is waiting for the result. With a separate queue, the test message doesn't have to wait for other
+      // messages.
+      const queue = `test ${to}`;
+      this.#options.post({ ...message, queue, bytes: sizeOf(''), job, tries: 1, postponedMs: 0, settled: done });
+    }
+  }
+
+  /** Makes one attempt to send a message for another server. Calls `done` with null if it was delivered. */
+  sendForServer(message: HandedMessage, done: (failure: string | null) => void): void {
+    const deliveries = this.#deliveriesFor(message);
+    if (deliveries.length === 0) done('this server has no settings for the message');
+    else
+      this.#postTogether(
+        deliveries.map((delivery) => ({ ...delivery, tries: 1, postponedMs: 0 })),
+        done,
+      );
+  }
+
+  /**
+   * Sends a summary of runs. Calls `done` when all recipients have received it or can't be reached, with the first error
+   * or null. `isOnce`: whether there is only one attempt for each recipient, because a user is waiting.
+   */
+  sendSummary(
+    { to, message }: { readonly to: readonly string[]; readonly message: RunSummaryMessage },
+    isOnce: boolean,
+    done: (failure: string | null) => void,
+  ): void {
+    const notification = summaryNotification(message);
+    const context = { ...this.#options, labelOf: () => ({ title: '', times: null }) };
+    const messages = to.flatMap((text) => {
+      const read = readRecipient(text);
+      return read.ok ? createMessages(read.recipient, notification, this.#settings, context) : [];
+    });
+    this.#postTogether(
+      messages.map((one) => ({
+        ...one,
+        bytes: sizeOf(message.lines.map(({ text }) => text).join()),
+        job: notification.job,
+        ...(isOnce ? { queue: `summary ${one.address}`, tries: 1, postponedMs: 0 } : {}),
+      })),
+      done,
+    );
+  }
+
+  /** Sends the messages. Calls `done` when all of them were delivered or dropped, with the first error or null. */
+  #postTogether(deliveries: readonly Delivery[], done: (failure: string | null) => void): void {
+    let left = deliveries.length;
+    let failure: string | null = null;
+    if (left === 0) done(null);
+    const settled = (problem: string | null): void => {
+      failure ??= problem;
+      left -= 1;
+      if (left === 0) done(failure);
+    };
+    for (const delivery of deliveries) this.#options.post({ ...delivery, settled });
+  }
+
+  #deliveriesFor(message: HandedMessage): readonly Delivery[] {
+    const context = { ...this.#options, senders: this.#options.ownSenders };
+    const { mail } = this.#settings;
+    switch (message.type) {
+      case 'mail': {
+        const about = { bytes: sizeOf(message.text), job: 'of another server' };
+        const mails = mail === null ? [] : createMails(message.to, message, mail.account, context.senders);
+        return mails.map((one) => ({ ...one, ...about }));
+      }
+      case 'http': {
+        const { url, body } = message;
+        const request = { ...message, headers: new Map(Object.entries(message.headers)) };
+        const about = { bytes: sizeOf(body), job: 'of another server' };
+        return [{ ...about, address: `webhook ${originOf(url)}`, send: () => context.senders.http(request) }];
+      }
+      case 'run': {
+        const { channel, ownerEmail, run } = message;
+        const settings = { ...noChannels, [generalChannels[channel]]: this.#settings[generalChannels[channel]] };
+        return run.outcome === 'running'
+          ? dkronDeliveries.begun(run, settings, context)
+          : dkronDeliveries.ended(run, ownerEmail, settings, context);
+      }
+      default:
+        return assertNever(message);
+    }
+  }
+}
+
+/** Returns the notification channels that are set up on this node. */
+export function channelsIn(settings: NotificationSettings): readonly NotificationChannel[] {
+  const { mail, webhook, preWebhook, cronitorEndpoint, slackTeams } = settings;
+  const at = (kind: NotificationChannel['kind'], url: string | undefined): readonly NotificationChannel[] =>
+    url === undefined || url === '' ? [] : [{ kind, to: kind, place: originOf(url) }];
+  const host =
+    mail === null ? [] : [{ kind: 'mail', to: '', place: `${mail.account.host}:${mail.account.port}` } as const];
+  const teams = Object.entries(slackTeams).map(
+    ([team, { webhookUrl }]) =>
+      ({ kind: 'slack', to: `slack:${team}`, place: `${team}, ${originOf(webhookUrl)}` }) as const,
+  );
+  const others = [...at('webhook', webhook?.endpoint), ...at('pre_webhook', preWebhook?.endpoint)];
+  return [...host, ...others, ...at('cronitor', cronitorEndpoint), ...teams];
+}
+
+const noChannels: NotificationSettings = {
+  mail: null,
+  preWebhook: null,
+  webhook: null,
+  cronitorEndpoint: '',
+  slackTeams: {},
+};
+
+const isNamed = ({ type }: Recipient): boolean => type === 'namedWebhook';

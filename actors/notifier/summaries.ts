@@ -1,0 +1,58 @@
+import type { TimeSliced } from '../../src/common/time-slices.ts';
+import { type JobName, type WallMs, wallMs } from '../../src/common/units.ts';
+import { groupJobs } from '../../src/notifications/job-groups.ts';
+import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
+import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import type { StateReads } from '../../src/state/machine/reads.ts';
+import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import type { RunSummary } from '../../src/state/notifications/records.ts';
+import { readRunning, readWaiting } from '../../src/state/runs/active-runs.ts';
+import { type ClusterSituation, readHeldRuns, unstartedRuns } from '../../src/state/runs/held-runs.ts';
+import { type JobOwners, reportRuns } from '../../src/state/runs/report/report.ts';
+import { LocalTimes, readLocalTime } from '../../src/state/schedules/local-time.ts';
+import { zoneOfSummary } from './core/summary-schedule.ts';
+import { writeSummary } from './summary-message.ts';
+
+export interface SummarySources {
+  readonly state: StateReads & Pick<StateReader, 'jobsAfter'>;
+  readonly rules: JobRules;
+  readonly cluster: ClusterSituation;
+  readonly nowMs: () => WallMs;
+}
+
+const DAY_MS = 86_400_000;
+/** Number of jobs to read in one slice, which takes a few milliseconds. */
+const JOBS_PER_SLICE = 500;
+
+/** Reads the runs of the period that ends at `toMs`, and returns the message about them. */
+export function* readSummary(
+  sources: SummarySources,
+  summary: RunSummary,
+  toMs: WallMs,
+): TimeSliced<RunSummaryMessage> {
+  const { state, rules, nowMs } = sources;
+  const { owner, since } = summary;
+  const zone = zoneOfSummary(rules, summary);
+  const fromMs = readLocalTime(since, zone, wallMs(toMs - 1), 'latest') ?? wallMs(toMs - DAY_MS);
+  const isOwned = ({ job }: { readonly job: JobName }): boolean => owner === '' || state.job(job)?.owner === owner;
+  const runs = yield* reportRuns(sources, yield* readOwners(state), { fromMs, toMs, owner, prefix: '' });
+  const report = { ...runs, groups: yield* groupJobs(state, runs.jobs) };
+  const running = (yield* readRunning(state)).executions.filter(isOwned).toReversed();
+  const held = unstartedRuns(yield* readHeldRuns(sources, null), yield* readWaiting(state), nowMs()).filter(isOwned);
+  const times = new LocalTimes(zone, toMs, 'minute');
+  return writeSummary({ fromMs, toMs, owner, report, running, held, nowMs: nowMs(), times });
+}
+
+function* readOwners(state: SummarySources['state']): TimeSliced<JobOwners> {
+  const jobs = new Map<JobName, { readonly owner: string }>();
+  for (let after = ''; ; yield) {
+    const read = state.jobsAfter(after, JOBS_PER_SLICE);
+    for (const { name, owner } of read) jobs.set(name, { owner });
+    if (read.length < JOBS_PER_SLICE) break;
+    after = read.at(-1)?.name ?? after;
+  }
+  return {
+    find: (name) => jobs.get(name),
+    ownedBy: (owner) => [...jobs.keys()].filter((name) => jobs.get(name)?.owner === owner),
+  };
+}

@@ -1,0 +1,80 @@
+import type { StringMap } from '../../common/string-map.ts';
+import type { NodeName } from '../../common/units.ts';
+import { secondOf } from '../../encoding/json-time.ts';
+import type { Cordon } from './records.ts';
+import {
+  describeCaseMismatch,
+  kubernetesProblem,
+  matchesTags,
+  neededTags,
+  nodeTag,
+  parseTags,
+  tagsWithName,
+} from './targets.ts';
+
+/**
+ * The tags of each node that can start executions. `byNode` groups them by the value of the tag `node`, which is
+ * usually unique.
+ */
+export interface LiveTags {
+  readonly all: readonly StringMap[];
+  /** Nodes that are running, but may not start new executions. */
+  readonly cordoned: readonly (Cordon & { readonly tags: StringMap })[];
+  readonly byNode: ReadonlyMap<string, readonly StringMap[]>;
+}
+
+/** A member of the cluster, as far as that matters for placing runs. */
+export interface TaggedNode {
+  readonly name: NodeName;
+  readonly status: string;
+  readonly tags: StringMap;
+  /** Set if the node may not start new executions. */
+  readonly cordon?: Cordon | undefined;
+}
+
+export function liveTags(members: readonly TaggedNode[]): LiveTags {
+  const live = members.filter(({ status }) => status === 'alive');
+  const all = live.filter(({ cordon }) => cordon === undefined).map(({ name, tags }) => tagsWithName(name, tags));
+  const cordoned = live.flatMap(({ name, tags, cordon }) =>
+    cordon === undefined ? [] : [{ ...cordon, tags: tagsWithName(name, tags) }],
+  );
+  const byNode = new Map<string, readonly StringMap[]>();
+  for (const own of all) byNode.set(own[nodeTag] ?? '', [...(byNode.get(own[nodeTag] ?? '') ?? []), own]);
+  return { all, cordoned, byNode };
+}
+
+/**
+ * Whether a node can run a job with these `neededTags` at the moment. `live` is the result of `liveTags`. To check several jobs, compute it
+ * only once, because there can be thousands of nodes.
+ */
+export function hasNode(tags: StringMap | null, live: LiveTags): boolean {
+  const wanted = parseTags(tags);
+  if (wanted.cardinality <= 0) return false;
+  // There can be thousands of jobs that each need a different node, so only this node is examined.
+  const [, node] = wanted.tags.find(([key]) => key === nodeTag) ?? [];
+  const nodes = node === undefined ? live.all : (live.byNode.get(node) ?? []);
+  return nodes.some((own) => matchesTags(wanted, own));
+}
+
+/** Explains why no executions start on a node. */
+export const cordonText = ({ node, by, sinceMs }: Cordon): string =>
+  `the node ${node} starts no new jobs, because ${by} cordoned it on ${secondOf(sinceMs)}. To undo this: carillon uncordon ${node}`;
+
+/** The part of a job that determines on which nodes it can run. */
+export type PlacedJob = Parameters<typeof neededTags>[0];
+
+/** Returns why no node can run the job at the moment, or null if one can. */
+export function noNodeReason(job: PlacedJob, live: LiveTags): string | null {
+  const needed = neededTags(job);
+  if (hasNode(needed, live)) return null;
+  const wanted = parseTags(needed);
+  const { cardinality, tags } = wanted;
+  if (cardinality <= 0) return 'the tags of the job request 0 nodes';
+  const cordoned = live.cordoned.find((node) => matchesTags(wanted, node.tags));
+  if (cordoned !== undefined) return cordonText(cordoned);
+  const problem = kubernetesProblem(wanted, live.all);
+  if (problem !== null) return problem;
+  const mismatch = describeCaseMismatch(job.tags, live.all);
+  const hint = mismatch === null ? '' : `; ${mismatch} (tags are case-sensitive)`;
+  return `no running node has the tags ${tags.map(([key, value]) => `${key}=${value}`).join(' and ')}${hint}`;
+}

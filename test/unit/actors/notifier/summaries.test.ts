@@ -1,0 +1,122 @@
+import { beforeEach, expect, it } from 'vitest';
+import type { LogCommand } from '../../../../actors/log/protocol.ts';
+import { definition } from '../../../../actors/notifier/actor.ts';
+import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
+import { logIndex, term, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import type { Senders } from '../../../../src/notifications/senders.ts';
+import { systemTimers } from '../../../../src/platform/timers.ts';
+import { SecretKeys } from '../../../../src/security/secret-keys.ts';
+import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import type { RunSummary } from '../../../../src/state/notifications/records.ts';
+import { testRules } from '../../../support/api/api-harness.ts';
+import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { NODE, StateHarness } from '../../../support/state/state-harness.ts';
+
+const at = (hour: number, minute = 0): WallMs => wallMs(Date.UTC(2026, 10, 21, hour, minute));
+const night: RunSummary = {
+  name: 'night',
+  at: '07:30',
+  since: '',
+  timezone: '',
+  owner: '',
+  to: ['mail:ops@example.com'],
+  sentMs: at(-6),
+};
+
+let state: StateHarness;
+let notifier: ActorHarness<NotifierCommand>;
+let subjects: string[];
+
+function startNotifier(isLeader = true): void {
+  const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
+  const settings = {
+    mail: { account, payload: '' },
+    preWebhook: null,
+    webhook: null,
+    cronitorEndpoint: '',
+    slackTeams: {},
+  };
+  const ignore = async (): Promise<void> => undefined;
+  const senders: Senders = {
+    mail: async (_, { subject }) => void subjects.push(subject),
+    http: ignore,
+    fluent: ignore,
+    slack: ignore,
+  };
+  notifier = new ActorHarness<NotifierCommand>('notifier', at(-6));
+  notifier.start(
+    definition,
+    { nodeName: NODE, settings, publicUrl: '' },
+    {
+      store: { open: () => state.store },
+      senders,
+      secretKeys: new SecretKeys(null),
+      timers: systemTimers,
+      rules: () => testRules,
+    },
+  );
+  notifier.deliver({
+    type: 'leadership',
+    term: term(1),
+    leader: NODE,
+    isLeader,
+    barrier: logIndex(0),
+    readableFrom: logIndex(0),
+  });
+}
+
+beforeEach(() => {
+  state = new StateHarness();
+  state.nowMs = at(-6);
+  subjects = [];
+  startNotifier();
+});
+
+function run(name: string, atMs: WallMs, outcome: 'success' | 'failed'): void {
+  state.nowMs = atMs;
+  state.launch(name, 0);
+  state.assignAll();
+  for (const record of state.running(name)) state.finish(record, outcome, '');
+}
+
+/** Returns the subjects of the emails that are sent at this time. */
+async function sentAt(atMs: WallMs, { isRecorded = true } = {}): Promise<readonly string[]> {
+  notifier.setWallClock(atMs);
+  notifier.advance(2_000);
+  await new Promise((resolve) => setImmediate(resolve));
+  for (const message of notifier.takeMessages<LogCommand>())
+    if (isRecorded && message.type === 'propose') state.apply(decodeEntry(message.entry).command);
+  return subjects.splice(0);
+}
+
+it('sends the summary of a night once, in its time zone, even after the leader has changed', async () => {
+  for (const name of ['backup', 'report']) state.setJob(name, { schedule: '0 0 * * * *' });
+  state.apply({ type: 'setRunSummary', summary: { ...night, since: '18:00', timezone: 'Europe/Berlin' } });
+  run('backup', at(1), 'failed');
+  run('report', at(2), 'success');
+  expect(await sentAt(at(6, 29))).toEqual([]);
+  expect(await sentAt(at(6, 30))).toEqual(['Carillon: 1 job failed, 1 run succeeded']);
+  startNotifier();
+  expect(await sentAt(at(6, 31))).toEqual([]);
+  run('backup', at(25), 'success');
+  expect(await sentAt(at(30, 30))).toEqual(['Carillon: 1 run succeeded']);
+});
+
+it('sends a summary again if the leader was killed before it was recorded, but not half a day later', async () => {
+  state.apply({ type: 'setRunSummary', summary: night });
+  expect(await sentAt(at(7, 30), { isRecorded: false })).toHaveLength(1);
+  expect(await sentAt(at(7, 31), { isRecorded: false })).toEqual([]);
+  startNotifier();
+  expect(await sentAt(at(8))).toEqual(['Carillon: no runs']);
+  expect(await sentAt(at(24 + 20))).toEqual([]);
+});
+
+it('a server that does not lead only sends a summary on request, and does not record it', async () => {
+  state.apply({ type: 'setRunSummary', summary: night });
+  startNotifier(false);
+  expect(await sentAt(at(8))).toEqual([]);
+  notifier.deliverAsk({ type: 'sendSummary', summary: night });
+  expect(await sentAt(at(8))).toEqual(['Carillon: no runs']);
+  expect(notifier.replies).toMatchObject([{ reply: { failure: null, message: { headline: 'no runs' } } }]);
+  expect(state.reader.list('runSummaries')).toEqual([night]);
+});
