@@ -163,7 +163,7 @@ export function slowNotification(run: NotifiedExecution, after: string): Notific
 }
 
 /** Reports a run that has used more than `limit`. `used` describes the amount, such as `2,480 MB of memory`. */
-export const usageNotification = (
+const usageNotification = (
   event: 'memory' | 'cpu',
   run: NotifiedExecution,
   used: string,

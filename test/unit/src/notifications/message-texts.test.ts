@@ -6,11 +6,11 @@ import {
   deadlineNotification,
   failureNotification,
   lateNotification,
+  memoryNotification,
   missedNotification,
   overdueNotification,
   runNotification,
   slowNotification,
-  usageNotification,
 } from '../../../../src/notifications/notifications.ts';
 import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
 import { overlapReason } from '../../../../src/state/runs/launch-rules.ts';
@@ -102,7 +102,7 @@ it.each<readonly [string, Notification, subject: string, line: string]>([
   ],
   [
     'high memory usage',
-    usageNotification('memory', run, '9 MB of memory', '5MB'),
+    memoryNotification(run, 9 << 20, '5MB'),
     'used 9 MB of memory on db1, more than 5MB',
     'used 9 MB of memory on db1, more than 5MB',
   ],
