@@ -11,7 +11,6 @@ import {
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { jsonString } from '../../../src/encoding/json-writer.ts';
 import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts';
 import { capital, causeOfLateStart } from '../../../src/notifications/problem-causes.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
@@ -27,19 +26,20 @@ import { describeNoteReason, isCordonedReason } from '../../../src/state/runs/no
 import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
+import { tagsOf } from '../jobs/job-index/columns.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import { jobListLimits } from '../jobs/limits.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import type { ActiveWork } from '../runs/running.ts';
-import { timeJson } from '../server/answers.ts';
+import { timeOf, timeOrNull } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';
-import type { ProblemState } from '../server/query.ts';
 import type { PacedReads } from '../server/shared-reads.ts';
 import { causesOf, type JobProblem, type ProblemCause } from './causes.ts';
 import type { FailureReader, Failures } from './failures.ts';
 import { problemListLimits } from './limits.ts';
+import type { ProblemState } from './problem-schemas.ts';
 import { findBlockedRuns, isUnresolved, RECENT_MS, recentNotes } from './unwanted-skips.ts';
 
 /** A run counts as slow if it takes at least this many times as long as usual, and at least this much longer. */
@@ -105,12 +105,6 @@ function readProblems(services: Reads, prefix: string, done: (problems: Problems
   );
 }
 
-/** Parses the metadata of a job, which `metadataPair` has stored with one JSON list per line. */
-export function tagsOf(pairs: string): Record<string, string> {
-  const lines = pairs.split('\n').slice(1);
-  return Object.fromEntries(lines.map((line) => JSON.parse(line) as [string, string]));
-}
-
 /** Counters for each kind of problem. */
 export const noProblems = (): Record<ProblemState, number> => ({
   failed: 0,
@@ -162,7 +156,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const isLeaderless = cluster.leaderlessSince() !== null;
       const lateMs = nowMs() - dueAtMs;
       const sinceMs = this.#missedSince(job, dueAtMs);
-      const members = `,"since":${timeJson(sinceMs)},"scheduled_at":${timeJson(dueAtMs)},"late_ms":${lateMs}`;
       this.#add({
         context: [],
         ...(noNode === null || isLeaderless
@@ -174,7 +167,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
         sinceMs,
         untilMs: null,
         lateMs,
-        json: problemJson(name, 'late', `${members},"error":${jsonString(reason)}`),
+        details: { since: timeOf(sinceMs), scheduled_at: timeOf(dueAtMs), late_ms: lateMs, error: reason },
       });
     }
   }
@@ -246,7 +239,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
     sinceMs: WallMs | null = null,
   ): void {
     if (!name.startsWith(this.#prefix) || this.#seen.has(name)) return;
-    const since = sinceMs === null ? '' : `,"since":${timeJson(sinceMs)}`;
     this.#add({
       context: [],
       key: 'crontab',
@@ -256,7 +248,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
       state,
       sinceMs,
       untilMs: null,
-      json: problemJson(name, state, `${since},"node":${jsonString(node)},"error":${jsonString(error)}`),
+      details: { since: timeOrNull(sinceMs) ?? undefined, node, error },
     });
   }
 
@@ -288,8 +280,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const why =
         noNodeReason(job, this.#live) ??
         (isCordonedReason(reason) ? describeReason(reason) : 'no suitable node was running');
-      const next = job.next[0] > 0 ? `,"next":"${formatInstant(job.next)}"` : '';
-      const range = `,"at":${timeJson(toMs)},"scheduled_at":${timeJson(toMs)},"since":${timeJson(fromMs)},"count":${count}${next}`;
       this.#add({
         context: [],
         ...(outageEndMs !== undefined
@@ -302,7 +292,14 @@ class ProblemList implements Omit<Problems, 'causes'> {
         state: 'missed',
         sinceMs: fromMs,
         untilMs: toMs,
-        json: problemJson(name, 'missed', `${range},"error":${jsonString(describeNoteReason(reason))}`),
+        details: {
+          at: timeOf(toMs),
+          scheduled_at: timeOf(toMs),
+          since: timeOf(fromMs),
+          count,
+          next: job.next[0] > 0 ? formatInstant(job.next) : undefined,
+          error: describeNoteReason(reason),
+        },
       });
     }
   }
@@ -358,9 +355,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       // In a rollout, the job starts on one node after the other.
       if (executions.some((one) => one.runStamp === record.runStamp && !isLateExecution(one))) continue;
       const [startedAtMs, lateMs] = [wallMsOf(startedAtNs), Number(latenessNs(record) / 1_000_000n)];
-      const members =
-        `,"at":${timeJson(startedAtMs)},"since":${timeJson(scheduledAtMs)},"late_ms":${lateMs}` +
-        `,"execution":${jsonString(executionId(stamp, node))},"node":${jsonString(node)}`;
       const waitedFor = new StoredOutcomes(state, name, rules).waitOf(scheduledAtMs);
       const outage = waitedFor === 'launch' ? this.#outageAt(scheduledAtMs) : undefined;
       this.#add({
@@ -373,7 +367,13 @@ class ProblemList implements Omit<Problems, 'causes'> {
         sinceMs: scheduledAtMs,
         untilMs: startedAtMs,
         lateMs,
-        json: problemJson(name, 'late', members),
+        details: {
+          at: timeOf(startedAtMs),
+          since: timeOf(scheduledAtMs),
+          late_ms: lateMs,
+          execution: executionId(stamp, node),
+          node,
+        },
       });
     }
   }
@@ -389,9 +389,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const usual = usualMs(name);
       const job = state.job(name);
       if (job === undefined || usual === null || ranMs < Math.max(SLOW_FACTOR * usual, usual + SLOW_MS)) continue;
-      const members =
-        `,"since":"${formatInstant(instantOfNs(startedAtNs))}","execution":${jsonString(executionId(stamp, node))}` +
-        `,"node":${jsonString(node)},"attempt":${attempt},"usual_ms":${usual}`;
       const sinceMs = wallMsOf(startedAtNs);
       this.#add({
         context: [],
@@ -402,7 +399,13 @@ class ProblemList implements Omit<Problems, 'causes'> {
         state: 'slow',
         sinceMs,
         untilMs: null,
-        json: problemJson(name, 'slow', members),
+        details: {
+          since: formatInstant(instantOfNs(startedAtNs)),
+          execution: executionId(stamp, node),
+          node,
+          attempt,
+          usual_ms: usual,
+        },
       });
     }
   }
@@ -424,7 +427,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
         state: 'never_runs',
         sinceMs: null,
         untilMs: null,
-        json: problemJson(job.name, 'never_runs', `,"error":${jsonString(why)}`),
+        details: { error: why },
       });
       return this.problems.length < problemListLimits.listedProblemJobs;
     });
@@ -446,7 +449,6 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const job = state.job(name);
       if (job === undefined) continue;
       const isDue = job.next[0] > 0;
-      const next = isDue ? `,"next":"${formatInstant(job.next)}"` : '';
       const reason = lacks === 'node' ? noNodeReason(job, this.#live) : null;
       const hasExpired = job.expiresAt !== null && wallMsOfInstant(job.expiresAt) < this.#services.nowMs();
       const noTime = hasExpired ? 'it expired before its first run' : 'its schedule has no future due times';
@@ -460,7 +462,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
         sinceMs: null,
         untilMs: null,
         ...(isDue ? { nextMs: wallMsOfInstant(job.next) } : {}),
-        json: problemJson(name, 'never_runs', `${next},"error":${jsonString(why)}`),
+        details: { next: isDue ? formatInstant(job.next) : undefined, error: why },
       });
     }
   }
@@ -493,6 +495,3 @@ const causeOfMissingNode = (reason: string): Pick<JobProblem, 'key' | 'title'> =
   key: reason,
   title: capital(reason.replace(/^no running node has the tags /, 'no node matches ').replace(cordonDetails, '')),
 });
-
-const problemJson = (name: JobName, state: ProblemState, members: string): string =>
-  `{"job":${jsonString(name)},"state":"${state}"${members}}`;

@@ -1,12 +1,14 @@
 import { executionId, instantOfNs, type JobName } from '../../../src/common/units.ts';
+import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { jsonBytes, jsonString } from '../../../src/encoding/json-writer.ts';
 import { httpStatus } from '../../../src/notifications/problem-causes.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import type { listedJobSchema } from '../jobs/job-schemas.ts';
 
 interface FailureText {
   /** The line that the executor has added before the output. */
@@ -15,18 +17,22 @@ interface FailureText {
   readonly lastLine: string;
   /** The lines of the output after `lastLine`. */
   readonly context: readonly string[];
-  /** `error` and `last_line` as JSON members with a comma in front of each. Empty ones are left out. */
-  readonly members: string;
+  /** The same texts for responses, where they are shortened, and omitted if they are empty. */
+  readonly shown: { readonly error?: string | undefined; readonly last_line?: string | undefined };
 }
 
 /** Returns texts that explain why an execution failed. They are empty if it is running or has succeeded. */
 export function failureText(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): FailureText {
   const failure = readFailure(state, execution);
-  if (failure === null) return errorText('');
+  if (failure === null) return { error: '', lastLine: '', context: [], shown: {} };
   const { errorBytes, error, lastLine, context } = failure;
-  const members = member('error', errorBytes) + member('last_line', encodeText(lastLine).subarray(0, LINE_BYTES));
-  const shown = httpStatus(execution.values) === undefined ? context : [lastLine, ...context];
-  return { error, lastLine, context: shown.slice(0, 2).map((one) => one.slice(0, LINE_BYTES)), members };
+  const lines = httpStatus(execution.values) === undefined ? context : [lastLine, ...context];
+  return {
+    error,
+    lastLine,
+    context: lines.slice(0, 2).map((one) => one.slice(0, LINE_BYTES)),
+    shown: { error: textIn(errorBytes), last_line: textIn(encodeText(lastLine).subarray(0, LINE_BYTES)) },
+  };
 }
 
 /** Returns this error instead of one from an output. */
@@ -34,21 +40,19 @@ export const errorText = (error: string): FailureText => ({
   error,
   lastLine: '',
   context: [],
-  members: member('error', encodeText(error)),
+  shown: { error: error || undefined },
 });
 
-/** The texts of `failureText` as JSON members. */
-export const errorMembers = (state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): string =>
-  failureText(state, execution).members;
-
-const member = (name: string, line: Uint8Array): string => (line.length === 0 ? '' : `,"${name}":${jsonBytes(line)}`);
+const textIn = (line: Uint8Array): string | undefined => (line.length === 0 ? undefined : decodeUtf8(line));
 
 /** The usual duration is the median of this number of executions. */
 const USUAL_SAMPLES = 20;
 
 /** An execution that was recorded as lost has succeeded if its node reported this later. */
-export const stateOf = (execution: ExecutionRecord): string =>
-  hasSucceeded(execution) ? 'succeeded' : execution.outcome;
+export function stateOf(execution: ExecutionRecord): 'running' | 'succeeded' | 'failed' | 'lost' {
+  const { outcome } = execution;
+  return outcome === 'success' || hasSucceeded(execution) ? 'succeeded' : outcome;
+}
 
 export const durationMs = ({ startedAtNs, finishedAtNs }: ExecutionRecord): number =>
   finishedAtNs > startedAtNs ? Number((finishedAtNs - startedAtNs) / 1_000_000n) : 0;
@@ -72,21 +76,19 @@ export function usualDurations(state: Pick<StateReads, 'latestExecutions'>): (jo
   };
 }
 
-/**
- * The latest `count` executions of a job as additional JSON members: `runs` with the most recent one first, and
- * `usual_ms`.
- */
-export function runsMembers(state: Pick<StateReads, 'latestExecutions'>, job: JobName, count: number): string {
+/** The latest `count` executions of a job with the most recent one first, and their usual duration. */
+export function latestRunsJson(
+  state: Pick<StateReads, 'latestExecutions'>,
+  job: JobName,
+  count: number,
+): Pick<ValueOf<typeof listedJobSchema>, 'runs' | 'usual_ms'> {
   const latest = state.latestExecutions(job, Math.max(count, USUAL_SAMPLES)).filter(({ wiped }) => !wiped);
-  return `"runs":[${latest.slice(0, count).map(runJson).join(',')}],"usual_ms":${usualMs(latest)}`;
-}
-
-function runJson(record: ExecutionRecord): string {
-  const { stamp, node, outcome, stop } = record;
-  const duration = outcome === 'running' ? '' : `,"duration_ms":${durationMs(record)}`;
-  const stopped = stop === null ? '' : `,"stop":"${stop}"`;
-  return (
-    `{"id":${jsonString(executionId(stamp, node))},"state":"${stateOf(record)}"` +
-    `,"started_at":"${formatInstant(instantOfNs(startNs(record)))}"${duration}${stopped}}`
-  );
+  const runs = latest.slice(0, count).map((record) => ({
+    id: executionId(record.stamp, record.node),
+    state: stateOf(record),
+    started_at: formatInstant(instantOfNs(startNs(record))),
+    duration_ms: record.outcome === 'running' ? undefined : durationMs(record),
+    stop: record.stop ?? undefined,
+  }));
+  return { runs, usual_ms: usualMs(latest) };
 }
