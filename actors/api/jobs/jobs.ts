@@ -30,10 +30,10 @@ import {
 } from '../../../src/state/jobs/definition/job-warnings.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
+import { liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { describeLostSecret, HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
 import type { Caller } from '../access/authentication.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
-import { liveTags } from '../runs/running.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { codeOf, headerText } from '../server/errors.ts';
 import type { Header, HttpRequest } from '../server/http.ts';

@@ -1,7 +1,7 @@
 import { count, flag, listOf, mapOf, named, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
+import { hasNode, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { tagsOf } from '../jobs/job-index/columns.ts';
-import { hasNode, liveTags } from '../runs/running.ts';
 import { askCodes } from '../server/documentation.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';

@@ -10,10 +10,10 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
+import type { Running } from '../../../src/state/runs/active-runs.ts';
 import { endStates, hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { isListed } from '../access/authentication.ts';
 import { findEndedLast } from '../runs/ended-last.ts';
-import type { Running } from '../runs/running.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';

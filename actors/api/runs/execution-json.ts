@@ -15,6 +15,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isLateExecution, latenessNs, type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
 import { fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
+import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
@@ -34,7 +35,7 @@ import { failureText, stateOf, usualDurations } from './execution-texts.ts';
 import { nextAttempts, shownAttempt } from './next-attempts.ts';
 import { inputJson } from './run-input.ts';
 import { type runOf, triggerOf } from './run-members.ts';
-import type { HeldRun, HeldTimes } from './running.ts';
+import type { HeldTimes } from './running.ts';
 import { waitReasonOf } from './wait-reasons.ts';
 
 /**

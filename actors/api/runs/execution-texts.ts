@@ -5,14 +5,10 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { httpStatus } from '../../../src/notifications/problem-causes.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
-import { explainFailure, SEARCHED_BYTES } from '../../../src/state/problems/failure-line.ts';
+import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { listedJobSchema } from '../jobs/job-schemas.ts';
-
-/** Maximum length of an error message in the list. Longer ones are cut off. */
-const LINE_BYTES = 256;
-const NEWLINE = 0x0a;
 
 interface FailureText {
   /** The line that the executor has added before the output. */
@@ -27,26 +23,15 @@ interface FailureText {
 
 /** Returns texts that explain why an execution failed. They are empty if it is running or has succeeded. */
 export function failureText(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): FailureText {
-  const { outcome, droppedBytes, outputBytes, late } = execution;
-  if (outcome === 'running' || hasSucceeded(execution) || outputBytes === 0)
-    return { error: '', lastLine: '', context: [], shown: {} };
-  // If the output was too long, its beginning was dropped, including the error line.
-  const error = droppedBytes > 0 ? EMPTY : firstLine(state.outputPart(execution, 0, LINE_BYTES));
-  const errorBytes = error.length === 0 ? 0 : error.length + 1;
-  const restBytes = Math.min(outputBytes - errorBytes, SEARCHED_BYTES);
-  const rest = restBytes <= 0 ? EMPTY : state.outputPart(execution, -restBytes);
-  const text = decoder.decode(rest);
-  // If only the end of the output was read, its first line is incomplete.
-  const isCut = restBytes < outputBytes - errorBytes;
-  const { line, context } = explainFailure(isCut ? text.slice(text.indexOf('\n') + 1) : text);
-  // The stored line says that the execution may still be running.
-  const shownError = late === 'failed' ? encodeText('execution lost: its node later reported that it failed') : error;
-  const lines = httpStatus(execution.values) === undefined ? context : [line, ...context];
+  const failure = readFailure(state, execution);
+  if (failure === null) return { error: '', lastLine: '', context: [], shown: {} };
+  const { errorBytes, error, lastLine, context } = failure;
+  const lines = httpStatus(execution.values) === undefined ? context : [lastLine, ...context];
   return {
-    error: decoder.decode(shownError),
-    lastLine: line,
+    error,
+    lastLine,
     context: lines.slice(0, 2).map((one) => one.slice(0, LINE_BYTES)),
-    shown: { error: textIn(shownError), last_line: textIn(encodeText(line).subarray(0, LINE_BYTES)) },
+    shown: { error: textIn(errorBytes), last_line: textIn(encodeText(lastLine).subarray(0, LINE_BYTES)) },
   };
 }
 
@@ -57,14 +42,6 @@ export const errorText = (error: string): FailureText => ({
   context: [],
   shown: { error: error || undefined },
 });
-
-const EMPTY = new Uint8Array(0);
-const decoder = new TextDecoder();
-
-function firstLine(bytes: Uint8Array): Uint8Array {
-  const end = bytes.indexOf(NEWLINE);
-  return end < 0 ? bytes : bytes.subarray(0, end);
-}
 
 const textIn = (line: Uint8Array): string | undefined => (line.length === 0 ? undefined : decodeUtf8(line));
 

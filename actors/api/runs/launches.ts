@@ -2,6 +2,7 @@ import { executionId, instantOfNs, type WallMs } from '../../../src/common/units
 import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { latenessNs, type RecentPage, type RecentQuery } from '../../../src/state/machine/reads.ts';
+import { awaitsNode, type HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
@@ -19,7 +20,6 @@ import {
   queuedLaunchSchema,
 } from './launch-schemas.ts';
 import { runListLimits } from './limits.ts';
-import { awaitsNode, type HeldRun } from './running.ts';
 import { waitReasonOf } from './wait-reasons.ts';
 
 const launchSchema = either(

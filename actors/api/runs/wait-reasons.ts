@@ -1,6 +1,6 @@
 import type { WallMs } from '../../../src/common/units.ts';
+import { awaitedNodeReason, awaitsNode } from '../../../src/state/runs/held-runs.ts';
 import type { UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
-import { awaitedNodeReason, awaitsNode } from './running.ts';
 
 const waitReasons: Readonly<Record<WaitCause, string>> = {
   queue: 'earlier runs of the job are running or waiting (concurrency queue)',

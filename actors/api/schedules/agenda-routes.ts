@@ -3,6 +3,7 @@ import { executionId, type JobName, type WallMs, wallMs } from '../../../src/com
 import { flag, integer, moment, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
+import { hasNode, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
@@ -11,7 +12,6 @@ import { shownRepetition } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
 import { nextAttempts } from '../runs/next-attempts.ts';
 import { runOf } from '../runs/run-members.ts';
-import { hasNode, liveTags } from '../runs/running.ts';
 import { timeOf } from '../server/answers.ts';
 import { reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';

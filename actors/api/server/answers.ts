@@ -39,9 +39,6 @@ export const plainAnswer = (status: number, contentType: string, body: string): 
   body,
 });
 
-/** A time in UTC, without fractions of a second. */
-export const secondOf = (atMs: WallMs): string => formatInstant([Math.floor(atMs / 1_000), 0]);
-
 export const timeOrNull = (atMs: WallMs | null): string | null => (atMs === null ? null : timeOf(atMs));
 
 /**

@@ -2,8 +2,10 @@ import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices
 import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
+import type { GroupedJob } from '../../../../src/notifications/job-groups.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
+import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
 import { findExecution } from '../../../../src/state/runs/runs.ts';
 import type { Caller } from '../../access/authentication.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
@@ -16,8 +18,7 @@ import { durationMs, failureText } from '../execution-texts.ts';
 import { runListLimits } from '../limits.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
 import { runStatuses } from '../run-schemas.ts';
-import { type GroupedJob, type JobStates, readJobStates } from './groups.ts';
-import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from './report.ts';
+import { type JobStates, readJobStates } from './groups.ts';
 import type { GroupedReport } from './reports.ts';
 import { period, reportedRun, reportSummary } from './schemas.ts';
 

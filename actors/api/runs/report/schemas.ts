@@ -9,10 +9,10 @@ import {
   text,
   time,
 } from '../../../../src/encoding/json-schema.ts';
+import { reportLimits } from '../../../../src/state/runs/report/limits.ts';
 import { repeatedBy } from '../../reruns/repetitions.ts';
 import { localTime } from '../../server/query.ts';
 import { runResults, runStatuses, trigger } from '../run-schemas.ts';
-import { reportLimits } from './limits.ts';
 
 /** The parameters with which both routes select runs. */
 export const period = {

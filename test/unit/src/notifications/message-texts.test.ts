@@ -3,16 +3,16 @@ import { jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../src/comm
 import { chatText, mailTexts, titleOf } from '../../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
 import {
-  createChatMessage,
   deadlineNotification,
   failureNotification,
   lateNotification,
+  memoryNotification,
   missedNotification,
   overdueNotification,
   runNotification,
   slowNotification,
-  usageNotification,
 } from '../../../../src/notifications/notifications.ts';
+import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
 import { overlapReason } from '../../../../src/state/runs/launch-rules.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';
@@ -102,7 +102,7 @@ it.each<readonly [string, Notification, subject: string, line: string]>([
   ],
   [
     'high memory usage',
-    usageNotification('memory', run, '9 MB of memory', '5MB'),
+    memoryNotification(run, 9 << 20, '5MB'),
     'used 9 MB of memory on db1, more than 5MB',
     'used 9 MB of memory on db1, more than 5MB',
   ],
