@@ -1,29 +1,36 @@
 import type { JsonObject } from '../encoding/json-object.ts';
+import { type HarmlessKey, Refusal, TrackedValue } from './tracked-value.ts';
 
-/** A job of another scheduler than cron, converted to a job of Carillon. */
-export interface ForeignJob {
-  /** The job's ID in the other scheduler. It stays the same if the job is renamed there, if possible. */
-  readonly id: string;
+/** What a job of another scheduler is called. */
+export interface Identity {
+  /** The job's ID in the other scheduler. It stays the same if the job is renamed there. Null if it has none. */
+  readonly id: string | null;
   /** How users of the other scheduler call the job. */
   readonly title: string;
+}
+
+/** The result of converting one definition. */
+export interface Converted {
   /** Preferred job name. Characters that Carillon doesn't allow are replaced. */
   readonly name: string;
   /** Whether the job is disabled in the other scheduler. */
   readonly isStopped: boolean;
+  /** The keys of the job. Instead of names, `after.jobs` contains IDs of the other scheduler. */
   readonly settings: JsonObject;
+  /** Further jobs, each of which runs after the one before it. Their `after` has no `jobs` yet. */
+  readonly laterSteps?: readonly JsonObject[];
+}
+
+/** A job of another scheduler than cron, converted to a job of Carillon. */
+export interface ForeignJob extends Identity, Converted {
+  /** What the job does differently in Carillon, in sentences without a period. */
+  readonly differences: readonly string[];
+  readonly harmless: readonly HarmlessKey[];
 }
 
 /** A job of another scheduler that can't be converted. */
-interface RefusedJob {
-  readonly title: string;
+export interface RefusedJob extends Identity {
   readonly reason: string;
-}
-
-/** Something that the job does differently in Carillon. */
-export interface Difference {
-  readonly title: string;
-  /** A sentence without a period. It is only printed once for all jobs that it applies to. */
-  readonly text: string;
 }
 
 export interface ForeignJobs {
@@ -31,7 +38,6 @@ export interface ForeignJobs {
   readonly source: string;
   readonly jobs: readonly ForeignJob[];
   readonly refused: readonly RefusedJob[];
-  readonly differences: readonly Difference[];
   /** Notes that concern all jobs. */
   readonly notes: readonly string[];
 }
@@ -40,3 +46,52 @@ export interface ForeignJobs {
 export class ImportError extends Error {
   override readonly name = 'ImportError';
 }
+
+/** Converts the definitions of one scheduler. Both functions throw a `Refusal` if a definition can't be converted. */
+interface Converter {
+  readonly identify: (definition: TrackedValue) => Identity;
+  readonly convert: (definition: TrackedValue, identity: Identity) => Converted;
+}
+
+/** Converts each definition, and accounts for the keys that the converter hasn't used. */
+export function convertEach(
+  definitions: readonly unknown[],
+  { identify, convert }: Converter,
+): Pick<ForeignJobs, 'jobs' | 'refused'> {
+  const jobs: ForeignJob[] = [];
+  const refused: RefusedJob[] = [];
+  for (const [index, value] of definitions.entries()) {
+    const definition = new TrackedValue(value);
+    let identity: Identity = { id: null, title: `definition ${index + 1}` };
+    try {
+      identity = identify(definition);
+      const converted = convert(definition, identity);
+      const { harmless, differences, unread } = definition.account();
+      const essential = unread.filter(({ isEssential }) => isEssential).map(({ path }) => path);
+      if (essential.length > 0)
+        throw new Refusal(
+          `Carillon has no counterpart for ${essential.join(', ')}, which may change what the job does: remove this from the file, or create the job yourself`,
+        );
+      const unknown = unread.map(({ path }) => `${path} is not imported, because Carillon has no counterpart`);
+      jobs.push({ ...identity, ...converted, harmless, differences: [...differences, ...unknown] });
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      refused.push({ ...identity, reason: error.message });
+    }
+  }
+  return { jobs, refused };
+}
+
+/** Returns the items of a list with commas, such as email addresses. */
+export const wordsIn = (text: string): readonly string[] => text.split(/[,;\s]+/).filter((word) => word !== '');
+
+/** Removes the keys whose value is undefined, null or an empty text. */
+export const withoutEmpty = (object: JsonObject): JsonObject =>
+  Object.fromEntries(Object.entries(object).filter(([, value]) => (value ?? '') !== ''));
+
+/** Sentences that apply to several schedulers. */
+export const sharedTexts = {
+  user: 'The jobs run as the user of the Carillon agent. For another user, set "su" in executor_config',
+  years: 'it only runs in certain years: create a job, and set its starts_at and expires_at',
+  webhook: 'its webhook gets the JSON of Carillon, which has other keys. Check that the receiver can read it',
+} as const;

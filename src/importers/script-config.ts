@@ -3,10 +3,13 @@ import { shellQuoted } from './crontab/foreign-bytes.ts';
 /** Interpreters that accept a script after `-c`. */
 const shells = /^(?:\/\S*\/)?(?:sh|ash|bash|dash|ksh|zsh)$/;
 
-/** Settings of the executor `shell` that run a script as if it were an executable file. `args`: words for the shell. */
-export function scriptConfig(script: string, args = ''): Readonly<Record<string, string>> {
+export const hasBashSyntax = (script: string): boolean =>
+  /\[\[|<\(|<<<|&>|=\(|\bpipefail\b|\becho -e |^\s*(?:source|function|declare) /m.test(script);
+
+/** Settings of the executor `shell` that run a script as if it were an executable file. */
+export function scriptConfig(script: string): Readonly<Record<string, string>> {
   // Without a first line such as `#!/bin/sh`, the shell that starts the script runs it, which is usually bash.
-  const usual = /\[\[|<\(|<<</.test(script) ? '/bin/bash' : '/bin/sh';
+  const usual = hasBashSyntax(script) ? '/bin/bash' : '/bin/sh';
   const [, written = usual] = /^#!\s*(\S[^\r\n]*)/.exec(script) ?? [];
   const [program = '', ...options] = written
     .trim()
@@ -14,17 +17,16 @@ export function scriptConfig(script: string, args = ''): Readonly<Record<string,
     .split(/\s+/);
   if (shells.test(program))
     return {
-      command: args === '' ? script : `set -- ${args}\n${script}`,
+      command: script,
       shell: /^(?:\/bin\/)?sh$/.test(program) && options.length === 0 ? 'true' : [program, ...options].join(' '),
     };
-  // Other interpreters read the script from the standard input. Most need the argument `-` for this. PHP doesn't, but
-  // requires `--` before the arguments of the script.
-  const standardInput = /(?:^|\/)php[\d.]*$/.test(program) ? (args === '' ? [] : ['--']) : ['-'];
+  // Other interpreters read the script from the standard input. Except for PHP, they need the argument `-` for this.
+  const standardInput = /(?:^|\/)php[\d.]*$/.test(program) ? [] : ['-'];
   const words = [program, ...options, ...standardInput].map((word) =>
     /^[\w./+-]+$/.test(word) ? word : shellQuoted(word),
   );
   return {
-    command: [...words, ...(args === '' ? [] : [args])].join(' '),
+    command: words.join(' '),
     payload: Buffer.from(script).toString('base64'),
   };
 }

@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { testMember } from '../support/api/api-harness.ts';
 import { HttpApi } from '../support/api/http-api.ts';
 import { cli, noTerminal } from '../support/cli/cli.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
 import { KubernetesCluster, kubernetesPrograms } from '../support/services/kubernetes.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -47,6 +48,7 @@ describe('carillon jobs import --switch, with Kubernetes CronJobs', options, () 
   beforeEach(async () => {
     api = await HttpApi.start();
     api.harness.members = [{ ...testMember, tags: { carillon_kubernetes: 'on' } }];
+    api.harness.endsRuns = true;
     // In the harness, changes don't invalidate this cache.
     api.intercept = () => {
       api.harness.services.jobJsonCache.clear();
@@ -59,9 +61,9 @@ describe('carillon jobs import --switch, with Kubernetes CronJobs', options, () 
     await cluster.request('DELETE', cronJobs);
   });
 
-  const run = (args: readonly string[], input: unknown) => {
+  const run = (args: readonly string[], input: unknown, url = api.url) => {
     cluster.folder.write('own-kubeconfig', kubeconfig);
-    const environment = { CARILLON_API: api.url, KUBECONFIG: path.join(cluster.folder.path, 'own-kubeconfig') };
+    const environment = { CARILLON_API: url, KUBECONFIG: path.join(cluster.folder.path, 'own-kubeconfig') };
     return cli(
       ['jobs', ...args],
       { environment },
@@ -174,6 +176,70 @@ describe('carillon jobs import --switch, with Kubernetes CronJobs', options, () 
     };
     expect(await switchAll()).toMatchObject({ exitCode: 3, error: expect.stringMatching(/; nothing was changed/) });
     expect([await stateOf('a'), await stateOf('b')]).toEqual([inKubernetes, inKubernetes]);
+  });
+
+  it('leaves the CronJobs in Kubernetes whose Jobs the agent can not create', async () => {
+    await cluster.createNamespace('mail');
+    const elsewhere = '/apis/batch/v1/namespaces/mail/cronjobs';
+    const foreign = { ...cronJob('a'), metadata: { name: 'a', namespace: 'mail' } };
+    await Promise.all([create(cronJob('a'), cronJob('invalid')), cluster.request('POST', elsewhere, foreign)]);
+    const token = await cluster.createServiceAccount('shop', 'agent', [
+      { apiGroups: ['batch'], resources: ['jobs'], verbs: ['create'] },
+    ]);
+    cluster.folder.write('agent-kubeconfig', cluster.kubeconfigFor(token));
+    const config = `--kubernetes-config=${path.join(cluster.folder.path, 'agent-kubeconfig')}`;
+    const node = await NodeProcess.start({ flags: ['--kubernetes=on', config, fewThreads] });
+    try {
+      const jobs = '/apis/batch/v1/namespaces/shop/jobs';
+      const before = await cluster.list(jobs);
+      const all = await cluster.request('GET', '/apis/batch/v1/cronjobs');
+      const { out } = await run(['import', '-'], all);
+      // A user has made a mistake in the template of one job.
+      const edited = out.replace(/(name: shop-invalid.*?)name: main/s, '$1name: Not_Valid');
+      await run(['apply', '-f', '-', '--yes'], edited, node.url);
+      const { exitCode, error } = await run(['import', '-', '--switch', '--yes', '--keep-jobs'], all, node.url);
+      expect([exitCode, error]).toEqual([3, expect.stringContaining('still runs them: mail/a, shop/invalid.')]);
+      expect(error).toMatch(/can't create the Job of mail\/a: .*forbidden/);
+      expect(error).toMatch(/can't create the Job of shop\/invalid: .*Not_Valid/);
+      const after = await cluster.list('/apis/batch/v1/cronjobs');
+      expect(after.map(({ spec }) => spec.suspend)).toEqual([false, true, false]);
+      const listed: { name: string; disabled: boolean }[] = JSON.parse(
+        (await run(['list', '--json'], '', node.url)).out,
+      );
+      expect(Object.fromEntries(listed.map(({ name, disabled }) => [name, disabled]))).toEqual({
+        'mail-a': true,
+        'shop-a': false,
+        'shop-invalid': true,
+      });
+      expect((await cluster.list(jobs)).length).toBeLessThanOrEqual(before.length);
+    } finally {
+      await node.dispose();
+      await cluster.request('DELETE', elsewhere);
+    }
+  });
+
+  it('--undo works for a user who may not change the status, and --switch says what this means', async () => {
+    await create(cronJob('a'));
+    await importAll(cronJob('a'));
+    const token = await cluster.createServiceAccount('shop', 'editor', [
+      { apiGroups: ['batch'], resources: ['cronjobs'], verbs: ['get', 'create', 'patch'] },
+    ]);
+    kubeconfig = cluster.kubeconfigFor(token);
+    const warned = { exitCode: 0, error: expect.stringContaining('you may not patch cronjobs/status') };
+    expect(await switchAll()).toMatchObject(warned);
+    expect(await switchAll('--undo')).toMatchObject(warned);
+    expect(await stateOf('a')).toEqual(inKubernetes);
+  });
+
+  it('notices that a CronJob can no longer be imported, but still switches it back', async () => {
+    await create(cronJob('a'));
+    await importAll(cronJob('a'));
+    const spec = { jobTemplate: { spec: { parallelism: 2 } } };
+    await cluster.request('PATCH', `${cronJobs}/a`, { spec }, 'application/merge-patch+json');
+    expect(await switchAll()).toMatchObject({ exitCode: 3, error: expect.stringContaining('several pods') });
+    expect(await switchAll('--keep-jobs')).toMatchObject({ exitCode: 0 });
+    expect(await switchAll('--undo')).toMatchObject({ exitCode: 0 });
+    expect(await stateOf('a')).toEqual(inKubernetes);
   });
 
   it('prints the steps for kubectl if there is no access to the API server', async () => {

@@ -139,6 +139,15 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
     expect((await resultOf(early)).error).toBe('kubernetes: stopped before its start');
   });
 
+  it('if it is stopped, the grace period in its template takes precedence', async () => {
+    const command = ['sh', '-c', 'trap "sleep 3; exit 4" TERM; echo hi; sleep 60 & wait'];
+    const spec = { terminationGracePeriodSeconds: 120, containers: [{ name: 'main', image: 'busybox', command }] };
+    const run = start(open(), { template: JSON.stringify({ spec }) });
+    await waitUntil(() => run.output !== '', { what: 'the container has begun' });
+    run.stop(1);
+    expect((await resultOf(run)).error).toBe('exit status 4');
+  });
+
   it('another agent can continue to watch it, and reads its complete output', async () => {
     const [first, second] = [open(), open()];
     const go = path.join(cluster.folder.path, 'go');

@@ -2,10 +2,10 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { visible } from '../../encoding/visible-text.ts';
 import { type Need, needsOf, testCommands } from '../../importers/crontab/job-needs.ts';
 import type { MachineSource } from '../../importers/crontab/machine-crontabs.ts';
-import { type ApiClient, codeOf, listOf, objectIn, objectsIn, refusalOf, sentenceOf } from '../client/api-client.ts';
+import { type ApiClient, codeOf, listOf, objectIn, objectsIn, sentenceOf } from '../client/api-client.ts';
 import { findLocalMailProblemOf } from '../jobs/job-notes.ts';
 import type { CliOutput } from '../program/types.ts';
-import { executionPath, executionsOf, idOf, jobPath } from '../runs/execution-requests.ts';
+import { runOnce } from '../runs/run-once.ts';
 
 /** The lines of a crontab that are replaced by jobs. `lines` contains the job for each line number. */
 export interface SwitchedLines {
@@ -162,7 +162,15 @@ async function findMissing(
   const tests = [...new Set(requirements.map(({ test }) => test))];
   const missing = new Set<string | undefined>();
   for (const command of testCommands(tests)) {
-    const { output, error } = await runOnce(node, user, command, client);
+    const { output, error } = await runOnce(
+      {
+        tags: { node },
+        executor: 'shell',
+        executor_config: { command, shell: 'true', su: user, cwd: '/', timeout: '30s' },
+      },
+      `the check of ${visible(node)}`,
+      client,
+    );
     if (error !== null) {
       const [first] = requirements;
       return [
@@ -179,37 +187,3 @@ async function findMissing(
         `${where}: ${visible(what)} doesn't exist, or the user ${visible(user)} has no permission to use it`,
     );
 }
-
-interface Ended {
-  readonly output: string;
-  /** The error message of the test job that checks the requirements. Null if the test job succeeded. */
-  readonly error: string | null;
-}
-
-/** Creates a temporary job on the node, runs it once, and deletes it. */
-async function runOnce(node: string, user: string, command: string, client: ApiClient): Promise<Ended> {
-  const name = `switch-check-${process.pid}-${Date.now().toString(36)}`;
-  const about = `the check of ${visible(node)}`;
-  const job = {
-    name,
-    schedule: '@manually',
-    tags: { node },
-    executor: 'shell',
-    executor_config: { command, shell: 'true', su: user, cwd: '/', timeout: '30s' },
-  };
-  await client.ask({ method: 'POST', path: 'v1/jobs', body: JSON.stringify(job), about });
-  try {
-    const answer = await client.send({ method: 'POST', path: jobPath(name, '/run?wait'), about });
-    if (answer.status >= 300) throw refusalOf(answer, about);
-    const [execution] = await executionsOf(client, name);
-    if (execution === undefined) return { output: '', error: 'the test job did not start' };
-    const whole = objectIn(await client.ask({ method: 'GET', path: executionPath(name, idOf(execution)), about }));
-    const output = textOf(whole, 'output');
-    return { output, error: whole.success === true ? null : reasonOf(whole, output) };
-  } finally {
-    await client.send({ method: 'DELETE', path: jobPath(name), about });
-  }
-}
-
-const reasonOf = (execution: JsonObject, output: string): string =>
-  textOf(execution, 'error') || output.trim().split('\n').at(-1) || 'the test job failed';

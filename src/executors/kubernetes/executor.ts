@@ -10,6 +10,7 @@ import type {
 import type { PodFacts } from '../../state/runs/execution-result.ts';
 import { type AccessOptions, fieldOf, readAccess, textIn } from './access.ts';
 import { ApiRefusal, KubernetesClient, pause } from './client.ts';
+import { dryRun, dryRunPrefix } from './dry-run.ts';
 import { createManifests, executionKey, kubernetesJobName } from './job-manifest.ts';
 import { kubernetesLimits } from './limits.ts';
 import { followLog } from './pod-log.ts';
@@ -120,6 +121,8 @@ class KubernetesExecution implements ExecutionHandle {
   readonly #connect: (cluster: string) => Promise<KubernetesClient>;
   readonly #output: TailBuffer;
   readonly #name: string;
+  /** The grace period in the template, which takes precedence over `--stop-grace`. */
+  #ownGraceSeconds: number | null = null;
   /** Aborts everything when the execution has ended or is released. */
   readonly #over = new AbortController();
   /** Aborted when the execution is asked to stop. */
@@ -195,7 +198,9 @@ class KubernetesExecution implements ExecutionHandle {
     const read = readKubernetesConfig(this.#request.config);
     if (!read.ok) throw new NotRun(read.error);
     const { config } = read;
+    if (config.cluster.startsWith(dryRunPrefix)) return await this.#tryCreate(config);
     const client = await this.#connect(config.cluster);
+    this.#ownGraceSeconds = config.template.spec.terminationGracePeriodSeconds ?? null;
     this.#namespace = config.namespace || client.access.namespace;
     await this.#create(client, config);
     this.#client = client;
@@ -204,6 +209,16 @@ class KubernetesExecution implements ExecutionHandle {
     this.#containerEnd.abort();
     await Promise.race([this.#log, pause(limits.kubernetesLogMs, this.#over.signal)]);
     return this.#errorOf(end, config);
+  }
+
+  /** Lets the API server check the Job without storing it. Throws if it is refused. */
+  async #tryCreate(config: KubernetesConfig): Promise<string> {
+    const client = await this.#connect(config.cluster.slice(dryRunPrefix.length));
+    const { job } = createManifests(config, this.#request, this.#options.stopGraceMs);
+    const path = jobsOf(config.namespace || client.access.namespace);
+    const signal = AbortSignal.any([this.#over.signal, AbortSignal.timeout(limits.kubernetesSilenceMs)]);
+    await client.call({ method: 'POST', path, query: dryRun, body: job }, signal);
+    return '';
   }
 
   /** Creates the Job, unless it exists. */
@@ -396,7 +411,7 @@ class KubernetesExecution implements ExecutionHandle {
       return;
     }
     // With 0, the API server would forget the pod immediately, although its containers may still be running.
-    const seconds = Math.max(1, Math.ceil((this.#killAtMs - performance.now()) / 1_000));
+    const seconds = Math.max(1, this.#ownGraceSeconds ?? Math.ceil((this.#killAtMs - performance.now()) / 1_000));
     const body = { gracePeriodSeconds: seconds, preconditions: { uid: pod.metadata.uid } };
     const path = `${podsOf(this.#namespace)}/${pod.metadata.name}`;
     await client.call({ method: 'DELETE', path, body }, signal).catch(() => undefined);

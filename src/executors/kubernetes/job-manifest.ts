@@ -91,7 +91,9 @@ export function createManifests(config: KubernetesConfig, request: ExecutionRequ
     ...(template.spec.initContainers === undefined
       ? {}
       : { initContainers: template.spec.initContainers.map(withVariables) }),
-    ...(timeoutSeconds === null ? {} : { activeDeadlineSeconds: timeoutSeconds }),
+    ...(timeoutSeconds === null
+      ? {}
+      : { activeDeadlineSeconds: Math.min(timeoutSeconds, template.spec.activeDeadlineSeconds ?? timeoutSeconds) }),
     // Carillon itself repeats failed runs, so that each attempt has its own result and output.
     restartPolicy: 'Never',
   };

@@ -1,7 +1,17 @@
-import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
-import { writeValues } from '../../schedule/wrapped-ranges.ts';
-import { type Difference, type ForeignJob, type ForeignJobs, ImportError } from '../foreign-jobs.ts';
-import { scriptConfig } from '../script-config.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { legal } from '../crontab/cron-job-names.ts';
+import {
+  type Converted,
+  convertEach,
+  type ForeignJobs,
+  ImportError,
+  sharedTexts,
+  withoutEmpty,
+  wordsIn,
+} from '../foreign-jobs.ts';
+import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { readWork, refuseSecrets } from './plugins.ts';
+import { countOf, readTiming } from './timing.ts';
 
 /** Whether a text is the output of `control.sh export`. Each of its lines has the form `KEY - JSON`. */
 export const isCronicleExport = (text: string): boolean =>
@@ -42,148 +52,129 @@ function readExport(text: string): Export {
   };
 }
 
-/** Converts the events in an export of Cronicle. `timezone`: for events that specify none. */
+/** Converts the events in an export of Cronicle or cronicle-edge. `timezone`: for events that specify none. */
 export function convertCronicleExport(text: string, timezone: string | undefined): ForeignJobs {
   const data = readExport(text);
-  const jobs: ForeignJob[] = [];
-  const refused: ForeignJobs['refused'][number][] = [];
-  const differences: Difference[] = [];
-  for (const event of data.events) {
-    const title = textOf(event, 'title') || textOf(event, 'id');
-    const schedule = scheduleOf(event.timing);
-    const work = workOf(event, data);
-    if (typeof schedule !== 'string' || typeof work === 'string') {
-      refused.push({ title, reason: typeof schedule === 'string' ? String(work) : schedule.reason });
-      continue;
-    }
-    const place = placeOf(event, data);
-    const category = data.categories.get(textOf(event, 'category'));
-    jobs.push({
-      id: textOf(event, 'id'),
-      title,
-      name: title,
-      isStopped: !isOn(event.enabled) || (category !== undefined && !isOn(category.enabled)),
-      settings: {
-        displayname: title,
-        schedule,
-        timezone: textOf(event, 'timezone') || (timezone ?? 'UTC'),
-        ...place.settings,
-        ...overlapOf(event),
-        // In Cronicle, this option starts all missed runs, however late they are.
-        ...(isOn(event.catch_up) ? { catchup: { policy: 'all', window: '720h' } } : {}),
-        ...retriesOf(event),
-        ...notifyOf(event),
-        metadata: {
-          ...(category === undefined ? {} : { category: textOf(category, 'title') }),
-          ...(textOf(event, 'notes') === '' ? {} : { description: textOf(event, 'notes') }),
-        },
-        ...work,
-      },
-    });
-    for (const difference of [...place.differences, ...differencesOf(event, data)])
-      differences.push({ title, text: difference });
-  }
-  const notes = ['The jobs run as the user of the Carillon agent. For another user, set "su" in executor_config'];
-  if (data.events.some((event) => isJsonObject(event.timing) && textOf(event, 'timezone') === ''))
-    notes.push(
-      `Some events have no time zone, so they are imported in ${timezone ?? 'UTC'}. For another one, use --timezone`,
-    );
-  return { source: 'cronicle', jobs, refused, differences, notes };
-}
-
-/** Cronicle stores booleans as 0 and 1. */
-const isOn = (value: unknown): boolean => value === true || value === 1 || value === '1';
-
-/** Returns the numbers in a list of the timing. Null if all values are allowed. */
-function valuesIn(timing: JsonObject, key: string, size: number): readonly number[] | null {
-  const list = timing[key];
-  const values = Array.isArray(list) ? [...new Set(list.map(Number))].sort((a, b) => a - b) : [];
-  return values.length === 0 || values.length === size ? null : values;
-}
-
-const fieldOf = (values: readonly number[] | null): string => (values === null ? '*' : writeValues(values));
-
-/** Converts the timing of an event. Events without one only run when somebody starts them. */
-function scheduleOf(timing: unknown): string | { readonly reason: string } {
-  if (!isJsonObject(timing)) return '@manually';
-  if (valuesIn(timing, 'years', 0) !== null)
-    return { reason: 'it only runs in certain years: create a job, and set its starts_at and expires_at' };
-  const days = daysOf(valuesIn(timing, 'days', 31), valuesIn(timing, 'weekdays', 7));
-  if (days === null) {
-    const reason =
-      'Cronicle runs this only if the day of the month and the weekday both match, but Carillon runs it if either matches: put one of them into the schedule, and check the other in the command';
-    return { reason };
-  }
-  const [minutes, hours, months] = [
-    valuesIn(timing, 'minutes', 60),
-    valuesIn(timing, 'hours', 24),
-    valuesIn(timing, 'months', 12),
-  ];
-  return ['0', fieldOf(minutes), fieldOf(hours), days.dayOfMonth, fieldOf(months), days.dayOfWeek].join(' ');
-}
-
-const weekdayNames = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
-
-/**
- * Converts days that must both match. This is possible if one of the lists contains all values, or if the days of the
- * month are whole weeks, such as 1 to 7 for the first Monday. Null if it is impossible.
- */
-function daysOf(
-  days: readonly number[] | null,
-  weekdays: readonly number[] | null,
-): { readonly dayOfMonth: string; readonly dayOfWeek: string } | null {
-  if (days === null || weekdays === null) return { dayOfMonth: fieldOf(days), dayOfWeek: fieldOf(weekdays) };
-  const weeks = [1, 2, 3, 4].filter((week) =>
-    Array.from({ length: 7 }, (_, index) => (week - 1) * 7 + index + 1).every((day) => days.includes(day)),
-  );
-  if (weeks.length * 7 !== days.length) return null;
-  const dayOfWeek = weekdays.flatMap((day) => weeks.map((week) => `${weekdayNames[day]}#${week}`)).join(',');
-  return { dayOfMonth: '*', dayOfWeek };
-}
-
-/** Returns the executor and its settings, or a string with the reason if there is no counterpart. */
-function workOf(event: JsonObject, { plugins }: Export): JsonObject | string {
-  const params = isJsonObject(event.params) ? event.params : {};
-  const timeout = numberOf(event, 'timeout');
-  const id = textOf(event, 'plugin');
-  const plugin = plugins.get(id) ?? {};
-  if (id === 'shellplug') {
-    const memory = numberOf(event, 'memory_limit');
-    return {
-      executor: 'shell',
-      executor_config: {
-        ...scriptConfig(textOf(params, 'script')),
-        ...(textOf(plugin, 'cwd') === '' ? {} : { cwd: textOf(plugin, 'cwd') }),
-        ...(textOf(plugin, 'uid') === '' ? {} : { su: textOf(plugin, 'uid') }),
-        ...(timeout === 0 ? {} : { timeout: `${timeout}s` }),
-        ...(memory === 0 ? {} : { mem_limit: `${memory}` }),
-      },
-    };
-  }
-  if (id !== 'urlplug')
-    return `it uses the plugin ${JSON.stringify(textOf(plugin, 'title') || id)}, which only works in Cronicle: create a shell job that does the same`;
-  const headers = textOf(params, 'headers')
-    .split(/\r?\n/)
-    .filter((line) => line.trim() !== '');
-  const seconds = Number(params.timeout) || timeout;
-  return {
-    executor: 'http',
-    executor_config: {
-      url: textOf(params, 'url'),
-      method: textOf(params, 'method') || 'GET',
-      ...(headers.length === 0 ? {} : { headers: JSON.stringify(headers) }),
-      ...(textOf(params, 'data') === '' ? {} : { body: textOf(params, 'data') }),
-      ...(seconds === 0 ? {} : { timeout: `${seconds}` }),
-      expectCode: '2xx',
-      ...(textOf(params, 'success_match') === '' ? {} : { expectBody: textOf(params, 'success_match') }),
-      ...(isOn(params.ssl_cert_bypass) ? { tlsNoVerifyPeer: 'true' } : {}),
+  const converted = convertEach(data.events, {
+    identify: (event) => {
+      const id = event.at('id').text();
+      return { id: id || null, title: event.at('title').text() || id };
     },
-  };
+    convert: (event, { title }) => convert(event, title, data, timezone ?? 'UTC'),
+  });
+  return { source: 'cronicle', ...converted, notes: [sharedTexts.user] };
 }
 
-interface Place {
-  readonly settings: JsonObject;
-  readonly differences: readonly string[];
+function convert(event: TrackedValue, title: string, data: Export, usualZone: string): Converted {
+  const category = event.relate('category', data.categories.get(event.at('category').text()));
+  const plugin = event.relate('plugin', data.plugins.get(event.at('plugin').text()));
+  for (const record of [event, category, plugin]) leaveOutOthers(record);
+  refuseSecrets(category);
+  const { schedule, ...period } = readTiming(event);
+  const after = afterOf(event, data);
+  if (after !== null && schedule !== '@manually')
+    throw new Refusal('it runs both on a schedule and after other events, but a job does only one: copy the event');
+  if (schedule !== '@manually' && !event.at('timezone').isSet)
+    event.note(`it has no time zone, so it is imported in ${usualZone}. For another one, use --timezone`);
+  const inherited = (key: string): string => {
+    const [own = '', general = ''] = [event, category].map((one) =>
+      one
+        .at(key)
+        .text()
+        .replace(/^(?:0|false)$/, ''),
+    );
+    return own || general;
+  };
+  const [retries, delaySeconds] = [countOf(event.at('retries')), countOf(event.at('retry_delay'))];
+  const settings = withoutEmpty({
+    displayname: title,
+    ...(after === null ? { schedule } : { after }),
+    timezone: event.at('timezone').text() || usualZone,
+    ...period,
+    ...placeOf(event, data),
+    ...overlapOf(event),
+    pool: poolOf(category),
+    // In Cronicle, this option starts all missed runs, however late they are.
+    catchup: event.at('catch_up').flag() ? { policy: 'all', window: '720h' } : null,
+    ...(retries === 0 ? {} : { retries, retry: { interval: `${delaySeconds || 1}s` } }),
+    notify: notifyOf(event, inherited),
+    metadata: withoutEmpty({ category: category.at('title').text(), description: event.at('notes').text() }),
+    ...readWork(event, plugin, memoryLimitOf(event, inherited)),
+  });
+  const switches = [event.at('enabled').flag(), category.at('enabled').flag(true), plugin.at('enabled').flag(true)];
+  return { name: title, isStopped: switches.includes(false), settings };
+}
+
+function leaveOutOthers(record: TrackedValue): void {
+  record.harmlessKeys({
+    'Cronicle uses it for its own records': ['id', 'created', 'modified', 'username', 'api_key', 'salt'],
+    'it only affects the pages of Cronicle': ['color', 'gcolor', 'description', 'graph_icon', 'theme', 'silent'],
+    'a node waits for its running jobs before it stops': ['detached'],
+  });
+  for (const key of ['debug_sudo', 'concurrent_arg', 'log_expire_days'])
+    if (!/^(?:|0|false)$/.test(record.at(key).text()))
+      record.note(`${record.at(key).path} is not imported, because Carillon has no counterpart`);
+}
+
+/** Returns the value that an event has, or otherwise that of its category. Empty if neither is set. */
+type Inherited = (key: string) => string;
+
+function memoryLimitOf(event: TrackedValue, inherited: Inherited): number {
+  const [bytes, sustain, cpu] = ['memory_limit', 'memory_sustain', 'cpu_limit', 'cpu_sustain'].map(inherited);
+  if (bytes !== '' && sustain !== '') event.note('a run is stopped as soon as it exceeds its memory limit');
+  if (cpu !== '')
+    event.note('cpu_limit is not imported, because Carillon does not stop jobs that use much processor time');
+  if (inherited('log_max_size') !== '')
+    event.note('log_max_size is not imported. Carillon does not stop a run because of its output');
+  return Number(bytes);
+}
+
+function notifyOf(event: TrackedValue, inherited: Inherited): JsonObject | null {
+  const hooks = [
+    ['web_hook', ['start', 'success', 'failure']],
+    // Only cronicle-edge has these.
+    ['web_hook_start', ['start']],
+    ['web_hook_error', ['failure']],
+  ] as const;
+  const webhooks = hooks.flatMap(([key, events]) => {
+    const url = inherited(key);
+    if (url !== '' && !/^https?:\/\//.test(url))
+      throw new Refusal(`its ${key} is defined in the configuration of Cronicle: replace it with the URL`);
+    return url === '' ? [] : events.map((name) => `${name}:webhook:${url}`);
+  });
+  if (webhooks.length > 0) event.note(sharedTexts.webhook);
+  const to = [
+    ...wordsIn(inherited('notify_fail')).map((address) => `failure:mail:${address}`),
+    ...wordsIn(inherited('notify_success')).map((address) => `success:mail:${address}`),
+    ...webhooks,
+  ];
+  return to.length === 0 ? null : { to: [...new Set(to)] };
+}
+
+function poolOf(category: TrackedValue): string | null {
+  const size = countOf(category.at('max_children'));
+  if (size === 0) return null;
+  const pool = legal(category.at('title').text()) || legal(category.at('id').text());
+  category.note(
+    `its category limits concurrent runs, so further runs wait. Set this limit: carillon pools set ${pool} ${size}`,
+  );
+  return pool;
+}
+
+/** In Cronicle, an event names the next one. In Carillon, a job names those before it. Null if there are none. */
+function afterOf(event: TrackedValue, { events }: Export): JsonObject | null {
+  for (const key of ['chain', 'chain_error']) event.at(key).harmless('it becomes "after" in the next job');
+  const id = event.at('id').text();
+  const parents = events.flatMap((other) => {
+    const [onSuccess, onFailure] = [other.chain === id, other.chain_error === id];
+    if (id === '' || !(onSuccess || onFailure)) return [];
+    return [{ id: textOf(other, 'id'), on: onSuccess && onFailure ? 'end' : onSuccess ? 'success' : 'failure' }];
+  });
+  const [first] = parents;
+  if (first === undefined) return null;
+  if (parents.some(({ on }) => on !== first.on))
+    throw new Refusal('it runs after the success of one event and the failure of another: copy the event');
+  return { jobs: parents.map((parent) => parent.id), when: 'any', on: first.on };
 }
 
 /** How Cronicle chooses one of several servers, and the corresponding `placement`. */
@@ -195,83 +186,40 @@ const placements: ReadonlyMap<string, string> = new Map([
   ['prefer_last', 'sticky'],
 ]);
 
-function placeOf(event: JsonObject, { groups, servers }: Export): Place {
-  const target = textOf(event, 'target');
+function placeOf(event: TrackedValue, { groups, servers }: Export): JsonObject {
+  const target = event.at('target').text();
+  const isOnAll = event.at('multiplex').flag();
+  const placement = placements.get(event.at('algo').text());
+  const isStaggered = countOf(event.at('stagger')) > 0;
   const group = groups.get(target);
-  if (group === undefined) return { settings: { tags: { node: target } }, differences: [] };
+  if (group === undefined) return { tags: { node: target } };
   const members = servers.filter((server) => isMember(server, textOf(group, 'regexp')));
   const [only] = members;
-  if (only !== undefined && members.length === 1) return { settings: { tags: { node: only } }, differences: [] };
-  const placement = placements.get(textOf(event, 'algo'));
-  return {
-    settings: {
-      tags: { group: isOn(event.multiplex) ? target : `${target}:1` },
-      ...(placement === undefined || isOn(event.multiplex) ? {} : { placement }),
-    },
-    differences: [
-      `it runs on nodes with the tag group=${target}. Start the nodes of the server group ${JSON.stringify(textOf(group, 'title'))} with this tag: ${members.join(', ') || 'none'}`,
-    ],
-  };
+  if (only !== undefined && members.length === 1) return { tags: { node: only } };
+  event.note(
+    `it runs on nodes with the tag group=${target}. Start the nodes of the server group ${JSON.stringify(textOf(group, 'title'))} with this tag: ${members.join(', ') || 'none'}`,
+  );
+  if (isOnAll && isStaggered) event.note('stagger is not imported, so it runs on one node after the other');
+  if (isOnAll) return { tags: { group: target }, rollout: isStaggered ? { at_once: 1 } : null };
+  if (placement === 'sticky') event.note('it always runs on the same node, but this may not be the first or last one');
+  return { tags: { group: `${target}:1` }, placement };
 }
 
 function isMember(server: string, expression: string): boolean {
   try {
-    return new RegExp(expression, 'i').test(server);
+    return new RegExp(expression).test(server);
   } catch {
     return false;
   }
 }
 
-function overlapOf(event: JsonObject): JsonObject {
-  const most = numberOf(event, 'max_children');
+function overlapOf(event: TrackedValue): JsonObject {
+  const [most, queueLimit] = [countOf(event.at('max_children')), countOf(event.at('queue_max'))];
+  const isQueued = event.at('queue').flag();
   if (most === 0) return {};
+  if (most > 1 && !isQueued) event.note('runs above its concurrency wait. Cronicle skips them');
   if (most > 1) return { max_executions: most };
-  if (!isOn(event.queue)) return { concurrency: 'forbid' };
-  return { concurrency: 'queue', queue_limit: Math.min(numberOf(event, 'queue_max') || 1000, 1000) };
-}
-
-function retriesOf(event: JsonObject): JsonObject {
-  const retries = numberOf(event, 'retries');
-  const delay = numberOf(event, 'retry_delay');
-  return retries === 0 ? {} : { retries, retry: { interval: delay === 0 ? '1s' : `${delay}s` } };
-}
-
-function notifyOf(event: JsonObject): JsonObject {
-  const to = [
-    ...recipientsIn(textOf(event, 'notify_fail')).map((address) => `failure:mail:${address}`),
-    ...recipientsIn(textOf(event, 'notify_success')).map((address) => `success:mail:${address}`),
-  ];
-  return to.length === 0 ? {} : { notify: { to } };
-}
-
-/** Returns the addresses in a list with commas. */
-export const recipientsIn = (text: string): readonly string[] =>
-  text
-    .split(/[,;\s]+/)
-    .map((address) => address.trim())
-    .filter((address) => address !== '');
-
-function* differencesOf(event: JsonObject, { events }: Export): Generator<string> {
-  const titleOf = (id: string): string => {
-    const found = events.find((other) => textOf(other, 'id') === id);
-    return JSON.stringify(found === undefined ? id : textOf(found, 'title'));
-  };
-  for (const [key, on] of [
-    ['chain', 'success'],
-    ['chain_error', 'failure'],
-  ] as const) {
-    const next = textOf(event, key);
-    if (next !== '')
-      yield `after each ${on}, Cronicle starts ${titleOf(next)}. To keep this, set "after" in that job, with "on: ${on}"`;
-  }
-  if (textOf(event, 'web_hook') !== '')
-    yield 'the web hook is not imported, because its messages have a different format. See "notify"';
-  if (numberOf(event, 'cpu_limit') > 0)
-    yield 'cpu_limit is not imported, because Carillon does not stop jobs that use much processor time';
-  if (numberOf(event, 'stagger') > 0)
-    yield 'stagger is not imported. To start the nodes one after the other, use "rollout"';
-  const params = isJsonObject(event.params) ? event.params : {};
-  if (textOf(params, 'error_match') !== '')
-    yield 'the error match is not imported. Set "expectBody" to an expression that only matches successful responses';
-  if (isOn(params.json)) yield 'JSON in the output is not interpreted: a run fails if its exit code is not 0';
+  return isQueued
+    ? { concurrency: 'queue', queue_limit: Math.min(queueLimit || 1000, 1000) }
+    : { concurrency: 'forbid' };
 }

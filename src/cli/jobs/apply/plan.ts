@@ -270,10 +270,20 @@ function withStoredNames(
   const taken = new Set(stored.map((job) => textOf(job, 'name')));
   for (const name of replaceable) taken.delete(name);
   for (const { job, origin } of filed) if (origin === undefined) taken.add(textOf(job, 'name'));
-  return filed.map((entry) => {
+  const renamed = new Map<unknown, string>();
+  const named = filed.map((entry) => {
     const { job, origin } = entry;
     if (origin === undefined) return entry;
-    return { ...entry, job: { ...job, name: names.get(origin) ?? unusedName(textOf(job, 'name'), taken) } };
+    const name = names.get(origin) ?? unusedName(textOf(job, 'name'), taken);
+    renamed.set(job.name, name);
+    return { ...entry, job: { ...job, name } };
+  });
+  // An imported job must run after the job that was imported with it, and not after another one that has its name.
+  return named.map((entry): FiledJob => {
+    const { after }: JsonObject = entry.job;
+    if (entry.origin === undefined || !isJsonObject(after) || !Array.isArray(after.jobs)) return entry;
+    const jobs = after.jobs.map((name: unknown) => renamed.get(name) ?? name);
+    return { ...entry, job: { ...entry.job, after: { ...after, jobs } } };
   });
 }
 

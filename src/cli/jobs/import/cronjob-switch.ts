@@ -1,15 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { parseKubernetesYaml } from '../../../encoding/kubernetes-yaml.ts';
 import { visible } from '../../../encoding/visible-text.ts';
-import { YamlText } from '../../../encoding/yaml.ts';
+import { dryRun } from '../../../executors/kubernetes/dry-run.ts';
 import { shellQuoted } from '../../../importers/crontab/foreign-bytes.ts';
-import {
-  type CronJobDefaults,
-  convertCronJobs,
-  cronJobSource,
-  objectAt,
-  withoutDefaults,
-} from '../../../importers/kubernetes/cronjobs.ts';
+import { type CronJobDefaults, convertCronJobs, cronJobSource } from '../../../importers/kubernetes/cronjobs.ts';
+import { objectAt, withoutDefaults } from '../../../importers/kubernetes/manifests.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
@@ -39,6 +35,7 @@ import {
 import { CliError, type CliHost, exitCodes } from '../../program/types.ts';
 import { type Change, changeText, planWrite } from '../apply/plan.ts';
 import { foreignKeys, lineRef, metadataOf } from '../apply/scopes.ts';
+import { findRefusedJobs } from './cronjob-checks.ts';
 import { jobOf, settingsHash } from './imported-jobs.ts';
 import { KubernetesApi, NoKubernetesAccess } from './kubernetes-api.ts';
 
@@ -149,15 +146,27 @@ async function switchOver(
     host.output.error(
       `Warning: neither Kubernetes nor Carillon runs these CronJobs, because their jobs are disabled: ${idsOf(stopped)}. To enable the jobs: ${bulkCommand('enable', jobsOf(stopped), options, host)}\n`,
     );
-  const taken = pairs.filter((pair) => !isSuspended(pair));
+  const wanted = pairs.filter((pair) => !isSuspended(pair));
   const suspended = pairs.filter((pair) => isSuspended(pair) && !isSwitched(pair));
-  if (taken.length === 0) throw new CliError('all of these CronJobs are already suspended, so nothing was changed');
-  await checkChanges(taken, defaults, options, { api, client, host });
+  if (wanted.length === 0) throw new CliError('all of these CronJobs are already suspended, so nothing was changed');
+  await checkChanges(wanted, defaults, options, { api, client, host });
   // Fails now, and not halfway, if the user has no permission.
-  await Promise.all(taken.map((pair) => patch(pair, suspension(pair), api, { isTest: true })));
-  const problem = await findNodeProblem(taken, client);
+  await Promise.all(wanted.map((pair) => patch(pair, suspension(pair), api, { isTest: true })));
+  const problem = await findNodeProblem(wanted, client);
   if (problem !== null)
     throw new CliError(['nothing was changed: Kubernetes still runs its CronJobs', problem], exitCodes.refused);
+  const reasons = await findRefusedJobs(jobsOf(wanted), client);
+  const taken = wanted.filter(({ job }) => !reasons.has(job));
+  const refused = wanted.filter(({ job }) => reasons.has(job));
+  for (const { id, job } of refused)
+    host.output.error(`The agent can't create the Job of ${visible(id)}: ${visible(reasons.get(job) ?? '')}\n`);
+  const notSwitched = new CliError(
+    `these CronJobs were not switched, so Kubernetes still runs them: ${idsOf(refused)}. If the agent has no permission, add their namespaces to kubernetesJobs.namespaces in the chart`,
+    exitCodes.refused,
+  );
+  if (taken.length === 0) throw notSwitched;
+  const unrecorded = await withoutStatusPermission(taken, api);
+  if (unrecorded.length > 0) host.output.error(repeatWarning('After --undo', unrecorded));
   warnOfOtherTools(taken, host);
   warnOfActiveRuns(taken, host);
   host.output.out(`Will suspend ${quantity(taken.length, 'CronJob')}, and enable their jobs\n`);
@@ -175,6 +184,7 @@ async function switchOver(
     ),
   );
   host.output.out('Switched to Carillon. To return to Kubernetes, repeat the command with --undo\n');
+  if (refused.length > 0) throw notSwitched;
 }
 
 async function switchBack(
@@ -194,15 +204,18 @@ async function switchBack(
   );
   if (stopped.length > 0)
     host.output.out(`Will leave these CronJobs suspended, because their jobs are disabled: ${idsOf(stopped)}\n`);
-  // As in `switchOver`. Changing the status requires a separate permission.
-  await setLastRuns(resumed, api, true);
+  // Fails now, and not halfway, if the user has no permission.
+  await Promise.all(switched.map((pair) => patch(pair, withoutAnnotation, api, { isTest: true })));
+  const unrecorded = await withoutStatusPermission(resumed, api);
+  if (unrecorded.length > 0) host.output.error(repeatWarning('When they are resumed', unrecorded));
+  const recorded = resumed.filter((pair) => !unrecorded.includes(pair));
   if (!(await isConfirmed('Return to Kubernetes?', options, host))) return;
   await waitForQuietSecond(startsJobs, host);
   await refuseChanged(switched, api);
   await uninterrupted(host, () =>
     withRollback(jobsOf(running), client, restoring(switched, api), async () => {
       await setAllDisabled(jobsOf(running), true, client);
-      await setLastRuns(resumed, api);
+      await setLastRuns(recorded, api);
       await allDone(resumed.map((pair) => patch(pair, resumption, api)));
       await allDone(stopped.map((pair) => patch(pair, withoutAnnotation, api)));
     }),
@@ -229,18 +242,34 @@ async function patch(
   if (answer === null) throw new CliError(`${about} was deleted`, exitCodes.refused);
 }
 
-/** The API server checks the request and the user's permissions, but stores nothing. */
-const dryRun = { dryRun: 'All' };
-
 /**
  * Records that the CronJobs have run until now. Otherwise, Kubernetes would regard the runs since their suspension as
  * missed, and immediately start the last one, which Carillon has already run.
  */
-async function setLastRuns(pairs: readonly Pair[], api: KubernetesApi, isTest = false): Promise<void> {
+async function setLastRuns(pairs: readonly Pair[], api: KubernetesApi): Promise<void> {
   if (pairs.length === 0) return;
   const status = { lastScheduleTime: await api.time() };
-  await allDone(pairs.map((pair) => patch(pair, { status }, api, { subresource: '/status', isTest })));
+  await allDone(pairs.map((pair) => patch(pair, { status }, api, { subresource: '/status' })));
 }
+
+/** Returns the CronJobs for which the user can't call `setLastRuns`. The roles `admin` and `edit` don't allow it. */
+async function withoutStatusPermission(pairs: readonly LivePair[], api: KubernetesApi): Promise<readonly LivePair[]> {
+  const isForbidden = await Promise.all(
+    pairs.map((pair) =>
+      patch(pair, { status: {} }, api, { subresource: '/status', isTest: true }).then(
+        () => false,
+        (error: unknown) => {
+          if (error instanceof NoKubernetesAccess && error.isForbidden) return true;
+          throw error;
+        },
+      ),
+    ),
+  );
+  return pairs.filter((_, index) => isForbidden[index]);
+}
+
+const repeatWarning = (when: string, pairs: readonly Pair[]): string =>
+  `Warning: you may not patch cronjobs/status of these CronJobs: ${idsOf(pairs)}. ${when}, Kubernetes may immediately repeat the last run that Carillon has started. To prevent this, let a user with this permission run --undo\n`;
 
 /** Returns a function that restores the previous state of the CronJobs, for `withRollback`. */
 const restoring = (pairs: readonly LivePair[], api: KubernetesApi) => async (): Promise<readonly string[]> => {
@@ -303,9 +332,12 @@ async function changesOf(
   defaults: CronJobDefaults,
   api: KubernetesApi,
 ): Promise<readonly Change[]> {
-  const { jobs, source } = convertCronJobs([{ ...cronJob, apiVersion: 'batch/v1', kind: 'CronJob' }], defaults);
+  const { jobs, refused, source } = convertCronJobs(
+    [{ ...cronJob, apiVersion: 'batch/v1', kind: 'CronJob' }],
+    defaults,
+  );
   const [imported] = jobs;
-  if (imported === undefined) return [];
+  if (imported === undefined) return refused.map(({ reason }) => ({ key: 'refused', before: null, after: reason }));
   const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
   const write = planWrite(textOf(job, 'name'), id, jobOf(imported, source, textOf(job, 'name')), job, rules);
   const changes = write === null || typeof write === 'string' ? [] : (write.changes ?? []);
@@ -322,7 +354,7 @@ const templateKey = 'executor_config.template';
  */
 async function isSameTemplate(id: string, job: JsonObject, cronJob: JsonObject, api: KubernetesApi): Promise<boolean> {
   const text = isJsonObject(job.executor_config) ? textOf(job.executor_config, 'template') : '';
-  const yaml = new YamlText(text);
+  const yaml = parseKubernetesYaml(text);
   const template = yaml.read(yaml.documents[0]?.contents, 'typed');
   const spec = { schedule: '0 0 1 1 *', jobTemplate: { spec: { template } } };
   const created = await api.send(

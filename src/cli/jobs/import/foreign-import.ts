@@ -1,14 +1,10 @@
+import { wallMs } from '../../../common/units.ts';
 import { convertCronicleExport, isCronicleExport } from '../../../importers/cronicle/cronicle.ts';
 import { type ForeignJobs, ImportError } from '../../../importers/foreign-jobs.ts';
-import {
-  type CronJobDefaults,
-  convertCronJobs,
-  cronJobSource,
-  isManifest,
-  readManifests,
-} from '../../../importers/kubernetes/cronjobs.ts';
-import { optionsText, serverOptions, wordOf } from '../../crontabs/switch-steps.ts';
-import { CliError, type CliHost } from '../../program/types.ts';
+import { type CronJobDefaults, convertCronJobs, cronJobSource } from '../../../importers/kubernetes/cronjobs.ts';
+import { isManifest, readManifests } from '../../../importers/kubernetes/manifests.ts';
+import { optionsText, quantity, serverOptions, wordOf } from '../../crontabs/switch-steps.ts';
+import { CliError, type CliHost, InputFileError } from '../../program/types.ts';
 import { standardInput } from '../apply/job-files.ts';
 import { type CronJobSwitchOptions, switchCronJobs } from './cronjob-switch.ts';
 import { type ImportInput, nameOfInput } from './import-inputs.ts';
@@ -76,20 +72,27 @@ export async function importForeign(
   host: CliHost,
 ): Promise<void> {
   const found = await convertAll(inputs, options);
-  const cronJobs = found.find(({ source }) => source === cronJobSource(defaultsOf(options)))?.jobs ?? [];
+  const cronJobs = found.find(({ source }) => source === cronJobSource(defaultsOf(options)));
   if (options.switch) {
-    if (cronJobs.length === 0) throw new CliError(`--switch: ${nameOfInput(path)} contains no Kubernetes CronJobs`);
-    const ids = cronJobs.map(({ id }) => id);
-    return await switchCronJobs(ids, defaultsOf(options), options, host);
+    // An older release may have imported a CronJob that is refused now, and it must be possible to switch it back.
+    const ids = [...(cronJobs?.jobs ?? []), ...(cronJobs?.refused ?? [])].flatMap(({ id }) => id ?? []);
+    if (ids.length === 0) throw new CliError(`--switch: ${nameOfInput(path)} contains no Kubernetes CronJobs`);
+    return await switchCronJobs([...new Set(ids)], defaultsOf(options), options, host);
   }
   const emptyMessage = `${nameOfInput(path)} contains no jobs that can be imported`;
   if (found.every(({ jobs, refused }) => jobs.length + refused.length === 0)) throw new CliError(emptyMessage);
   const names = new Set<string>();
-  const written = found.map((jobs) => ({ ...importForeignJobs(jobs, names), prefix: '' }));
+  const written = found.map((jobs) => ({ ...importForeignJobs(jobs, names, wallMs(host.clock.nowMs())), prefix: '' }));
   printImported(written, host, { emptyMessage, notes: [] });
-  if (cronJobs.length > 0)
+  for (const line of written.flatMap(({ schedules }) => schedules)) host.output.error(`${line}\n`);
+  if (cronJobs !== undefined && cronJobs.jobs.length > 0)
     host.output.error(
       `The jobs are disabled. Apply them, and then switch from Kubernetes to Carillon: ${switchCommand(path, options, host)}\n`,
+    );
+  const refused = written.reduce((sum, one) => sum + one.refused, 0);
+  if (refused > 0)
+    throw new InputFileError(
+      `${quantity(refused, 'definition')} could not be imported. The output contains the others`,
     );
 }
 
@@ -103,8 +106,8 @@ async function convertAll(inputs: readonly ImportInput[], options: ForeignOption
     } catch (error) {
       if (!(error instanceof ImportError)) throw error;
       if (inputs.length === 1) throw new CliError(`${nameOfInput(input.file)}: ${error.message}`);
-      const refused = [{ title: input.file, reason: error.message }];
-      found.push({ source: cronJobSource(defaultsOf(options)), jobs: [], refused, differences: [], notes: [] });
+      const refused = [{ id: null, title: input.file, reason: error.message }];
+      found.push({ source: cronJobSource(defaultsOf(options)), jobs: [], refused, notes: [] });
     }
   }
   return combineForeignJobs(found);

@@ -1,60 +1,122 @@
+import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
+import type { WallMs } from '../../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { legal } from '../../../importers/crontab/cron-job-names.ts';
 import { hashOf, type ImportedJobs, unusedName } from '../../../importers/crontab/crontab-jobs.ts';
-import type { Difference, ForeignJob, ForeignJobs } from '../../../importers/foreign-jobs.ts';
+import type { ForeignJob, ForeignJobs, RefusedJob } from '../../../importers/foreign-jobs.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
 import { jobsInText } from '../apply/job-files.ts';
 import { planWrite } from '../apply/plan.ts';
 import { foreignKeys } from '../apply/scopes.ts';
+import { describeSchedule } from './schedule-words.ts';
 
-/**
- * Combines jobs from the same source that are in several files. If a job is defined several times, the last definition
- * counts.
- */
+/** Combines jobs from the same source that are in several files. Afterwards, each job has its own ID. */
 export function combineForeignJobs(all: readonly ForeignJobs[]): readonly ForeignJobs[] {
   return [...new Set(all.map(({ source }) => source))].map((source) => {
     const own = all.filter((one) => one.source === source);
-    return {
-      source,
-      jobs: [...new Map(own.flatMap(({ jobs }) => jobs.map((job) => [job.id, job]))).values()],
-      refused: own.flatMap(({ refused }) => refused),
-      differences: own.flatMap(({ differences }) => differences),
-      notes: own.flatMap(({ notes }) => notes),
-    };
+    const jobs = new Map<string, ForeignJob>();
+    const refused = own.flatMap((one) => one.refused);
+    const titles = new Set<string>();
+    for (const job of own.flatMap((one) => one.jobs)) {
+      const id = job.id ?? unusedName(job.title, titles);
+      const earlier = jobs.get(id);
+      if (earlier !== undefined && !isDeepStrictEqual(earlier, job))
+        refused.push({ id, title: earlier.title, reason: `a later definition has the same ID ${id}, and replaces it` });
+      jobs.set(id, { ...job, id });
+    }
+    return { source, jobs: [...jobs.values()], refused, notes: own.flatMap(({ notes }) => notes) };
   });
 }
 
-/** Maximum number of jobs that a note lists. Further jobs are only counted. */
-const maxListedTitles = 5;
+export interface WrittenJobs extends ImportedJobs {
+  readonly refused: number;
+  /** When each job runs, in words. */
+  readonly schedules: readonly string[];
+}
 
 /** Writes jobs of another scheduler as YAML documents. `names`: job names that are already in use. */
-export function importForeignJobs(found: ForeignJobs, names: Set<string>): ImportedJobs {
+export function importForeignJobs(found: ForeignJobs, names: Set<string>, nowMs: WallMs): WrittenJobs {
   const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
-  const refused = [...found.refused];
-  const documents: string[] = [];
+  const nameOf = new Map(found.jobs.map(({ id, name }) => [id, unusedName(legal(name) || 'job', names)]));
+  const refused: RefusedJob[] = [...found.refused];
+  const valid = new Map<ForeignJob, readonly JsonObject[]>();
   for (const foreign of found.jobs) {
-    const { title } = foreign;
-    const job = jobOf(foreign, found.source, unusedName(legal(foreign.name) || 'job', names));
-    const text = stringify(job, { lineWidth: 0, aliasDuplicateObjects: false });
-    const [parsed = {}] = jobsInText(text, false);
-    const problem = planWrite(textOf(job, 'name'), '', parsed, undefined, rules);
-    if (typeof problem === 'string') refused.push({ title, reason: problem });
-    else documents.push(`---\n# ${visible(title)}\n${text}`);
+    const jobs = chainOf(foreign, found.source, nameOf, names);
+    const reason = jobs
+      .map((job) => planWrite(textOf(job, 'name'), '', jobsInText(yamlOf(job), false)[0] ?? {}, undefined, rules))
+      .find((problem) => typeof problem === 'string');
+    if (reason === undefined) valid.set(foreign, jobs);
+    else refused.push({ ...foreign, reason });
   }
+  const startable = startableJobs([...valid.keys()]);
+  const written = [...valid].filter(([foreign]) => startable.has(foreign.id));
+  for (const foreign of valid.keys())
+    if (!startable.has(foreign.id))
+      refused.push({ ...foreign, reason: 'it runs after a job that is not imported, or after itself' });
+  const documents = written.flatMap(([{ title }, jobs]) =>
+    jobs.map((job) => `---\n# ${visible(title)}\n${yamlOf(job)}`),
+  );
   const comments = refused.map(({ title, reason }) => `# NOT IMPORTED, ${visible(title)}\n#   ${visible(reason)}\n`);
+  const imported = written.map(([foreign]) => foreign);
   return {
-    text: `${updateDocument(found.source)}${documents.join('')}${comments.join('')}`,
+    text: [updateDocument(found.source), ...documents, ...comments, ...harmlessComments(imported)].join(''),
     jobs: documents.length,
-    notes: [...found.notes, ...differenceNotes(found.differences)],
+    refused: refused.length,
+    schedules: written.map(([, [job = {}]]) => `${textOf(job, 'name')}: ${describeSchedule(job, rules, nowMs)}`),
+    notes: [...found.notes, ...differenceNotes(imported)],
   };
 }
 
+const yamlOf = (job: JsonObject): string => stringify(job, { lineWidth: 0, aliasDuplicateObjects: false });
+
+const parentsOf = ({ settings: { after } }: ForeignJob): readonly string[] =>
+  isJsonObject(after) && Array.isArray(after.jobs) ? after.jobs.map(String) : [];
+
+/** Returns the IDs of the jobs whose parents are all among these jobs, and don't form a circle. */
+function startableJobs(jobs: readonly ForeignJob[]): ReadonlySet<string | null> {
+  const ids = new Set<string | null>();
+  for (let before = -1; before < ids.size; ) {
+    before = ids.size;
+    for (const job of jobs) if (parentsOf(job).every((id) => ids.has(id))) ids.add(job.id);
+  }
+  return ids;
+}
+
+/** Returns a job for each step. The later ones are enabled, because they only run after the first one. */
+function chainOf(
+  foreign: ForeignJob,
+  source: string,
+  nameOf: ReadonlyMap<string | null, string>,
+  names: Set<string>,
+): readonly JsonObject[] {
+  const withParents = (settings: JsonObject, jobs: readonly string[]): JsonObject =>
+    isJsonObject(settings.after) ? { ...settings, after: { ...settings.after, jobs } } : settings;
+  const name = nameOf.get(foreign.id) ?? '';
+  const parents = parentsOf(foreign).map((id) => nameOf.get(id) ?? legal(id));
+  const jobs = [jobOf({ ...foreign, settings: withParents(foreign.settings, parents) }, source, name)];
+  for (const step of foreign.laterSteps ?? []) {
+    const suffix = `-step-${jobs.length + 1}`;
+    const settings = withParents(step, [textOf(jobs.at(-1) ?? {}, 'name')]);
+    const job = jobOf(
+      { id: `${foreign.id}${suffix}`, isStopped: false, settings },
+      source,
+      unusedName(name + suffix, names),
+    );
+    jobs.push({ ...job, disabled: false });
+  }
+  return jobs;
+}
+
 /** Returns a disabled job with the settings of a job from another scheduler. */
-export function jobOf({ id, isStopped, settings }: ForeignJob, source: string, name: string): JsonObject {
+export function jobOf(
+  { id, isStopped, settings }: Pick<ForeignJob, 'id' | 'isStopped' | 'settings'>,
+  source: string,
+  name: string,
+): JsonObject {
   const { schedule, timezone, metadata, ...others } = settings;
   return {
     name,
@@ -86,13 +148,25 @@ const updateDocument = (source: string): string =>
 export const settingsHash = ({ schedule, timezone, executor_config: config }: JsonObject): string =>
   hashOf(JSON.stringify([schedule, timezone, isJsonObject(config) ? Object.entries(config).sort() : null]));
 
+/** Maximum number of jobs that a note lists. Further jobs are only counted. */
+const maxListedTitles = 5;
+
 /** Lists each difference once, with the jobs that it applies to. */
-function differenceNotes(differences: readonly Difference[]): readonly string[] {
+function differenceNotes(jobs: readonly ForeignJob[]): readonly string[] {
   const titles = new Map<string, Set<string>>();
-  for (const { title, text } of differences) titles.set(text, (titles.get(text) ?? new Set()).add(visible(title)));
+  for (const { title, differences } of jobs)
+    for (const text of differences) titles.set(text, (titles.get(text) ?? new Set()).add(visible(title)));
   return [...titles].map(([text, all]) => {
     const more = all.size - maxListedTitles;
     const listed = `${[...all].slice(0, maxListedTitles).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-    return `${listed}: ${text}`;
+    return `${listed}: ${visible(text)}`;
   });
+}
+
+/** Lists the keys that were left out because they are harmless, once for each reason. */
+function harmlessComments(jobs: readonly ForeignJob[]): readonly string[] {
+  const paths = new Map<string, Set<string>>();
+  for (const { path, reason } of jobs.flatMap(({ harmless }) => harmless))
+    paths.set(reason, (paths.get(reason) ?? new Set()).add(visible(path.replace(/\[\d+\]/g, ''))));
+  return [...paths].map(([reason, all]) => `# Left out: ${[...all].join(', ')} (${reason})\n`);
 }

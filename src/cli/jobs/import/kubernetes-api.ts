@@ -7,8 +7,12 @@ import { CliError, type CliHost, exitCodes } from '../../program/types.ts';
 
 /** The Kubernetes API can't be used from here. The message doesn't say what to do instead. */
 export class NoKubernetesAccess extends CliError {
-  constructor(message: string) {
+  /** Whether the API server knows the user, who lacks a permission. */
+  readonly isForbidden: boolean;
+
+  constructor(message: string, isForbidden = false) {
     super(message, exitCodes.unreachable);
+    this.isForbidden = isForbidden;
   }
 }
 
@@ -74,6 +78,6 @@ function failUnlessOverloaded(why: Error): void {
 
 function errorOf(error: unknown, about: string): CliError {
   const message = `${about}: ${visible(error instanceof Error ? error.message : String(error))}`;
-  const isRefused = error instanceof ApiRefusal && error.status !== 401 && error.status !== 403;
-  return isRefused ? new CliError(message, exitCodes.refused) : new NoKubernetesAccess(message);
+  if (!(error instanceof ApiRefusal) || error.status === 401) return new NoKubernetesAccess(message);
+  return error.status === 403 ? new NoKubernetesAccess(message, true) : new CliError(message, exitCodes.refused);
 }

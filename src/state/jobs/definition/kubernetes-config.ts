@@ -1,6 +1,7 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
-import { YamlFault, YamlText } from '../../../encoding/yaml.ts';
+import { parseKubernetesYaml } from '../../../encoding/kubernetes-yaml.ts';
+import { YamlFault } from '../../../encoding/yaml.ts';
 import { parseMemoryLimit, parseSuccessCodes } from './shell-config.ts';
 
 /** A container in a pod template, with the fields that Carillon reads or changes. */
@@ -116,7 +117,7 @@ function readTemplate(text: string): PodTemplate {
 
 function parseTemplate(text: string): unknown {
   try {
-    const yaml = new YamlText(text);
+    const yaml = parseKubernetesYaml(text);
     if (yaml.documents.length > 1) throw new BadValue('template must be a single document');
     return yaml.read(yaml.documents[0]?.contents, 'typed');
   } catch (error) {

@@ -20,3 +20,26 @@ it.each(['report', 'a_b-', '-', '__', 'жж', '7', 'é'.repeat(80), `_${'a'.repe
     for (const label of Object.values(labels)) expect(label).toMatch(validLabel);
   },
 );
+
+function podOf(spec: string, more: Readonly<Record<string, string>> = {}): unknown {
+  const config = { template: `spec: { containers: [{ name: a, image: b }], ${spec} }`, ...more };
+  const read = readKubernetesConfig(config);
+  if (!read.ok) throw new Error(read.error);
+  const request = { executionId: '1-a', jobName: 'a', scheduledAtMs: 0, attempt: 1, config, outputLimitBytes: 1_000 };
+  return (createManifests(read.config, request, 1_000).job.spec as { template: { spec: unknown } }).template.spec;
+}
+
+it.each([
+  ['1h', 60],
+  ['30s', 30],
+])('with the timeout %s and a deadline of the pod, the earlier one applies', (timeout, activeDeadlineSeconds) => {
+  expect(podOf('activeDeadlineSeconds: 60', { timeout })).toMatchObject({ activeDeadlineSeconds });
+});
+
+it('reads octal numbers and booleans in a template as kubectl does, and leaves texts as they are', () => {
+  const spec = 'volumes: [{ name: no, secret: { defaultMode: 0755, optional: yes } }], nodeSelector: { tty: on }';
+  expect(podOf(spec)).toMatchObject({
+    volumes: [{ name: 'no', secret: { defaultMode: 0o755, optional: true } }],
+    nodeSelector: { tty: 'on' },
+  });
+});

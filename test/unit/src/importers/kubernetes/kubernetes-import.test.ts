@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { HttpApi } from '../../../../support/api/http-api.ts';
-import { cli, noTerminal } from '../../../../support/cli/cli.ts';
+import { cli } from '../../../../support/cli/cli.ts';
+import { imported, jobsIn } from '../../../../support/cli/imports.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 /** A CronJob with all settings that have a counterpart. */
@@ -53,18 +54,6 @@ ${job.replace(/^/gm, '      ')}
       template:
         spec: { restartPolicy: Never, containers: [{ name: main, image: busybox, command: [date] }] }
 `;
-
-type Job = Readonly<Record<string, unknown>> & { readonly executor_config: Readonly<Record<string, string>> };
-
-function jobsIn(output: string): readonly Job[] {
-  const documents = [...parseAllDocuments(output)].map((one) => one.toJS());
-  return documents.filter((one) => one !== null && !('update' in one));
-}
-
-async function imported(manifests: string, ...flags: readonly string[]) {
-  const result = await cli(['jobs', 'import', '-', ...flags], {}, 0, noTerminal, manifests);
-  return { ...result, jobs: jobsIn(result.out) };
-}
 
 describe('carillon jobs import, with Kubernetes CronJobs', () => {
   it('converts all settings that have a counterpart', async () => {
@@ -146,14 +135,29 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
   });
 
   it('names settings that have no counterpart, once for all CronJobs', async () => {
-    const job = 'ttlSecondsAfterFinished: 60\npodFailurePolicy: { rules: [] }';
+    const job = 'ttlSecondsAfterFinished: 60';
     const { jobs, error } = await imported(`${simple('a', '', job)}---${simple('b', '', job)}`);
     expect(jobs).toHaveLength(2);
-    expect(error).toContain('default/a, default/b: spec.jobTemplate.spec.podFailurePolicy is not imported');
     expect(error).toContain('default/a, default/b: ttlSecondsAfterFinished is not imported, because');
   });
 
+  it('keeps the grace period that Kubernetes uses by default', async () => {
+    const { jobs } = await imported(simple('a'));
+    expect(jobs[0].executor_config.template).toContain('terminationGracePeriodSeconds: 30');
+  });
+
+  it('exits with 1 if some CronJobs are not imported, and prints the others', async () => {
+    const { exitCode, jobs, error } = await imported(`${simple('a')}---${simple('b', '', 'completions: 2')}`);
+    expect([exitCode, jobs.length]).toEqual([1, 1]);
+    expect(error).toMatch(/Error: 1 definition could not be imported. The output contains the others\n$/);
+  });
+
   it.each([
+    ['a failure policy', simple('a', '', 'podFailurePolicy: { rules: [{ action: FailJob }] }'), /podFailurePolicy/],
+    ['suspended Jobs', simple('a', '', 'suspend: yes'), /its Jobs wait/],
+    ['no pods', simple('a', '', 'parallelism: 0'), /it starts no pods/],
+    ['a key at the wrong level', simple('a', 'backoffLimit: 0'), /no counterpart for spec.backoffLimit/],
+    ['a misspelled policy', simple('a', 'concurrencyPolicy: Forbidden'), /must be Allow, Forbid or Replace/],
     ['several pods', simple('a', '', 'parallelism: 2'), /it runs several pods for each run/],
     ['an invalid schedule', simple('a').replace('*/5', '99'), /99/],
     ['six fields', simple('a').replace('*/5', '0 */5'), /the schedule must have five fields/],

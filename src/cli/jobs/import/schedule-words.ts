@@ -1,0 +1,38 @@
+import cronstrue from 'cronstrue';
+import { type Instant, instantOfMs, type WallMs } from '../../../common/units.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { formatInstant, readTime } from '../../../encoding/json-time.ts';
+import type { JobRules } from '../../../state/jobs/definition/job-rules.ts';
+
+const shownTimes = 3;
+
+/** Says in words when an imported job runs, with its next times, so that a person can check the conversion. */
+export function describeSchedule(job: JsonObject, rules: JobRules, nowMs: WallMs): string {
+  const { after } = job;
+  if (isJsonObject(after)) return `After each ${textOf(after, 'on')} of ${[after.jobs].flat().join(' or ')}`;
+  const [name, schedule, timezone] = [textOf(job, 'name'), textOf(job, 'schedule'), textOf(job, 'timezone')];
+  if (schedule === '@manually') return 'Only when it is started manually';
+  const preview = rules.preview({ name, schedule, timezone, startsAt: instantOf(job, 'starts_at') }, nowMs, {
+    after: instantOfMs(nowMs),
+    count: shownTimes,
+    expiresAt: instantOf(job, 'expires_at'),
+  });
+  const times = (preview.ok ? preview.dueTimes : []).map(({ instant, offsetSeconds }) =>
+    formatInstant(instant, offsetSeconds),
+  );
+  return `${wordsOf(schedule)} (${timezone}). Next: ${times.join(', ') || 'never'}`;
+}
+
+function instantOf(job: JsonObject, key: string): Instant | null {
+  const read = readTime(textOf(job, key));
+  return read.ok ? read.time.instant : null;
+}
+
+function wordsOf(schedule: string): string {
+  if (schedule.startsWith('@every ')) return `Every ${schedule.slice('@every '.length)}`;
+  try {
+    return cronstrue.toString(schedule, { use24HourTimeFormat: true, verbose: true });
+  } catch {
+    return schedule;
+  }
+}

@@ -1,0 +1,77 @@
+import type { JsonObject } from '../../encoding/json-object.ts';
+import { writeValues } from '../../schedule/wrapped-ranges.ts';
+import { sharedTexts, withoutEmpty } from '../foreign-jobs.ts';
+import { Refusal, type TrackedValue } from '../tracked-value.ts';
+
+/** Returns the job's keys `schedule`, `starts_at` and `expires_at`. All but `timing` only exist in cronicle-edge. */
+export function readTiming(event: TrackedValue): JsonObject {
+  event.at('ticks').refuse('it has extra ticks: remove them, and add their times to the schedule of the job');
+  if (
+    event
+      .at('repeat')
+      .text()
+      .replace(/^(?:0|false)$/, '') !== ''
+  )
+    throw new Refusal('it starts again some time after each run has ended: use an interval instead');
+  const [startMs, endMs] = [countOf(event.at('start_time')), countOf(event.at('end_time'))];
+  if (endMs > 0 && endMs < startMs)
+    throw new Refusal('it is suspended between its end time and its start time: remove them, and use a pause');
+  const timing = event.at('timing').essential();
+  const [interval, intervalStart] = [countOf(event.at('interval')), countOf(event.at('interval_start'))];
+  const isInterval = !timing.isMap && interval > 0;
+  if (!timing.isMap && timing.flag()) throw timing.invalid('a map or false');
+  const timeOf = (atMs: number): string =>
+    atMs === 0 ? '' : (new Date(atMs).toJSON()?.replace('.000', '') ?? 'invalid');
+  return withoutEmpty({
+    schedule: timing.isMap ? cronOf(timing) : isInterval ? everyOf(event, interval, intervalStart) : '@manually',
+    starts_at: timeOf(Math.max(startMs, isInterval ? intervalStart * 1_000 : 0)),
+    expires_at: timeOf(endMs),
+  });
+}
+
+/** Reads a number. Cronicle also writes `false` for one that isn't set. */
+export const countOf = (value: TrackedValue): number => (value.text() === 'false' ? 0 : (value.count() ?? 0));
+
+function everyOf(event: TrackedValue, seconds: number, startSeconds: number): string {
+  if (seconds % 60 !== 0 || startSeconds % 60 !== 0)
+    throw new Refusal('Cronicle only checks its interval once a minute: use whole minutes');
+  event.note('its interval is counted from the time at which the job is created, so it runs at other minutes');
+  return seconds % 3_600 === 0 ? `@every ${seconds / 3_600}h` : `@every ${seconds / 60}m`;
+}
+
+/** Returns the numbers in a list of the timing. Null if all values are allowed. */
+function valuesIn(list: TrackedValue, least: number, most: number): readonly number[] | null {
+  const values = [...new Set(list.items().map((item) => item.count() ?? -1))].sort((a, b) => a - b);
+  if (values.some((value) => value < least || value > most)) throw list.invalid(`numbers from ${least} to ${most}`);
+  return values.length === 0 || values.length === most - least + 1 ? null : values;
+}
+
+const fieldOf = (values: readonly number[] | null): string => (values === null ? '*' : writeValues(values));
+
+function cronOf(timing: TrackedValue): string {
+  timing.at('years').refuse(sharedTexts.years);
+  const field = (key: string, least: number, most: number): string => fieldOf(valuesIn(timing.at(key), least, most));
+  const [days, weekdays] = daysOf(valuesIn(timing.at('days'), 1, 31), valuesIn(timing.at('weekdays'), 0, 6));
+  return ['0', field('minutes', 0, 59), field('hours', 0, 23), days, field('months', 1, 12), weekdays].join(' ');
+}
+
+const weekdayNames = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
+
+/**
+ * Converts days that must both match. This is possible if one of the lists contains all values, or if the days of the
+ * month are whole weeks, such as 1 to 7 for the first Monday.
+ */
+function daysOf(
+  days: readonly number[] | null,
+  weekdays: readonly number[] | null,
+): readonly [dayOfMonth: string, dayOfWeek: string] {
+  if (days === null || weekdays === null) return [fieldOf(days), fieldOf(weekdays)];
+  const weeks = [1, 2, 3, 4].filter((week) =>
+    Array.from({ length: 7 }, (_, index) => (week - 1) * 7 + index + 1).every((day) => days.includes(day)),
+  );
+  if (weeks.length * 7 !== days.length)
+    throw new Refusal(
+      'Cronicle runs this only if the day of the month and the weekday both match, but Carillon runs it if either matches: put one of them into the schedule, and check the other in the command',
+    );
+  return ['*', weekdays.flatMap((day) => weeks.map((week) => `${weekdayNames[day]}#${week}`)).join(',')];
+}

@@ -1,0 +1,79 @@
+import type { JsonObject } from '../../encoding/json-object.ts';
+import { legal } from '../crontab/cron-job-names.ts';
+import { hashOf } from '../crontab/crontab-jobs.ts';
+import { Refusal, type TrackedValue } from '../tracked-value.ts';
+
+/** Where a job runs. */
+export interface Place {
+  /** The job's keys `tags` and `rollout`. */
+  readonly settings: JsonObject;
+  /** The name of the only node. Null if it isn't known. */
+  readonly node: string | null;
+  readonly hasSeveralNodes: boolean;
+}
+
+const onNode = (node: string): Place => ({ settings: { tags: { node } }, node, hasSeveralNodes: false });
+
+/** `host`: the node that runs the jobs of the Rundeck server itself. */
+export function readPlace(job: TrackedValue, host: string | undefined): Place {
+  const filters = job.at('nodefilters').essential();
+  const dispatch = (job.at('dispatch').isSet ? job.at('dispatch') : filters.at('dispatch')).essential();
+  const filter = filters.at('filter').text().trim() || filterOf(filters.at('include'));
+  const excluded = [filters.at('filterExclude').text().trim(), filterOf(filters.at('exclude'))]
+    .filter(Boolean)
+    .join(' ');
+  const hasPrecedence = [dispatch.at('excludePrecedence'), filters.at('excludeprecedence')]
+    .map((value) => value.flag(true))
+    .every(Boolean);
+  const isSelected = job.at('nodesSelectedByDefault').flag(true);
+  job.at('excludeFilterUncheck').harmless('it only affects the form in Rundeck');
+  if (/\$\{/.test(filter + excluded))
+    throw new Refusal(
+      'its nodes depend on an option, but the tags of a job are fixed: write the nodes into the filter',
+    );
+  if (!hasPrecedence && filters.at('exclude').isSet)
+    throw new Refusal('its included nodes take precedence over the excluded ones: write a single filter');
+  const [, name = ''] = /^(?:name:\s*)?(["']?[\w.-]+["']?)$/.exec(filter) ?? [];
+  if (excluded === '' && (filter === '' || name !== '')) {
+    for (const value of [dispatch, job.at('orchestrator')]) value.harmless('the job runs on one node');
+    if (name !== '') return onNode(name.replace(/["']/g, ''));
+    if (host !== undefined) return onNode(host);
+    job.note('Rundeck runs it on its own server. To run it on a certain node, use --host');
+    return { settings: {}, node: null, hasSeveralNodes: false };
+  }
+  if (!isSelected)
+    throw new Refusal('users choose its nodes for each run, but it would run on all of them: select them by default');
+  job
+    .at('orchestrator')
+    .refuse('an orchestrator chooses its nodes: remove it, and set "tags" and "rollout" in the job');
+  const group = groupOf(filter, excluded);
+  const except = excluded === '' ? '' : `, but not ${JSON.stringify(excluded)},`;
+  job.note(
+    `it runs on all nodes with the tag group=${group}. Start the nodes that match ${JSON.stringify(filter || '.*')}${except} with this tag`,
+  );
+  return { settings: { tags: { group }, rollout: rolloutOf(dispatch) }, node: null, hasSeveralNodes: true };
+}
+
+/** Older releases of Rundeck write a filter as a map. */
+const filterOf = (map: TrackedValue): string =>
+  map.keys
+    .filter((key) => map.at(key).isSet)
+    .map((key) => `${key}: ${map.at(key).text()}`)
+    .join(' ');
+
+/** Different filters must get different groups, even if they only differ in their punctuation, as `a+b` and `a,b` do. */
+function groupOf(filter: string, excluded: string): string {
+  const [, tag] = /^tags:\s*([a-z0-9_-]+)$/.exec(filter) ?? [];
+  if (excluded === '' && tag !== undefined) return tag;
+  if (excluded === '' && /^(?:name:\s*)?\.\*$/.test(filter)) return 'all';
+  return legal(`${filter.replace(/^tags:/, '').slice(0, 40)} ${hashOf(`${filter}\n${excluded}`).slice(0, 4)}`);
+}
+
+function rolloutOf(dispatch: TrackedValue): JsonObject {
+  const order = 'Carillon does not run the nodes in the order of their rank';
+  dispatch.at('rankAttribute').report(order);
+  if (dispatch.at('rankOrder').text() === 'descending') dispatch.note(order);
+  dispatch.at('successOnEmptyNodeFilter').harmless('a run without nodes is recorded as skipped');
+  const atOnce = dispatch.at('threadcount').count() || 1;
+  return dispatch.at('keepgoing').flag() ? { at_once: atOnce } : { at_once: atOnce, stop_after: 1 };
+}

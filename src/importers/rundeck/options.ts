@@ -1,0 +1,129 @@
+import type { JsonObject } from '../../encoding/json-object.ts';
+import { getParamVariableName } from '../../state/jobs/params.ts';
+import { legal } from '../crontab/cron-job-names.ts';
+import { withoutEmpty } from '../foreign-jobs.ts';
+import { Refusal, type TrackedValue } from '../tracked-value.ts';
+
+/** An option of a Rundeck job. */
+export interface JobOption {
+  /** The name in Rundeck. */
+  readonly name: string;
+  /** The name of the parameter in Carillon. */
+  readonly param: string;
+  /** The default, and the values that users can choose. */
+  readonly knownValues: readonly string[];
+  readonly isRequired: boolean;
+  /** The declaration for `params`. Null for a secure option. */
+  readonly declaration: JsonObject | null;
+  /** The name of the secret that replaces a secure option. Null for other options, and if steps don't get the value. */
+  readonly secret: string | null;
+}
+
+/** `timezone`: that of the job. */
+export function readOptions(job: TrackedValue, timezone: string): readonly JobOption[] {
+  const inXml = job.at('context', 'options');
+  inXml.at('preserveOrder').harmless('it only affects the form in Rundeck');
+  const written = job.at('options');
+  const options = written.isMap
+    ? written.keys.map((name) => readOption(name, written.at(name), timezone))
+    : [...written.items(), ...inXml.at('option').items()].map((one) =>
+        readOption(one.at('name').text(), one, timezone),
+      );
+  const twice = options.find((one) => options.some((other) => other !== one && other.param === one.param));
+  if (twice !== undefined) throw new Refusal(`several options would be called ${twice.param}: rename one of them`);
+  return options;
+}
+
+function readOption(name: string, option: TrackedValue, timezone: string): JobOption {
+  const param = legal(name)
+    .replaceAll('-', '_')
+    .replace(/^(?![a-z])/, 'option_');
+  if (option.at('type').text() === 'file')
+    throw new Refusal(`the option ${name} is an uploaded file, but parameters are texts: pass a path instead`);
+  option.harmlessKeys({
+    'it only affects the form in Rundeck': ['name', 'hidden', 'isDate', 'dateFormat', 'sortValues', 'sortIndex'],
+  });
+  const [label, description] = [option.at('label').text(), option.at('description').text()];
+  const isRequired = option.at('required').flag();
+  const isExposed = option.at('valueExposed').flag();
+  if (option.at('secure').flag()) {
+    option.at('value').report('the defaults of secure options are not imported');
+    const path = option.at('storagePath').text();
+    // Options of different jobs often have the same name, but different values in the key storage.
+    const secret = legal(path.replace(/^\/?keys\//, '')) || param;
+    option.note(
+      isExposed
+        ? `create the secret ${secret}, which replaces ${path === '' ? `the secure option ${name}` : path}`
+        : `the option ${name} is not imported, because Rundeck only uses it to log in to nodes`,
+    );
+    return { name, param, knownValues: [], isRequired, declaration: null, secret: isExposed ? secret : null };
+  }
+  const values = valuesOf(option);
+  const isMultiple = option.at('multivalued').flag();
+  const delimiter = option.at('delimiter').text();
+  const hasAll = option.either('multivalueAllSelected', 'multivaluedAllSelected').flag() && isMultiple;
+  const usual = option.at('value').text() || (hasAll ? values.join(delimiter) : '');
+  const isEnforced = option.either('enforced', 'enforcedvalues').flag();
+  const hasChoices = isEnforced && !isMultiple && values.length > 0;
+  const unchecked =
+    'Carillon accepts any text for options with a regex, with several values, or with values from a URL';
+  if (isEnforced && isMultiple) option.note(unchecked);
+  for (const key of ['regex', 'valuesUrl', 'configRemoteUrl', 'optionValuesPluginType'])
+    option.at(key).report(unchecked);
+  const suggestions = hasChoices || values.length === 0 ? '' : `For example: ${values.join(', ')}`;
+  const declaration = withoutEmpty({
+    name: param,
+    default: withDates(usual, name, timezone),
+    choices: hasChoices ? values : null,
+    help: [description || label, suggestions].filter((text) => text !== '').join('\n'),
+    required: isRequired || null,
+  });
+  return { name, param, knownValues: [usual, ...values], isRequired, declaration, secret: null };
+}
+
+/** In XML, the values are a single text. */
+function valuesOf(option: TrackedValue): readonly string[] {
+  const written = option.at('values');
+  const delimiter = option.at('valuesListDelimiter').text() || ',';
+  return written.items().flatMap((item) => (item === written ? item.text().split(delimiter) : [item.text()]));
+}
+
+/** The patterns of Java's `SimpleDateFormat` that have a counterpart in `strftime`. */
+const datePatterns: ReadonlyMap<string, string> = new Map([
+  ['yyyy', '%Y'],
+  ['yy', '%y'],
+  ['MM', '%m'],
+  ['dd', '%d'],
+  ['DDD', '%j'],
+  ['HH', '%H'],
+  ['mm', '%M'],
+  ['ss', '%S'],
+  ['u', '%u'],
+  ['%', '%%'],
+]);
+
+/** Converts dates such as `${DATE-1:yyyyMMdd}`. The format may be followed by a time zone. */
+function withDates(value: string, name: string, timezone: string): string {
+  const refusal = (what: string): Refusal =>
+    new Refusal(`the default of the option ${name} contains ${what}, which only Rundeck replaces: change the default`);
+  const [variable] = /\$\{\w+\.[^}]*\}/.exec(value) ?? [];
+  if (variable !== undefined) throw refusal(variable);
+  return value.replace(/\$\{DATE([-+]\d+)?:(.*?)\}/g, (all, days: string | undefined, written: string) => {
+    const pattern = written.endsWith(`:${timezone}`) ? written.slice(0, -timezone.length - 1) : written;
+    if (/:[-+]\d/.test(pattern)) throw refusal(all);
+    const format = pattern.replace(/'([^']*)'|([a-zA-Z])\2*|%/g, (part, quoted: string | undefined) => {
+      const converted = quoted === undefined ? datePatterns.get(part) : quoted.replaceAll('%', '%%') || "'";
+      if (converted === undefined) throw refusal(all);
+      return converted;
+    });
+    return `\${run.date${days === undefined ? '' : `${days}d`}:${format}}`;
+  });
+}
+
+/** Returns the job's key `env_secrets`. Null if it has no secure options. */
+export function secretsOf(options: readonly JobOption[]): JsonObject | null {
+  const entries = options.flatMap(({ param, secret }) =>
+    secret === null ? [] : [[getParamVariableName(param), secret]],
+  );
+  return entries.length === 0 ? null : Object.fromEntries(entries);
+}
