@@ -29,6 +29,8 @@ export function readRecipients(job: TrackedValue): readonly string[] {
 }
 
 function recipientsOf(entry: TrackedValue): readonly string[] {
+  if (entry.isMap && !entry.keys.some((key) => ['email', 'recipients', 'webhook', 'urls', 'plugin'].includes(key)))
+    entry.report(`${entry.path} has no email, urls or plugin, so neither Rundeck nor Carillon notifies anybody`);
   entry.at('plugin').refuse('it notifies through a plugin: remove this notification, and set "notify" in the job');
   const addresses = [entry, ...entry.at('email').items()].flatMap((email) => {
     for (const key of ['subject', 'attachLog', 'attachLogInFile', 'attachLogInline'])

@@ -36,12 +36,18 @@ function commandOf(step: TrackedValue, variables: Variables): string {
   step.at('scripturl').refuse('a step downloads its script from a URL: put the script into the step');
   if (kinds === 0) throw new Refusal('a step is a plugin, which only Rundeck can run: replace it with a command');
   if (exec.trim() === '') return scriptCommand(step, script, file, variables);
+  if (exec.trim().includes('\n'))
+    throw new Refusal('a command has several lines, which Rundeck joins to a single one: make it a script step');
   if (hasRemovedQuotes(exec))
     step.note(
       'Rundeck may remove the quotes around a word before the shell reads the command. Carillon keeps them. Check commands that rely on this',
     );
   return variables.command(exec.trim());
 }
+
+/** Windows nodes need no interpreter, so such a script can only be recognized by its syntax. */
+const isForWindows = (script: string): boolean =>
+  !script.startsWith('#!') && /^[ \t]*(?:\$\w+ *=|(?:Get|Set|New|Write)-[A-Z]\w+|@echo off)/m.test(script);
 
 const shell = /(?:^|[\s/])(?:sh|ash|bash|dash|ksh|zsh)(?:\s|$)/;
 
@@ -69,7 +75,7 @@ function scriptCommand(step: TrackedValue, script: string, file: string, variabl
     .replace(/^\.?(?=.)/, '.');
   if (
     /^(?:powershell|cmd)\b/i.test(interpreter) ||
-    (interpreter === '' && /\.(?:ps1|bat|cmd)$/i.test(file + extension))
+    (interpreter === '' && (/\.(?:ps1|bat|cmd)$/i.test(file + extension) || isForWindows(script)))
   )
     throw new Refusal('a step is a script for Windows: save it on the node, and create a job that starts it');
   const expandsFile = step.at('expandTokenInScriptFile').flag();

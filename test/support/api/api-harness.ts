@@ -536,7 +536,7 @@ export class ApiHarness {
     const isOnline = (node: NodeName): boolean =>
       this.members.some(({ name, status }) => name === node && status === 'alive');
     const wanted = input?.node === undefined ? (nodes?.filter(isOnline) ?? ['n0']) : [input.node];
-    const targets = isServed(tags) ? wanted : [];
+    const targets = [testMember, ...this.members].some((member) => isServed(tags, member.tags)) ? wanted : [];
     const result = failure === null ? this.state.run(name, targets, input, key, series, this.#by) : null;
     if (failure !== null) done(failure);
     else if (result?.type !== 'launched') done(refusal(result));
@@ -588,11 +588,11 @@ function refusal(result: CommandResult | null): Extract<Result<never>, { ok: fal
   return { ok: false, failure: { code: result.code, message: result.message } };
 }
 
-/** Whether the only member matches all tags, with a count of at least 1. */
-function isServed(tags: StringMap | null): boolean {
+/** Whether a member matches all tags, with a count of at least 1. */
+function isServed(tags: StringMap | null, own: StringMap): boolean {
   return Object.entries(tags ?? {}).every(([key, spec]) => {
     const [value, count = '1'] = spec.split(':');
-    return testMember.tags[key] === value && Number(count) > 0;
+    return own[key] === value && Number(count) > 0;
   });
 }
 

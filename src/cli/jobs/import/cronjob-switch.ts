@@ -357,15 +357,21 @@ async function isSameTemplate(id: string, job: JsonObject, cronJob: JsonObject, 
   const yaml = parseKubernetesYaml(text);
   const template = yaml.read(yaml.documents[0]?.contents, 'typed');
   const spec = { schedule: '0 0 1 1 *', jobTemplate: { spec: { template } } };
-  const created = await api.send(
-    {
-      method: 'POST',
-      path: pathOf(id).replace(/\/[^/]*$/, ''),
-      query: dryRun,
-      body: { apiVersion: 'batch/v1', kind: 'CronJob', metadata: { generateName: 'carillon-' }, spec },
-    },
-    `CronJob ${id}`,
-  );
+  const created = await api
+    .send(
+      {
+        method: 'POST',
+        path: pathOf(id).replace(/\/[^/]*$/, ''),
+        query: dryRun,
+        body: { apiVersion: 'batch/v1', kind: 'CronJob', metadata: { generateName: 'carillon-' }, spec },
+      },
+      `CronJob ${id}`,
+    )
+    .catch((error: unknown) => {
+      // An invalid template differs from that of the CronJob. The check by the agent shows the reason.
+      if (error instanceof NoKubernetesAccess) throw error;
+      return null;
+    });
   const templateOf = (object: JsonObject): JsonObject =>
     withoutDefaults(objectAt(object, 'spec', 'jobTemplate', 'spec', 'template'));
   return created !== null && isDeepStrictEqual(templateOf(created), templateOf(cronJob));

@@ -82,7 +82,7 @@ describe('carillon jobs import, with an export of Cronicle', () => {
       },
     ]);
     expect(error).toBe(
-      'The jobs run as the user of the Carillon agent. For another user, set "su" in executor_config\n' +
+      'The jobs run as the user of the Carillon agent, in its working directory. To change this, set "su" and "cwd" in executor_config\n' +
         'nightly-backup: At 02:30, every day (Europe/Berlin). Next: 1970-01-01T02:30:00+01:00, 1970-01-02T02:30:00+01:00, 1970-01-03T02:30:00+01:00\n',
     );
   });

@@ -247,6 +247,8 @@ describe('options of Rundeck', () => {
     [{ exec: 'bash -c "echo ${option.db}"' }, 'would run as code'],
     [{ exec: 'dump --db="${option.db}"' }, 'adds its own quotes'],
     [{ exec: 'echo ${unquotedoption.db}' }, 'only Rundeck sets'],
+    [{ exec: '# cleans up\nrm -r old' }, 'has several lines'],
+    [{ script: '$Name = "@option.db@"\nRestart-Service $Name' }, 'for Windows'],
     [{ exec: 'ls', retries: 3 }, 'no counterpart for sequence.commands[1].retries'],
   ])('refuses %j', async (step, reason) => {
     expect(await importJob([step])).toMatchObject(refusal(reason));
