@@ -161,7 +161,7 @@ export class TrackedValue {
   }
 
   invalid(expected: string): Refusal {
-    return new Refusal(`${this.path} must be ${expected}, but is ${JSON.stringify(this.#value)}`);
+    return new Refusal(`${this.path} must be ${expected}, but is ${JSON.stringify(this.#value) ?? 'missing'}`);
   }
 
   /** Declares that each key in this part may change the meaning of the job. */

@@ -21,7 +21,7 @@ export const cronJobSource = ({ cluster }: Pick<CronJobDefaults, 'cluster'>): st
 
 /** Converts the CronJobs among the objects. */
 export function convertCronJobs(objects: readonly JsonObject[], defaults: CronJobDefaults): ForeignJobs {
-  const cronJobs = objects.filter((object) => textOf(object, 'kind') === 'CronJob');
+  const cronJobs = objects.filter((object) => /^\W*cronjob\W*$/i.test(textOf(object, 'kind')));
   const converted = convertEach(cronJobs, {
     identify: (cronJob) => identify(cronJob, defaults),
     convert: (cronJob, { title }) => convert(cronJob, title, defaults),
@@ -50,6 +50,7 @@ const longWindow = '720h';
 
 function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJobDefaults): Converted {
   if (!/^batch\/v/.test(cronJob.at('apiVersion').text())) throw cronJob.at('apiVersion').invalid('batch/v1');
+  if (cronJob.at('kind').text() !== 'CronJob') throw cronJob.at('kind').invalid('CronJob');
   if (!cronJob.at('metadata', 'name').isSet) throw new Refusal('the CronJob has no metadata.name');
   const spec = cronJob.at('spec').essential();
   const job = spec.at('jobTemplate', 'spec');
@@ -83,7 +84,6 @@ function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJ
 
 function leaveOutOthers(cronJob: TrackedValue, job: TrackedValue): void {
   const ofServer = 'the API server sets it';
-  cronJob.at('kind').text();
   cronJob.at('status').harmless(ofServer);
   const metadata = cronJob.at('metadata');
   metadata.harmlessKeys({

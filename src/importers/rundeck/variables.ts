@@ -35,6 +35,13 @@ const variableOf = (key: string): string => `RD_${key.toUpperCase().replace(/\W/
 const onlyInRundeck = (what: string): Refusal =>
   new Refusal(`it uses ${what}, which only Rundeck sets: replace it, for example with an option`);
 
+/** Rundeck passes such a token on as it is, which its author can't have meant. */
+function refuseScriptToken(command: string): void {
+  const [found] = command.matchAll(scriptToken);
+  if (found !== undefined)
+    throw new Refusal(`a command contains ${found[0]}, which Rundeck only replaces in scripts: write \${${found[1]}}`);
+}
+
 /** A value in these places would become part of the code of another program. */
 const beforeCode =
   /(?:^|[\s/])(?:eval|(?:(?:ba|da|k|z)?sh|su|python[\d.]*|perl|ruby|node)\s(?:[^;|&]*\s)?-\w*[ce])\s+$/;
@@ -86,6 +93,7 @@ export class Variables {
 
   /** Converts a command. Rundeck quotes each word that contains a reference, and passes the others to a shell. */
   command(text: string): string {
+    refuseScriptToken(text);
     const contexts = shellContexts(
       text.replace(wordPattern, (one) => (hasReference(one) ? 'x'.repeat(one.length) : one)),
     );
@@ -104,6 +112,7 @@ export class Variables {
 
   /** Converts the arguments of a script. Rundeck also quotes those that contain spaces or quotes. */
   arguments(text: string): string {
+    refuseScriptToken(text);
     const words = [...text.matchAll(wordPattern)].map(([written]) => wordOf(written).text);
     return words.map((word) => (hasReference(word) || /[\s'"]/.test(word) ? this.#word(word) : word)).join(' ');
   }

@@ -155,6 +155,7 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
   it.each([
     ['a failure policy', simple('a', '', 'podFailurePolicy: { rules: [{ action: FailJob }] }'), /podFailurePolicy/],
     ['suspended Jobs', simple('a', '', 'suspend: yes'), /its Jobs wait/],
+    ['a misspelled kind', simple('a').replace('CronJob', 'Cronjob'), /kind must be CronJob/],
     ['no pods', simple('a', '', 'parallelism: 0'), /it starts no pods/],
     ['a key at the wrong level', simple('a', 'backoffLimit: 0'), /no counterpart for spec.backoffLimit/],
     ['a misspelled policy', simple('a', 'concurrencyPolicy: Forbidden'), /must be Allow, Forbid or Replace/],

@@ -249,6 +249,7 @@ describe('options of Rundeck', () => {
     [{ exec: 'echo ${unquotedoption.db}' }, 'only Rundeck sets'],
     [{ exec: '# cleans up\nrm -r old' }, 'has several lines'],
     [{ script: '$Name = "@option.db@"\nRestart-Service $Name' }, 'for Windows'],
+    [{ exec: 'dump @option.db@' }, 'only replaces in scripts'],
     [{ exec: 'ls', retries: 3 }, 'no counterpart for sequence.commands[1].retries'],
   ])('refuses %j', async (step, reason) => {
     expect(await importJob([step])).toMatchObject(refusal(reason));
