@@ -66,6 +66,7 @@ function identify(job: TrackedValue): Identity {
 function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDefaults): Converted {
   leaveOutOthers(job);
   const [name, group] = [job.at('name').text(), groupOf(job)];
+  if (name === '') throw job.at('name').invalid('a text');
   const schedule = readSchedule(job);
   const serverZone = defaults.timezone ?? 'UTC';
   const timezone = job.at('timeZone').text() || serverZone;

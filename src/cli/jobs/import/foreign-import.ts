@@ -82,9 +82,12 @@ export async function importForeign(
   const emptyMessage = `${nameOfInput(path)} contains no jobs that can be imported`;
   if (found.every(({ jobs, refused }) => jobs.length + refused.length === 0)) throw new CliError(emptyMessage);
   const names = new Set<string>();
-  const written = found.map((jobs) => ({ ...importForeignJobs(jobs, names, wallMs(host.clock.nowMs())), prefix: '' }));
+  const written = found.map((jobs) => ({ ...importForeignJobs(jobs, names), prefix: '' }));
   printImported(written, host, { emptyMessage, notes: [] });
-  for (const line of written.flatMap(({ schedules }) => schedules)) host.output.error(`${line}\n`);
+  // Loaded only here, so that other commands start faster.
+  const { describeSchedules } = await import('./schedule-words.ts');
+  const jobs = written.flatMap(({ firstSteps }) => firstSteps);
+  host.output.error(describeSchedules(jobs, wallMs(host.clock.nowMs())));
   if (cronJobs !== undefined && cronJobs.jobs.length > 0)
     host.output.error(
       `The jobs are disabled. Apply them, and then switch from Kubernetes to Carillon: ${switchCommand(path, options, host)}\n`,

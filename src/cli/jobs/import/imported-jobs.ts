@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
-import type { WallMs } from '../../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { legal } from '../../../importers/crontab/cron-job-names.ts';
@@ -12,7 +11,6 @@ import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts'
 import { jobsInText } from '../apply/job-files.ts';
 import { planWrite } from '../apply/plan.ts';
 import { foreignKeys } from '../apply/scopes.ts';
-import { describeSchedule } from './schedule-words.ts';
 
 /** Combines jobs from the same source that are in several files. Afterwards, each job has its own ID. */
 export function combineForeignJobs(all: readonly ForeignJobs[]): readonly ForeignJobs[] {
@@ -34,12 +32,12 @@ export function combineForeignJobs(all: readonly ForeignJobs[]): readonly Foreig
 
 export interface WrittenJobs extends ImportedJobs {
   readonly refused: number;
-  /** When each job runs, in words. */
-  readonly schedules: readonly string[];
+  /** The jobs without their later steps. */
+  readonly firstSteps: readonly JsonObject[];
 }
 
 /** Writes jobs of another scheduler as YAML documents. `names`: job names that are already in use. */
-export function importForeignJobs(found: ForeignJobs, names: Set<string>, nowMs: WallMs): WrittenJobs {
+export function importForeignJobs(found: ForeignJobs, names: Set<string>): WrittenJobs {
   const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
   const nameOf = new Map(found.jobs.map(({ id, name }) => [id, unusedName(legal(name) || 'job', names)]));
   const refused: RefusedJob[] = [...found.refused];
@@ -66,7 +64,7 @@ export function importForeignJobs(found: ForeignJobs, names: Set<string>, nowMs:
     text: [updateDocument(found.source), ...documents, ...comments, ...harmlessComments(imported)].join(''),
     jobs: documents.length,
     refused: refused.length,
-    schedules: written.map(([, [job = {}]]) => `${textOf(job, 'name')}: ${describeSchedule(job, rules, nowMs)}`),
+    firstSteps: written.map(([, [job = {}]]) => job),
     notes: [...found.notes, ...differenceNotes(imported)],
   };
 }

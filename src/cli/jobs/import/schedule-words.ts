@@ -2,12 +2,20 @@ import cronstrue from 'cronstrue';
 import { type Instant, instantOfMs, type WallMs } from '../../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { formatInstant, readTime } from '../../../encoding/json-time.ts';
+import { cronExtensions } from '../../../schedule/cron-extensions.ts';
+import { IntlZones } from '../../../schedule/time-zones.ts';
 import type { JobRules } from '../../../state/jobs/definition/job-rules.ts';
+import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
 
 const shownTimes = 3;
 
-/** Says in words when an imported job runs, with its next times, so that a person can check the conversion. */
-export function describeSchedule(job: JsonObject, rules: JobRules, nowMs: WallMs): string {
+/** Says in words when imported jobs run, with their next times, so that a person can check the conversion. */
+export function describeSchedules(jobs: readonly JsonObject[], nowMs: WallMs): string {
+  const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
+  return jobs.map((job) => `${textOf(job, 'name')}: ${describeSchedule(job, rules, nowMs)}\n`).join('');
+}
+
+function describeSchedule(job: JsonObject, rules: JobRules, nowMs: WallMs): string {
   const { after } = job;
   if (isJsonObject(after)) return `After each ${textOf(after, 'on')} of ${[after.jobs].flat().join(' or ')}`;
   const [name, schedule, timezone] = [textOf(job, 'name'), textOf(job, 'schedule'), textOf(job, 'timezone')];
