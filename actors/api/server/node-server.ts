@@ -371,7 +371,7 @@ function begin(response: ServerResponse, head: AnswerHead): BodySink {
 
 function setHead(response: ServerResponse, { status, headers }: AnswerHead): void {
   response.statusCode = status;
-  for (const [name, value] of headers) response.setHeader(name, headerBytes(value));
+  for (const [name, value] of headers) response.appendHeader(name, headerBytes(value));
 }
 
 /**

@@ -81,7 +81,11 @@ class EchoHandler implements HttpHandler {
     }
     exchange.answer({
       status: 200,
-      headers: [['X-Odd', `${headers.accept}\r\nX-Injected: 1`]],
+      headers: [
+        ['X-Odd', `${headers.accept}\r\nX-Injected: 1`],
+        ['Carillon-Warning', 'one'],
+        ['Carillon-Warning', 'two'],
+      ],
       body: `${method} ${target} ${body.length} ${Buffer.from(body.subarray(0, 20)).toString()}`,
     });
     exchange.answer(text(500, 'twice'));
@@ -202,6 +206,11 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     });
     expect([answer.status, answer.text]).toEqual([200, 'PATCH /body?a=%20&b 3 abc']);
     expect(server.engine).toBe(engine);
+  });
+
+  it('sends each value of a repeated header', async () => {
+    const answer = await send(port, { method: 'GET', path: '/' });
+    expect(answer.headers['carillon-warning']).toBe('one, two');
   });
 
   it('replaces line breaks in response headers', async () => {
