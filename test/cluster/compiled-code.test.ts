@@ -48,7 +48,7 @@ describe('the V8 code cache made by the build', { timeout: 90_000 }, () => {
   });
 
   it('the V8 code cache is ignored if V8 runs with different settings', async () => {
-    const { taken, refused } = await scriptsOf('--max-old-space-size=1000');
+    const { taken, refused } = await scriptsOf('--stack-trace-limit=20');
     expect(taken).toEqual([]);
     expect(refused.length).toBeGreaterThan(0);
   });

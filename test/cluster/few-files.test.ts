@@ -64,6 +64,13 @@ describe.runIf(process.platform === 'linux')('a node with a low limit of open fi
       const clients = await takeAllFiles(node);
       await untilJournalContinues(node, 3);
       for (const client of clients) client.destroy();
+      // The node closes new connections until it has noticed that the clients are gone.
+      const responds = () =>
+        node.request({ method: 'GET', path: '/health' }).then(
+          () => true,
+          () => false,
+        );
+      await waitUntil(responds, { what: 'the node accepts connections again' });
 
       const executions = await dkron.executions('long');
       const outputs = executions.flatMap((one) => (isRunning(one) ? [] : [one.output ?? '']));

@@ -8,7 +8,6 @@ import { examplesIn } from '../support/repository/document-examples.ts';
 import { sampleOf } from '../support/sample.ts';
 import { Podman, podmanPrograms } from '../support/services/podman.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
-import { DkronClient } from './support/dkron-client.ts';
 import { DocumentRunner, type Ran } from './support/document-runner.ts';
 
 const repository = path.resolve(import.meta.dirname, '../..');
@@ -25,28 +24,23 @@ const podman = await Podman.start();
 const flags = [fewThreads, ...(typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`])];
 const needsContainers = (document: string): boolean => read(document).includes('\nexecutor: container\n');
 
-/** Nodes without jobs, which can be used for the next document. */
-const unusedNodes: NodeProcess[] = [];
 afterAll(async () => {
-  await Promise.all(unusedNodes.map((node) => node.dispose()));
   if (typeof podman !== 'string') await podman.dispose();
 });
 
+/** Each document gets a new node, because its examples show numbers that a used one has given away, such as `Rerun 1`. */
 async function tryExamples(document: string): Promise<readonly Ran[]> {
-  const node = unusedNodes.pop() ?? (await NodeProcess.start({ name: 'node1', flags }));
+  const node = await NodeProcess.start({ name: 'node1', flags });
   const folder = new TemporaryFolder();
   const runner = new DocumentRunner(node, folder);
   try {
-    const ran = await runner.run(examplesIn(document));
-    await new DkronClient(node).deleteAll();
-    unusedNodes.push(node);
-    return ran;
+    return await runner.run(examplesIn(document));
   } catch (error) {
     console.error(`--- log of the node\n${node.log}--- end of log`);
-    await node.dispose();
     throw error;
   } finally {
     runner.end();
+    await node.dispose();
     folder.remove();
   }
 }

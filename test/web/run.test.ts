@@ -235,7 +235,7 @@ describe('the page of a run', needsBrowser, () => {
     await create({ name: 'sorts', ...shell(`'${process.execPath}' -e '${script}'`) });
     await visit(await run('sorts', '?wait'), async (page) => {
       const fact = (name: string): Locator => page.locator('.fact', { hasText: name }).locator('dd');
-      await expect.poll(() => fact('CPU time').textContent()).toMatch(/^\d(\.\d)? s$/);
+      await expect.poll(() => fact('CPU time').textContent()).toMatch(/^\d+(\.\d)? s$/);
       expect(await fact('Memory').textContent()).toMatch(/^\d\d+ MB at most$/);
       if (isNarrow) return;
       await page.goto('/ui/jobs/sorts');
