@@ -79,6 +79,7 @@ describe('the Nodes page', needsBrowser, () => {
     await page.getByRole('button', { name: 'Add node' }).press('Enter');
     const command = (await page.locator('.how-to-add pre').first().textContent()) ?? '';
     expect(command).toContain('carillon agent --');
+    await page.getByText('Each new node also runs all jobs without tags.').waitFor();
     const [, address] = /--retry-join (\S+)/.exec(command) ?? [];
     const flags = [`--retry-join=${address}`, '--retry-interval=500ms', '--tag=kind=web', fewThreads];
     const agent = await NodeProcess.start({ name: 'web-1', isAgent: true, servesWithinMs: 90_000, flags });

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'react';
 import type { Member, Servers } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { usePlacement } from '../../api/targets.ts';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
@@ -127,6 +128,7 @@ function summaryOf(servers: readonly Member[], agents: readonly Member[], leader
 function HowToAdd({ servers }: { readonly servers: readonly Member[] }) {
   const [first] = servers;
   const { answer } = useLiveQuery('GET /v1', {}, { concerns: () => false });
+  const placement = usePlacement();
   if (first === undefined || answer === undefined) return null;
   const hasCertificates = first.Tags.cert_until !== undefined;
   const isEncrypted = answer.body.serf.encrypted === 'true';
@@ -136,6 +138,11 @@ function HowToAdd({ servers }: { readonly servers: readonly Member[] }) {
       {/^(?:127\.|::1$)/.test(first.Addr) && (
         <Notice title={`${first.Name} only accepts connections from its own machine.`}>
           To connect other machines, restart it with --bind-addr and a network address.
+        </Notice>
+      )}
+      {placement?.untagged === 'all' && (
+        <Notice title="Each new node also runs all jobs without tags.">
+          To run them on one node only: carillon members --untagged-jobs one
         </Notice>
       )}
       <p>Install Carillon on the new machine. To add an agent, which runs the jobs that match its tags:</p>
