@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, isRunning } from '../runs/execution-requests.ts';
+import { describeRest } from './missing-output.ts';
 import { followOutput } from './output-follower.ts';
 
 interface LogsOptions extends ApiOptions {
@@ -56,19 +56,10 @@ async function showOutput(
         `${visible(id)} is still running. To follow its output: carillon executions logs -f ${visible(job)}\n`,
       );
     } else if (output === '') host.output.error(`${visible(id)} has no output\n`);
-    host.output.error(missingOutput(found));
+    if (typeof found.dropped_bytes !== 'number') return;
+    const missing = `The first ${found.dropped_bytes.toLocaleString('en')} bytes of the output are missing`;
+    host.output.error(`${missing}, because it was too long. ${await describeRest(client, job, found)}\n`);
   });
-}
-
-/** Says which part of a long output is missing, and where more of it is. Empty if the output is complete. */
-function missingOutput(execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): string {
-  const { dropped_bytes: droppedBytes, longer_output: longer } = execution;
-  if (typeof droppedBytes !== 'number') return '';
-  const advice =
-    typeof longer === 'string'
-      ? visible(longer)
-      : 'To keep more of such outputs, use the processor files, or set --output-limit on the nodes';
-  return `The first ${droppedBytes.toLocaleString('en')} bytes of the output are missing, because it was too long. ${advice}\n`;
 }
 
 /** The replacement character of Unicode. In JSON, the output contains it in place of bytes that aren't valid UTF-8. */

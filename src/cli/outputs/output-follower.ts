@@ -4,6 +4,7 @@ import type { Answer, AnyExecution } from '../client/answer-types.ts';
 import { type ApiClient, ConnectionFailedError, objectIn, objectsOf, refusalOf } from '../client/api-client.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, isGone, isRunning, jobPath } from '../runs/execution-requests.ts';
+import { describeRest } from './missing-output.ts';
 
 const pollMs = 1_000;
 const newline = 10;
@@ -149,17 +150,21 @@ class Retries {
  */
 class Follower {
   readonly #client: ApiClient;
+  readonly #job: string;
   readonly #path: ReturnType<typeof executionPath>;
   readonly #about: string;
   readonly #host: CliHost;
   readonly #signal: AbortSignal;
   readonly #query: (from: number) => string;
   readonly #retries: Retries;
+  /** The position in the whole output. */
   #read = 0;
+  #skippedBytes = 0;
   #isLineOpen = false;
 
   constructor(client: ApiClient, job: string, id: string, host: CliHost, signal: AbortSignal) {
     this.#client = client;
+    this.#job = job;
     this.#path = executionPath(job, id);
     this.#about = `execution ${visible(id)} of job ${visible(job)}`;
     this.#query = (from) => executionPath(job, id, `/output?follow&from=${from}`);
@@ -177,7 +182,10 @@ class Follower {
         await this.#readOn();
         if (this.#signal.aborted) break;
         const execution = await this.#execution();
-        if (!isRunning(execution)) return execution;
+        if (!isRunning(execution)) {
+          await this.#reportMissing(execution);
+          return execution;
+        }
       } catch (error) {
         this.#retries.excuse(error);
       }
@@ -191,7 +199,9 @@ class Follower {
     const request = { method: 'GET', path: this.#query(this.#read), about: this.#about } as const;
     for await (const piece of this.#client.follow(request, this.#signal)) {
       this.#retries.renew();
-      this.#read += piece.length + skippedBy(piece);
+      const { skippedBytes, noteBytes } = skippedIn(piece);
+      this.#read += piece.length - noteBytes + skippedBytes;
+      this.#skippedBytes += skippedBytes;
       this.#isLineOpen = piece.at(-1) !== newline;
       await this.#host.output.outBytes(piece);
     }
@@ -201,18 +211,38 @@ class Follower {
     this.#isLineOpen = false;
   }
 
+  /** Whoever redirects the output to a file must learn that it is incomplete. */
+  async #reportMissing(execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): Promise<void> {
+    const isCut = typeof execution.dropped_bytes === 'number';
+    // If the execution had ended before the first request, the server has only sent the stored end, without a note.
+    const missing = this.#skippedBytes + (isCut ? Math.max(0, (await this.#writtenBytes(execution)) - this.#read) : 0);
+    if (missing === 0) return;
+    const advice = isCut
+      ? await describeRest(this.#client, this.#job, execution)
+      : `To get all of it: carillon executions logs ${visible(this.#job)} ${visible(idOf(execution))}`;
+    this.#host.output.error(`${missing.toLocaleString('en')} bytes of the output are missing. ${advice}\n`);
+  }
+
+  async #writtenBytes(execution: AnyExecution): Promise<number> {
+    const path = executionPath(this.#job, idOf(execution), '/lines?limit=1');
+    const answer = await this.#client.send({ method: 'GET', path, about: this.#about });
+    return answer.status === 200 ? numberOf(objectIn(answer), 'written_bytes') : 0;
+  }
+
   async #execution(): Promise<Answer<'GET /v1/jobs/{job}/executions/{execution}'>> {
     return objectIn(await this.#client.ask({ method: 'GET', path: this.#path, about: this.#about }));
   }
 }
 
 /**
- * If a client reads too slowly, the server skips output and sends a short notice in its place. Returns how many bytes
- * were skipped, minus the length of the notices. The caller adds this to the length of `piece` to compute its position
- * in the complete output.
+ * If a client reads too slowly, the server skips output and sends a short note in its place. Returns how many bytes
+ * were skipped, and the length of the notes.
  */
-function skippedBy(piece: Uint8Array): number {
+function skippedIn(piece: Uint8Array): { readonly skippedBytes: number; readonly noteBytes: number } {
   // Latin-1 has one character per byte, so the lengths of texts are numbers of bytes.
-  const text = Buffer.from(piece).toString('latin1');
-  return [...text.matchAll(skippedNote)].reduce((sum, [note, count]) => sum + Number(count) - note.length - 1, 0);
+  const notes = [...Buffer.from(piece).toString('latin1').matchAll(skippedNote)];
+  return {
+    skippedBytes: notes.reduce((sum, [, count]) => sum + Number(count), 0),
+    noteBytes: notes.reduce((sum, [note]) => sum + note.length + 1, 0),
+  };
 }

@@ -38,13 +38,16 @@ export function outputFile(settings: StringMap, executionId: string): string {
   return `${folder}/${executionId.replaceAll(/[/\0]/g, '_')}.log`;
 }
 
+/** The state doesn't know whether the upload has succeeded. */
+export const uploadNote = 'The processor s3 uploads the whole output';
+
 /**
  * Says where a longer part of the output is than the state stores. Empty if the job has no processor that receives a
  * longer part.
  */
 export function describeLongerOutput(processors: Processors, executionId: string): string {
   const { files, log, s3, syslog } = processors ?? {};
-  if (s3 !== undefined) return 'The whole output is in S3 storage';
+  if (s3 !== undefined) return uploadNote;
   const places = [
     ...(files === undefined ? [] : [outputFile(files, executionId)]),
     ...(log === undefined ? [] : ["the node's log"]),

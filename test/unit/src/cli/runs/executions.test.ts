@@ -161,6 +161,13 @@ describe('carillon executions logs for an output that was too long', () => {
     return await api.cli(['executions', 'logs', 'a']);
   };
 
+  it.each([
+    [{}, /too long. The whole output is in S3 storage\n$/],
+    [{ config: 'none' }, /too long. S3 storage: no account\n$/],
+  ])('only names the storage if it has the output, with the settings %j', async (s3, expected) => {
+    expect((await logs({ s3 })).error).toMatch(expected);
+  });
+
   it('says how much is missing, and how to keep more', async () => {
     const { out, error } = await logs({});
     expect(out).toBe('the end\n');
@@ -182,6 +189,22 @@ describe('carillon executions logs -f', () => {
     follow = (stream) => endWith(stream, 'one\ntwo');
     const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
     expect([exitCode, out, error]).toEqual([0, 'one\ntwo', '']);
+  });
+
+  it('logs -f says how much is missing if the execution has ended before its output was requested', async () => {
+    await run();
+    const { state } = api.harness;
+    follow = (stream) => {
+      for (const record of state.running('a'))
+        state.finish(record, 'success', 'the end\n', undefined, undefined, 9_744);
+      stream.write(encode('the end\n'));
+      stream.end();
+    };
+    const { out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    expect([out, error]).toEqual([
+      'the end\n',
+      expect.stringMatching(/^9,744 bytes of the output are missing. To keep/),
+    ]);
   });
 
   it('logs -f exits with code 5 if the execution fails', async () => {
@@ -244,7 +267,7 @@ describe('carillon executions logs -f', () => {
     };
     const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
     expect([exitCode, out]).toEqual([0, 'one\n[carillon: 1000 bytes were skipped]\ntwo\n']);
-    expect(error).toBe('Connection lost; reconnecting\n');
+    expect(error).toMatch(/^Connection lost; reconnecting\n1,000 bytes of the output are missing. To get all of it: /);
     expect(asked).toEqual([0, 1004]);
   });
 
