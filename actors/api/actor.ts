@@ -273,6 +273,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #jobTexts = new JobJsonCache();
   readonly #waits = new RunWaiters(
     (job, runStamp) => this.#state.get('launches', keyOfRun(job, runStamp)) !== undefined,
+    (delayMs, turn) => this.#timers.after(delayMs, turn),
   );
   readonly #timers: Timers;
   readonly #consistency: Consistency;

@@ -18,9 +18,11 @@ import { changesOf } from '../jobs/job-changes.ts';
 import { failedNodesOf } from '../reruns/failed-nodes.ts';
 import { repeatedBy, shownRepetition } from '../reruns/repetitions.ts';
 import { timeOf } from '../server/answers.ts';
+import type { Call } from '../server/call.ts';
 import { describeError } from '../server/errors.ts';
-import { refuse } from '../server/refusals.ts';
-import { route } from '../server/route.ts';
+import type { Query } from '../server/query.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { type Responder, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { recentExecutions, waitingJson } from './execution-json.ts';
 import { recentExecutionSchema, waitingExecutionSchema } from './execution-schemas.ts';
@@ -58,15 +60,51 @@ const runProperties = {
       'The nodes on which `POST /v1/jobs/{job}/run-failed` repeats this run. Omitted if there are none, if the job has run again, or if it runs on a single node.',
   }),
 };
-const runSchema = objectOf(runProperties);
-
-export const runWithOutput = objectOf({
+const output = {
+  ...text,
+  description: 'The output of the last attempt. If the job ran on several nodes, their outputs follow one another.',
+};
+const runSchema = objectOf({
   ...runProperties,
-  output: {
-    ...text,
-    description: 'The output of the last attempt. If the job ran on several nodes, their outputs follow one another.',
-  },
+  output: optional({ ...output, description: `Only with \`wait\`. ${output.description}` }),
 });
+
+export const runWithOutput = objectOf({ ...runProperties, output });
+
+export const limits = {
+  /** Maximum value of `wait` for a run, in seconds. */
+  runWaitSeconds: 3_600,
+} as const;
+
+/** Proxies usually close a connection that is silent for a minute. */
+const defaultWaitSeconds = 30;
+
+export const waitParameter = {
+  ...text,
+  description: `Respond when the run has ended, but after this number of seconds at the latest. Without a value: ${defaultWaitSeconds}.`,
+};
+
+/** Null if the query doesn't have `wait`. */
+export function readWaitMs(query: Query): number | null {
+  if (!query.has('wait')) return null;
+  const seconds = query.get('wait') || String(defaultWaitSeconds);
+  // Programs may send the flag that `POST /v1/jobs/{job}/run` has.
+  if (/^(?:true|false)$/.test(seconds)) return null;
+  if (!/^\d+$/.test(seconds) || Number(seconds) > limits.runWaitSeconds)
+    reject('wait', `wait must be a number of seconds, up to ${limits.runWaitSeconds}`);
+  return Number(seconds) * 1_000;
+}
+
+/** Responds with the run and its output when it has ended, or after `waitMs`. */
+export const respondAfterWait =
+  (call: Call, services: RunReads & Pick<Services, 'writes'>, job: JobName, runStamp: Stamp, waitMs: number) =>
+  ({ reply, refuse }: Responder<ValueOf<typeof runWithOutput>>): void =>
+    call.onAborted(
+      services.writes.awaitRun(job, runStamp, waitMs, (outcome) => {
+        if (outcome.ok) reply(() => runWithOutputJson(services, job, runStamp));
+        else refuse(outcome.failure);
+      }),
+    );
 
 const getRun = route('GET /v1/runs/:run', {
   id: 'getRun',
@@ -74,13 +112,16 @@ const getRun = route('GET /v1/runs/:run', {
   summary: 'Get a run: when it was due, what started it, its attempts, its result, and the run that has repeated it.',
   access: 'viewer of their jobs',
   isQueryStrict: true,
+  query: { wait: waitParameter },
   answers: { 200: ['The run.', runSchema] },
-  errors: [runNotFound],
-  handle({ path, caller }, services: RunReads) {
+  errors: [runNotFound, 'query_invalid'],
+  handle({ path, caller, call }, services: RunReads & Pick<Services, 'writes'>) {
     const { state } = services;
     const runStamp = stampOfRunId(path.run);
     const job = runStamp === null ? undefined : state.jobOfRun(runStamp);
     if (runStamp === null || job === undefined || !mayAccessJob(caller, job)) return refuse(runNotFound);
+    const waitMs = readWaitMs(call.query);
+    if (waitMs !== null) return respondAfterWait(call, services, job, runStamp, waitMs);
     return runJson(services, job, runStamp, findRun(services, job, runStamp) ?? refuse(runNotFound));
   },
 });
@@ -93,14 +134,15 @@ export type RunReads = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
 const findRun = (services: RunReads, job: JobName, runStamp: Stamp) =>
   new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(runStamp);
 
-/** Null if the run is no longer stored. */
+/** `formerName`: the name of the job at the start of the request. It may have been renamed during the run. */
 export function runWithOutputJson(
   services: RunReads,
-  job: JobName,
+  formerName: JobName,
   runStamp: Stamp,
-): ValueOf<typeof runWithOutput> | null {
-  const situation = findRun(services, job, runStamp);
-  if (situation === null) return null;
+): ValueOf<typeof runWithOutput> {
+  const job = services.state.jobOfRun(runStamp) ?? formerName;
+  const situation =
+    findRun(services, job, runStamp) ?? refuse(runNotFound, 'The run has ended, but is no longer stored.');
   const outputs = lastAttempts(situation.runs).map((run) => Buffer.from(services.state.output(run)).toString());
   return { ...runJson(services, job, runStamp, situation), output: outputs.join('') };
 }

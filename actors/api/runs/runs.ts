@@ -1,6 +1,6 @@
 import { nodeName, type Stamp } from '../../../src/common/units.ts';
 import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
-import { flag, readJson, text } from '../../../src/encoding/json-schema.ts';
+import { flag, readJson, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { findNearest } from '../../../src/state/jobs/definition/job-warnings.ts';
 import { configKeys } from '../../../src/state/jobs/executors.ts';
@@ -22,7 +22,15 @@ import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
 import { findJob, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
-import { type RunReads, runNotFound, runWithOutput, runWithOutputJson } from './run-details.ts';
+import {
+  type RunReads,
+  readWaitMs,
+  respondAfterWait,
+  runNotFound,
+  runWithOutput,
+  runWithOutputJson,
+  waitParameter,
+} from './run-details.ts';
 import { checkInput, runInput } from './run-input.ts';
 
 type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets'>;
@@ -129,6 +137,7 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   id: 'runToEnd',
   access: 'runner of the job',
   summary: 'Run a job, wait until the run has ended, including retries, and return its result and output.',
+  query: { wait: waitParameter },
   answers: { 200: ['The run.', runWithOutput] },
   errors: [
     'job_not_found',
@@ -142,14 +151,12 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   handle({ path, call }, services: Running & RunReads) {
     const job = findJob(services, path.job);
     const { unknownKeys: _, ...wish } = readWish(call, services, job);
-    return startRun(call, services, job, wish, true, (runStamp) => {
-      // The job may have been renamed during the run.
-      const name = services.state.jobOfRun(runStamp) ?? job.name;
-      return (
-        runWithOutputJson(services, name, runStamp) ??
-        refuse(runNotFound, 'The run has ended, but is no longer stored.')
-      );
-    });
+    const waitMs = readWaitMs(call.query);
+    return startRun<ValueOf<typeof runWithOutput>>(call, services, job, wish, waitMs === null, (runStamp) =>
+      waitMs === null
+        ? runWithOutputJson(services, job.name, runStamp)
+        : respondAfterWait(call, services, job.name, runStamp, waitMs),
+    );
   },
 });
 

@@ -1,13 +1,25 @@
 import { type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { parseGoDuration } from '../../../src/encoding/go-text.ts';
-import { count, listOf, moment, named, objectOf, type Schema, text, time } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  listOf,
+  moment,
+  named,
+  objectOf,
+  optional,
+  type Schema,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import {
   addStats,
   countAbove,
   emptyMinute,
   minuteOf,
+  minutesPerDay,
   permilleMs,
+  startOfDay,
 } from '../../../src/state/runs/history/minute-stats.ts';
 import type { MinuteStats, Spread } from '../../../src/state/runs/history/stats-records.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -45,6 +57,11 @@ export const statsSchema = named(
     step_seconds: count,
     total: statsStep,
     steps: listOf(statsStep),
+    stats: optional({
+      ...listOf(objectOf({ date: time, success_count: count, failed_count: count })),
+      description:
+        'As in Dkron: the executions of each day in UTC, oldest first. Only if the query has `days`, or nothing else.',
+    }),
   }),
 );
 
@@ -63,6 +80,8 @@ const minutes: Schema<number> = {
   },
 };
 
+const defaultDays = 30;
+
 const statsParameters = {
   job: {
     ...text,
@@ -72,6 +91,7 @@ const statsParameters = {
   past: { ...minutes, description: 'Length of the period, such as 90m. Must be whole minutes. Default: 1h.' },
   to: { ...moment, description: 'End of the period (exclusive). Default: now.' },
   step: { ...minutes, description: 'Length of a step, such as 5m. Must be whole minutes. Default: 1m.' },
+  days: { ...text, description: `Number of days in \`stats\`, up to ${runLimits.statDays}. Default: ${defaultDays}.` },
 };
 
 /** Times are in minutes since 1970. `to` is not included. */
@@ -98,12 +118,14 @@ const getStats = route('GET /v1/stats', {
       const start = floorTo(stats.minute, step);
       steps.set(start, addStats(steps.get(start) ?? emptyMinute(start), stats));
     }
+    const hasDays = query.days !== undefined || Object.values(query).every((value) => value === undefined);
     return {
       from: startOfMinute(from),
       to: startOfMinute(to),
       step_seconds: step * 60,
       total: stepJson([...steps.values()].reduce(addStats, emptyMinute(from))),
       steps: [...steps.values()].sort((a, b) => a.minute - b.minute).map(stepJson),
+      stats: hasDays ? daysJson(services, job, caller?.jobs ?? '', query.days ?? '') : undefined,
     };
   },
 });
@@ -116,7 +138,7 @@ function minutesOf(
   state: StateReads,
   job: JobName | null,
   prefix: string,
-  { from, to }: StatsQuery,
+  { from, to }: Pick<StatsQuery, 'from' | 'to'>,
 ): readonly MinuteStats[] {
   if (job !== null || prefix === '') return state.minutesBetween(job, from, to);
   const names = state.job(jobName(prefix)) === undefined ? [] : [jobName(prefix)];
@@ -124,6 +146,32 @@ function minutesOf(
     .jobNamesAfter(prefix, problemListLimits.groupedLaunches)
     .filter((name) => name.startsWith(prefix));
   return [...names, ...others].flatMap((name) => state.minutesBetween(name, from, to));
+}
+
+/** Like Dkron, this uses the default if the number of days is invalid. */
+function daysJson(
+  { state, nowMs }: Pick<Services, 'state' | 'nowMs'>,
+  job: JobName | null,
+  prefix: string,
+  asked: string,
+) {
+  const length = Math.min(runLimits.statDays, (/^\d+$/.test(asked) && Number(asked)) || defaultDays);
+  const to = startOfDay(minuteOf(nowMs())) + minutesPerDay;
+  const from = to - length * minutesPerDay;
+  const days = Array.from({ length }, (_, at) => ({
+    date: startOfMinute(from + at * minutesPerDay),
+    success_count: 0,
+    failed_count: 0,
+  }));
+  const older = job === null && prefix === '' ? state.list('days') : [];
+  // Reads the whole ring of minutes, because a minute stays there until another one with activity replaces it.
+  for (const { minute, succeeded, failed, lost } of [...older, ...minutesOf(state, job, prefix, { from: 0, to })]) {
+    const day = days[(startOfDay(minute) - from) / minutesPerDay];
+    if (day === undefined) continue;
+    day.success_count += succeeded;
+    day.failed_count += failed + lost;
+  }
+  return days;
 }
 
 const floorTo = (minute: number, step: number): number => minute - (minute % step);

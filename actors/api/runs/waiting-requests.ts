@@ -1,6 +1,7 @@
 import type { ExecutionId, JobName, Stamp } from '../../../src/common/units.ts';
+import type { Clock } from '../server/clock.ts';
 
-/** A request that has started a run and waits for its end. */
+/** A request that waits for the end of a run. */
 interface RunWaiter {
   job: JobName;
   readonly ended: (runStamp: Stamp) => void;
@@ -9,17 +10,19 @@ interface RunWaiter {
 }
 
 /**
- * Requests that have started a run and wait for its end. They are added before the launch is committed, so that they
+ * Requests that wait for the end of a run. Those that start it are added before the launch is committed, so that they
  * can't miss its end.
  */
 export class RunWaiters {
   readonly #isOpen: (job: JobName, runStamp: Stamp) => boolean;
   readonly #waits = new Map<JobName, Set<RunWaiter>>();
+  readonly #after: Clock['after'];
   #size = 0;
 
   /** `isOpen` returns true until the launch has ended, according to the replicated state. */
-  constructor(isOpen: (job: JobName, runStamp: Stamp) => boolean) {
+  constructor(isOpen: (job: JobName, runStamp: Stamp) => boolean, after: Clock['after']) {
     this.#isOpen = isOpen;
+    this.#after = after;
   }
 
   get size(): number {
@@ -41,6 +44,20 @@ export class RunWaiters {
   launched(wait: RunWaiter, runStamp: Stamp): void {
     wait.runStamp = runStamp;
     if (!this.#isOpen(wait.job, runStamp)) this.#finish(wait, runStamp);
+  }
+
+  /** Calls `done` when a launched run has ended, or after `limitMs`. Returns a function that cancels this. */
+  awaitEnd(job: JobName, runStamp: Stamp, limitMs: number, done: () => void): () => void {
+    const cancelTimer = this.#after(limitMs, () => this.#finish(wait, runStamp));
+    const wait = this.begin(job, () => {
+      cancelTimer();
+      done();
+    });
+    this.launched(wait, runStamp);
+    return () => {
+      cancelTimer();
+      this.forget(wait);
+    };
   }
 
   runEnded(job: JobName, runStamp: Stamp): void {

@@ -1,5 +1,5 @@
 import { extname } from 'node:path';
-import { named, objectOf, oneOf } from '../../../src/encoding/json-schema.ts';
+import { flag, named, objectOf, oneOf, optional } from '../../../src/encoding/json-schema.ts';
 import { findImpairment } from '../problems/impairment.ts';
 import { emptyError, htmlAnswer, pageNotFound, redirect } from './answers.ts';
 import type { Call } from './call.ts';
@@ -46,14 +46,20 @@ const check = {
   hasNodeHeader: false,
   isVital: true,
 } as const;
-const health = named('Health', objectOf({ status: oneOf(['healthy', 'ready']) }));
+const health = named(
+  'Health',
+  objectOf({
+    leader: optional({ ...flag, description: 'Whether this server is the leader. Only in `GET /health`.' }),
+    status: oneOf(['healthy', 'ready']),
+  }),
+);
 
 const getHealth = route('GET /health', {
   ...check,
   id: 'getHealth',
   summary: 'Check whether the node responds.',
   answers: { 200: ['The node responds.', health] },
-  handle: () => ({ status: 'healthy' }) as const,
+  handle: (_, { cluster }: Pick<Services, 'cluster'>) => ({ leader: cluster.isLeader(), status: 'healthy' }) as const,
 });
 
 const getReadiness = route('GET /health/ready', {

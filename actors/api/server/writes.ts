@@ -59,6 +59,8 @@ export interface Writes {
    * retries. The returned function cancels waiting, but not the run.
    */
   run(wish: ManualRunRequest, awaitEnd: boolean, done: Done<Stamp>): () => void;
+  /** Calls `done` when the run has ended, or after `limitMs`. The returned function cancels waiting. */
+  awaitRun(job: JobName, runStamp: Stamp, limitMs: number, done: Done<Stamp>): () => void;
   /** Imports one batch of a backup. Returns the jobs that were refused. */
   importRecords(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void;
   /**
@@ -221,6 +223,11 @@ export class ActorWrites<Message> implements Writes {
       }
     });
     return () => this.#waits.forget(wait);
+  }
+
+  awaitRun(job: JobName, runStamp: Stamp, limitMs: number, done: Done<Stamp>): () => void {
+    if (this.#hasTooManyWaits(done)) return () => undefined;
+    return this.#waits.awaitEnd(job, runStamp, limitMs, () => done({ ok: true, value: runStamp }));
   }
 
   importRecords(lastStamp: Stamp, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {

@@ -14,6 +14,8 @@ export const runLimits = {
   runKeyMs: 24 * 3_600_000,
   /** Number of minutes for which cluster-wide statistics are stored: one week. */
   statMinutes: 10_080,
+  /** Number of days for which the successes and failures of all jobs are counted, as in Dkron. */
+  statDays: 365,
   /** Maximum number of unfinished runs of one job, the same as `executionsPerWorker`. */
   openRunsPerJob: 16_384,
   /**

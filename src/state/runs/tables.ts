@@ -33,6 +33,8 @@ export const runTables = {
   work: table(6, { encode: encodeWork, decode: decodeWork }, unfinishedWork),
   notes: table(7, fields(runNote), inBackups),
   minutes: table(10, { encode: encodeMinute, decode: decodeMinute }, pastActivity),
+  /** The sums of the minutes that `minutes` no longer has, for each day. Older releases don't store them. */
+  days: unhashed(90, { encode: encodeMinute, decode: decodeMinute }, pastActivity),
   jobMinutes: table(11, { encode: encodeJobMinute, decode: decodeJobMinute }, pastActivity),
   /** The parent runs that triggered a run, for its environment variables. Older releases don't store them. */
   launchParents: unhashed(17, field(listOf(runParent)), unfinishedWork),

@@ -52,8 +52,13 @@ export const divergencesOf = (recordings: readonly Recording[]): Divergence[] =>
   ...responseStatuses.map(([id, status]): Divergence => {
     const { response } = recorded(recordings, id);
     const values = `,"values":{"http_status":"${status}"}}]`;
-    return { id, reason: 'by design', answer: { response: response.replace(/}]$/, values) } };
+    return { id, reason: 'by design', answer: { response: withLeader(response).replace(/}]$/, values) } };
   }),
+  {
+    id: 'routing-2.0',
+    reason: 'by design',
+    answer: { response: withLeader(recorded(recordings, 'routing-2.0').response) },
+  },
   { id: 'create-1.3', reason: 'corrected', answer: { response: nextByTheClock(recorded(recordings, 'create-1.3')) } },
   {
     id: 'decode-32.0',
@@ -96,6 +101,10 @@ export const divergencesOf = (recordings: readonly Recording[]): Divergence[] =>
   { id: 'wipe-0.9', reason: 'corrected', answer: { total: '1', response: execution('pre-x') } },
   { id: 'wipe-0.10', reason: 'corrected', answer: { total: '1', response: execution('prefix') } },
 ];
+
+/** Adds the key that `/health` has since Dkron 4.1, also where this response is the output of a job. */
+const withLeader = (response: string): string =>
+  response.replace(/\{(\\?")status\1:\1healthy/, '{$1leader$1:true,$1status$1:$1healthy');
 
 /**
  * The update removes `starts_at`. In Dkron, `next` still contains this time. In Carillon, it contains the next time in

@@ -459,6 +459,11 @@ export class ApiHarness {
       },
       deleteExecutions: (name, done) => this.#job({ type: 'deleteExecutions', name }, done),
       run: (wish, awaitEnd, done) => this.#run(wish, awaitEnd, done),
+      awaitRun: (job, runStamp, _, done) => {
+        if (this.state.running(job).length === 0) done({ ok: true, value: runStamp });
+        else this.waiting.set(runStamp, done);
+        return () => this.waiting.clear();
+      },
       importRecords: (lastStamp, items, done) => this.#import(lastStamp, items, done),
       stop: (execution, awaitEnd, done) => this.#stop(execution, awaitEnd, done),
       propose: (command, done) => this.#apply(command, done),

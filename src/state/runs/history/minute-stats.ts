@@ -34,6 +34,14 @@ export const minuteOf = (atMs: WallMs): number => Math.floor(atMs / 60_000);
  */
 export const minuteKey = (minute: number): string => String(minute % runLimits.statMinutes).padStart(5, '0');
 
+export const minutesPerDay = 1_440;
+
+/** Returns the first minute of the day in UTC. */
+export const startOfDay = (minute: number): number => minute - (minute % minutesPerDay);
+
+/** The days form a ring buffer as well. */
+const dayKey = (minute: number): string => String(Math.floor(minute / minutesPerDay) % runLimits.statDays);
+
 /** Key of the job's latest active minute. */
 const latestKey = (job: JobName): string => `${job}\0latest`;
 /** Key of an earlier active minute of the job. These records form a ring buffer as well. */
@@ -45,10 +53,12 @@ const earlierKey = (job: JobName, ordinal: number): string => `${job}\0${ordinal
  */
 export class StatsLedger {
   readonly #minutes: OverlayTable<MinuteStats>;
+  readonly #days: OverlayTable<MinuteStats>;
   readonly #jobMinutes: OverlayTable<JobMinute>;
 
   constructor(overlay: Overlay) {
     this.#minutes = overlay.table('minutes');
+    this.#days = overlay.table('days');
     this.#jobMinutes = overlay.table('jobMinutes');
   }
 
@@ -81,9 +91,18 @@ export class StatsLedger {
     for (const key of keys) this.#jobMinutes.delete(key);
   }
 
+  /** Keeps the counts of a minute that is overwritten. This costs one write a minute, instead of one for each run. */
+  #addToDay(stats: MinuteStats): void {
+    const minute = startOfDay(stats.minute);
+    const known = this.#days.get(dayKey(minute)) ?? emptyMinute(minute);
+    if (known.minute <= minute)
+      this.#days.put(dayKey(minute), addStats(known.minute === minute ? known : emptyMinute(minute), stats));
+  }
+
   #add(job: JobName, added: MinuteStats): void {
     const { minute } = added;
     const all = this.#minutes.get(minuteKey(minute));
+    if (all !== undefined && all.minute !== minute) this.#addToDay(all);
     this.#minutes.put(minuteKey(minute), all?.minute === minute ? addStats(all, added) : added);
     const latest = this.#jobMinutes.get(latestKey(job));
     if (latest?.stats.minute === minute) {

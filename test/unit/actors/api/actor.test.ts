@@ -821,6 +821,29 @@ describe('the API for running jobs', () => {
     expect(early.answer?.status).toBe(200);
   });
 
+  it('waits for a run in requests of a limited length', () => {
+    const runIn = ({ answer }: typeof first) => JSON.parse(Buffer.from(answer?.body ?? '').toString());
+    const first = api.change('POST', '/v1/jobs/a/runs?wait=5');
+    launch();
+    api.actor.advance(4_999);
+    expect(first.answer).toBeNull();
+    api.actor.advance(1);
+    const { run, state } = runIn(first);
+    expect(state).toBe('running');
+
+    const second = api.change('GET', `/v1/runs/${run}?wait`);
+    api.actor.advance(30_000);
+    expect(runIn(second)).toMatchObject({ run, state: 'running' });
+
+    const third = api.change('GET', `/v1/runs/${run}?wait=600`);
+    expect(third.answer).toBeNull();
+    endAll();
+    api.changed(api.state.changesOf('launchEnded'));
+    expect(runIn(third)).toMatchObject({ run, state: 'succeeded', output: expect.any(String) });
+    expect(runIn(api.change('GET', `/v1/runs/${run}?wait=600`)).state).toBe('succeeded');
+    expect(api.change('GET', `/v1/runs/${run}?wait=soon`).answer?.status).toBe(400);
+  });
+
   it('stops waiting for a run if its job is deleted or the report of its end was missed', () => {
     const waiting = [1, 2].map(() => {
       const client = api.change('POST', '/v1/jobs/a?wait');

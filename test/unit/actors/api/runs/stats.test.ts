@@ -101,7 +101,7 @@ describe('run statistics', () => {
       lateness: { count: 1, sum_ms: 3, max_ms: 3, p50_ms: 3, p99_ms: 3 },
       duration: { count: 0, sum_ms: 0, max_ms: 0, p50_ms: 0, p99_ms: 0 },
     };
-    expect(ask().body).toEqual({
+    expect(ask('step=1m').body).toEqual({
       from: '2026-11-21T07:02:00Z',
       to: '2026-11-21T08:02:00Z',
       step_seconds: 60,
@@ -265,5 +265,38 @@ describe('a query for run statistics', () => {
 
   it.each(['none', 'A', '%00'])('responds 404 for the unknown job %s', (job) => {
     expect(ask(`job=${job}`)).toMatchObject({ status: 404, body: { code: 'job_not_found' } });
+  });
+});
+
+describe('the successes and failures of each day, as in Dkron', () => {
+  const DAY = 1_440 * MINUTE;
+  const days = (query: string) => ask(query).body.stats as readonly Record<string, unknown>[];
+
+  it('are kept after their minutes were overwritten', () => {
+    launch('a', [0, 10]);
+    launch('b', [0, 10], 'failed');
+    for (const later of [7, 14]) {
+      api.state.nowMs = wallMs(START + later * DAY);
+      launch('a', [0, 10], later === 7 ? 'success' : 'lost');
+    }
+    const found = days('days=15');
+    expect(found).toHaveLength(15);
+    expect(found.filter((day) => day.success_count !== 0 || day.failed_count !== 0)).toEqual([
+      { date: '2026-11-21T00:00:00Z', success_count: 1, failed_count: 1 },
+      { date: '2026-11-28T00:00:00Z', success_count: 1, failed_count: 0 },
+      { date: '2026-12-05T00:00:00Z', success_count: 0, failed_count: 1 },
+    ]);
+    expect(days('days=15&job=b')[0]).toMatchObject({ success_count: 0, failed_count: 1 });
+    expect(days('days=1')).toEqual(found.slice(-1));
+  });
+
+  it.each([
+    ['', 30],
+    ['days=week', 30],
+    ['days=-1', 30],
+    ['days=1000', 365],
+    ['past=5m', undefined],
+  ])('for the query "%s" are %s', (query, length) => {
+    expect([days(query)?.length, steps(query)]).toEqual([length, []]);
   });
 });

@@ -760,6 +760,7 @@ const rerunCases: Case[] = [
 
 const executionCases: Case[] = [
   { ask: 'GET /v1/runs/STAMP' },
+  { ask: 'GET /v1/runs/STAMP?wait=soon', code: 'query_invalid' },
   { ask: 'GET /v1/runs/none', code: 'run_not_found' },
   { ask: 'GET /v1/runs/STAMP/chain' },
   { ask: 'GET /v1/runs/STAMP/chain?timezone=Atlantis', code: 'query_invalid' },
