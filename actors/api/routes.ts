@@ -14,7 +14,7 @@ import { jobNameRoutes } from './jobs/job-names.ts';
 import { jobRoutes } from './jobs/jobs.ts';
 import { latestJobChangeRoutes } from './jobs/latest-job-changes.ts';
 import { rehearsalRoutes } from './jobs/rehearsals.ts';
-import { submissionPauseRoutes } from './jobs/submission-pause.ts';
+import { submissionPauseRoutes } from './pauses/submission-pause.ts';
 import { cordonRoutes } from './nodes/cordons.ts';
 import { drainRoutes } from './nodes/drains.ts';
 import { encryptionKeyRoutes } from './nodes/encryption-keys.ts';
