@@ -236,7 +236,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     const named = runningJobs.slice(0, MAX_NAMED_JOBS).join(', ');
     const more = runningJobs.length > MAX_NAMED_JOBS ? ` and ${runningJobs.length - MAX_NAMED_JOBS} more` : '';
     this.#context.log.warn(
-      `THE NODE WAITS FOR ITS RUNNING JOBS before it stops: ${named}${more}. It waits until the time in \`until\`, or up to 30 seconds after an internal fault. If the process is killed now, these jobs are lost. A job that itself waits for this node to stop must run detached from it (docs/executors.md)`,
+      `THE NODE WAITS FOR ITS RUNNING JOBS before it stops: ${named}${more}. It waits until the time in \`until\`, or up to 30 seconds after an internal fault. If the process is killed now, these jobs are lost. A job that itself waits for this node to stop must run detached from it (docs/reference/executors.md)`,
       { executions, until },
     );
   }

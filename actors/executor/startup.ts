@@ -34,7 +34,7 @@ export interface StartupPorts {
 
 /**
  * Prepares the node for running executions: stores the new epoch, and kills job processes that survived the previous
- * process of the node. Calls `done` once, in a turn of the actor (see docs/runtime.md).
+ * process of the node. Calls `done` once, in a turn of the actor (see docs/internals/actor-runtime.md).
  */
 export class ExecutorStartup {
   /**

@@ -84,7 +84,7 @@ export class Proposer {
   #areAllServersNew = true;
   /**
    * The epoch changes with each start of the actor. Otherwise the state machine could mistake a new command for a
-   * repeated one (guarantee P5 in `docs/promises.md`).
+   * repeated one (guarantee P5 in `docs/reference/guarantees.md`).
    */
   readonly #epoch: number;
   readonly #pending = new Map<number, PendingProposal>();

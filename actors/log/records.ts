@@ -13,7 +13,7 @@ import type { BootstrapOffer } from './core/bootstrap.ts';
 import type { Entry, HardState } from './core/types.ts';
 
 /*
- * Records of the log's store (docs/log.md). All numbers are big-endian. Every record starts with
+ * Records of the log's store (docs/internals/replicated-log.md). All numbers are big-endian. Every record starts with
  *   version u8 · kind u8 · reserved u16, zero · checksum u32
  * The checksum (CRC-32C) also covers the key, so that an intact record under the wrong key is detected.
  */

@@ -294,7 +294,7 @@ export interface ConnectionEnvironment {
   readonly sockets: SocketPort;
   now(): MonoMs;
   options(): Omit<ConversationOptions, 'write'>;
-  /** Runs a callback of a socket as a turn of the actor (see docs/runtime.md). */
+  /** Runs a callback of a socket as a turn of the actor (see docs/internals/actor-runtime.md). */
   enter(turn: () => void): void;
 }
 

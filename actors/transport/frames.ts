@@ -6,7 +6,7 @@ import { KEY_ID_BYTES } from '../../src/security/keyring.ts';
 import { HANDSHAKE_RANDOM_BYTES } from '../../src/security/sealing.ts';
 
 /**
- * Nodes exchange frames, which consist of a header and a body (see docs/node-protocol.md). All numbers are in
+ * Nodes exchange frames, which consist of a header and a body (see docs/internals/node-protocol.md). All numbers are in
  * big-endian order. The header is: magic (2 bytes), kind (1), flags (1), length (4), checksum of the body (4), checksum
  * of the previous 12 bytes (4).
  */

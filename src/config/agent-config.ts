@@ -120,7 +120,7 @@ export interface AgentConfig {
   readonly maxExecutions: number;
   readonly stopGraceMs: number;
   readonly drainTimeoutMs: number;
-  /** Plugins that are executors or processors, by name (docs/plugins.md). */
+  /** Plugins that are executors or processors, by name (docs/reference/plugins.md). */
   readonly executors: PluginTable;
   readonly processors: PluginTable;
   /** Folders with plugins that were made for Dkron. */

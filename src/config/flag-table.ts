@@ -124,7 +124,7 @@ export const flagTable = [
     'secrets-key-file',
     '',
     'path',
-    'File with the keys that encrypt the [secrets](guide/secrets.md) of jobs, from `carillon keygen`, one per line. Must be the same on all servers. Not in Dkron.',
+    'File with the keys that encrypt the [secrets](../guide/secrets.md) of jobs, from `carillon keygen`, one per line. Must be the same on all servers. Not in Dkron.',
   ),
   text(
     'secrets-key',
@@ -136,7 +136,7 @@ export const flagTable = [
     'oidc-issuer',
     '',
     'url',
-    'OpenID provider at which people [log in](login.md), such as `https://login.example.com`. Not in Dkron.',
+    'OpenID provider at which people [log in](../operate/company-login.md), such as `https://login.example.com`. Not in Dkron.',
   ),
   text(
     'oidc-client-id',
@@ -161,7 +161,7 @@ export const flagTable = [
   list(
     'oidc-required-claim',
     'claim=value',
-    'Only people whose account has this claim can log in, such as `hd=example.com` for [Google](login.md#example-google). With several values of the same claim, one is sufficient. Not in Dkron.',
+    'Only people whose account has this claim can log in, such as `hd=example.com` for [Google](../operate/company-login.md#example-google). With several values of the same claim, one is sufficient. Not in Dkron.',
   ),
   text(
     'public-url',
@@ -172,7 +172,7 @@ export const flagTable = [
   list(
     'trusted-proxy',
     'address',
-    'Address or network of a [proxy that authenticates people](login.md#with-a-proxy). Not in Dkron.',
+    'Address or network of a [proxy that authenticates people](../operate/company-login.md#with-a-proxy). Not in Dkron.',
   ),
   list(
     'trusted-proxy-headers',
@@ -212,7 +212,7 @@ export const flagTable = [
     'log',
     'own',
     ['own', 'etcd'],
-    'Where servers store the replicated log: on their own disks, or in an [existing etcd](etcd.md). Not in Dkron.',
+    'Where servers store the replicated log: on their own disks, or in an [existing etcd](../operate/etcd.md). Not in Dkron.',
   ),
   list('etcd-endpoints', 'url', 'Addresses of the members of etcd, such as `https://host:2379`. Not in Dkron.'),
   text(
@@ -298,7 +298,7 @@ export const flagTable = [
     'threads',
     'actors',
     ['actors', 'grouped', 'compact'],
-    'Number of threads: one per actor (`actors`), a few (`grouped`), or a single one (`compact`). Fewer threads need [less memory](operations.md#run-with-fewer-threads). Not in Dkron.',
+    'Number of threads: one per actor (`actors`), a few (`grouped`), or a single one (`compact`). Fewer threads need [less memory](../operate/requirements.md#run-with-fewer-threads). Not in Dkron.',
   ),
   int(
     'output-limit',
@@ -349,7 +349,7 @@ export const flagTable = [
   bool(
     'manage-crontabs',
     false,
-    'Let admins list the crontabs of this host, and [switch their lines to Carillon](migration.md#many-hosts) with `carillon fleet`. The node must run as root. Not in Dkron.',
+    'Let admins list the crontabs of this host, and [switch their lines to Carillon](../migrate/from-cron-on-hosts.md#many-hosts) with `carillon fleet`. The node must run as root. Not in Dkron.',
   ),
 ] as const satisfies readonly FlagDefinition[];
 

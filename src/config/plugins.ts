@@ -32,7 +32,7 @@ class BadPlugin extends Error {
 export function readPlugins(file: ConfigFile, kind: PluginKind, problems: string[]): PluginTable {
   const written = file.values.get(kind) ?? {};
   if (typeof written !== 'object' || written === null || Array.isArray(written)) {
-    problems.push(`key ${kind} in ${file.path}: expected a map of names to settings, as in docs/plugins.md`);
+    problems.push(`key ${kind} in ${file.path}: expected a map of names to settings, as in docs/reference/plugins.md`);
     return {};
   }
   const table = new Map<string, PluginSettings>();
@@ -147,7 +147,7 @@ export function withDkronPlugins(config: AgentConfig): FoundPlugins {
       const isOwn = own.has(name);
       if (!isOwn) found[name] = { type: 'dkron', path, timeoutMs: defaultTimeoutMs(key, 'dkron') };
       const message = isOwn
-        ? `ignoring the plugin ${path}, because ${name} is built in (docs/plugins.md explains how to replace it)`
+        ? `ignoring the plugin ${path}, because ${name} is built in (docs/reference/plugins.md explains how to replace it)`
         : `using ${path} as the ${kind} ${name}`;
       notices.push({ level: 'info', message });
     }

@@ -36,7 +36,7 @@ const incidentId = (characters: number, format: 'json' | 'urlquery'): string => 
   );
 };
 
-/** Webhooks for common services. `docs/webhooks.md` lists them, and Settings offers them. */
+/** Webhooks for common services. `docs/reference/webhooks.md` lists them, and Settings offers them. */
 export const webhookRecipes: readonly WebhookRecipe[] = [
   recipe({
     service: 'Microsoft Teams',

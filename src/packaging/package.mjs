@@ -17,7 +17,7 @@ import { oldestGlibc } from './conda.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const packages = join(root, 'packages');
 /**
- * The version of Node.js in the packages. Update it with each security release. `docs/dependencies.md` says who
+ * The version of Node.js in the packages. Update it with each security release. `docs/reference/dependencies.md` says who
  * publishes it in the npm registry, and why it doesn't come from conda-forge.
  */
 const node = {

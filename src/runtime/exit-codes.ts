@@ -2,7 +2,7 @@ import { exitCodes as runtimeExitCodes } from './supervision.ts';
 import type { Context } from './types.ts';
 
 /**
- * Exit codes of a node, for service managers. docs/operations.md explains what to do for each. 0 means that the node
+ * Exit codes of a node, for service managers. docs/reference/exit-codes.md explains what to do for each. 0 means that the node
  * was asked to stop. 1 means that it didn't start, because of invalid arguments, configuration or data.
  */
 export const exitCodes = {

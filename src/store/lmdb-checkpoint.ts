@@ -38,7 +38,7 @@ const checkpointPath = (path: string): string => join(path, 'anchor');
 const distrustPath = (path: string): string => join(path, 'distrusted');
 
 /**
- * Makes an LMDB environment that runs without syncs recoverable (docs/log.md). A checkpoint records the last snapshot
+ * Makes an LMDB environment that runs without syncs recoverable (docs/internals/replicated-log.md). A checkpoint records the last snapshot
  * that is known to be completely on disk.
  *
  * LMDB never overwrites pages that a reader can see, and a snapshot is identified by a meta page. A checkpoint

@@ -30,7 +30,7 @@ const lists = ['secrets', 'vars', 'pools', 'calendars', 'webhooks', 'planned-run
 it('everything is back after the disk is lost and the page about backups is followed', {
   timeout: 180_000,
 }, async () => {
-  const [makeBackup, restoreBackup] = examplesIn(readText('docs/backups.md'));
+  const [makeBackup, restoreBackup] = examplesIn(readText('docs/operate/backup-and-restore.md'));
   const folder = new TemporaryFolder();
   try {
     await withNode({ flags: [fewThreads] }, async (node) => {

@@ -46,7 +46,7 @@ it('the commands on the page about CronJobs import a CronJob, run it, and switch
     node = await NodeProcess.start({ flags });
     symlinkSync(path.join(repository, 'bin'), path.join(folder.path, 'bin'));
     const env = { ...process.env, KUBECONFIG: cluster.kubeconfig, CARILLON_API: node.url };
-    const page = readFileSync(path.join(repository, 'docs/kubernetes/cronjobs.md'), 'utf8');
+    const page = readFileSync(path.join(repository, 'docs/migrate/from-cronjobs.md'), 'utf8');
     const steps = examplesIn(page).flatMap((one) => (one.type === 'commands' ? [one.text] : []));
     const [imported = '', tested = '', switched = ''] = steps.slice(2, 5);
     const run = async (commands: string): Promise<string> => {

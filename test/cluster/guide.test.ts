@@ -14,8 +14,15 @@ const repository = path.resolve(import.meta.dirname, '../..');
 // The tests can run concurrently, because the examples mostly wait for their jobs.
 vi.setConfig({ maxConcurrency: 4 });
 
-const pages = readdirSync(path.join(repository, 'docs/guide')).filter((name) => name !== 'README.md');
-const documents = ['README.md', 'docs/api/run-a-job.md', ...pages.map((name) => `docs/guide/${name}`)];
+/** These pages have nothing that a test can run. */
+const withoutCommands = ['ai-assistants.md', 'concepts.md'];
+const pages = readdirSync(path.join(repository, 'docs/guide')).filter((name) => !withoutCommands.includes(name));
+const documents = [
+  'README.md',
+  'docs/api/run-a-job.md',
+  'docs/migrate/from-cron.md',
+  ...pages.map((name) => `docs/guide/${name}`),
+];
 
 const read = (document: string): string => readFileSync(path.join(repository, document), 'utf8');
 
@@ -104,10 +111,10 @@ describe('the runner of documentation examples', () => {
 });
 
 describe('the documentation examples', () => {
-  it('all documentation examples are found, including npm start followed by curl in the quick start', () => {
+  it('all documentation examples are found, including npm start followed by a job in the README', () => {
     const readme = read('README.md');
     expect(readme.indexOf('```sh\nnpm start\n```')).toBeGreaterThan(0);
-    expect(readme.indexOf('```sh\ncurl ')).toBeGreaterThan(readme.indexOf('npm start'));
+    expect(readme.indexOf('```sh\ncarillon apply ')).toBeGreaterThan(readme.indexOf('npm start'));
     for (const document of documents) expect(examplesIn(read(document)).length, document).toBeGreaterThan(1);
   });
 

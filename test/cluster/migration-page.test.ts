@@ -93,7 +93,7 @@ it('every command of the migration guide works on a host with crontabs', {
     host.write('/etc/report', '#!/bin/sh\necho "42 orders"\n', 0o755);
     host.write('/etc/crontab', '');
     host.write('/var/spool/cron/crontabs/root', crontab, 0o600);
-    const examples = examplesIn(readFileSync(path.join(repository, 'docs/migration.md'), 'utf8'));
+    const examples = examplesIn(readFileSync(path.join(repository, 'docs/migrate/from-cron-on-hosts.md'), 'utf8'));
     const outputs = new Map<string, string>();
     for (const { text, line } of examples) {
       if (text.includes('carillon fleet')) {

@@ -100,8 +100,8 @@ describe('notifications and telemetry of a node', () => {
 
   it('a node has every metric that the documented alerts and the dashboard use', async () => {
     const { text } = await node.request({ method: 'GET', path: '/metrics' });
-    const folder = new URL('../../docs/observability/', import.meta.url);
-    const used = ['alerts.yml', 'dashboard.json', 'README.md'].flatMap(
+    const folder = new URL('../../src/packaging/observability/', import.meta.url);
+    const used = ['alerts.yml', 'dashboard.json', '../../../docs/operate/observability.md'].flatMap(
       (file) => readFileSync(new URL(file, folder), 'utf8').match(/\b(?:carillon|process)_[a-z_]+[a-z]\b/g) ?? [],
     );
     const shown = new Set(text.match(/^[a-z_]+/gm));

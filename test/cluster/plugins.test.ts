@@ -5,17 +5,17 @@ import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
-const page = readFileSync(path.resolve(import.meta.dirname, '../../docs/plugins.md'), 'utf8');
+const page = readFileSync(path.resolve(import.meta.dirname, '../../docs/reference/plugins.md'), 'utf8');
 
 /** Returns the first code block on the page that has this language. */
 function example(language: string): string {
   const [, text] = new RegExp(`^\`\`\`${language}\n([\\s\\S]*?)^\`\`\``, 'm').exec(page) ?? [];
-  if (text === undefined) throw new Error(`docs/plugins.md has no code block in the language ${language}`);
+  if (text === undefined) throw new Error(`docs/reference/plugins.md has no code block in the language ${language}`);
   return text;
 }
 
-describe('docs/plugins.md', { timeout: 90_000 }, () => {
-  it('docs/plugins.md contains working examples of a program plugin and a module plugin', async () => {
+describe('docs/reference/plugins.md', { timeout: 90_000 }, () => {
+  it('docs/reference/plugins.md contains working examples of a program plugin and a module plugin', async () => {
     const folder = new TemporaryFolder();
     folder.write('greet.py', example('python'));
     chmodSync(path.join(folder.path, 'greet.py'), 0o755);

@@ -6,13 +6,13 @@ import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
-const page = readFileSync(path.resolve(import.meta.dirname, '../../docs/plugins.md'), 'utf8');
+const page = readFileSync(path.resolve(import.meta.dirname, '../../docs/reference/plugins.md'), 'utf8');
 const section = page.slice(page.indexOf('\n## Processors'));
 
 function example(language: string): string {
   const [, text] = new RegExp(`^\`\`\`${language}\n([\\s\\S]*?)^\`\`\``, 'm').exec(section) ?? [];
   if (text === undefined)
-    throw new Error(`docs/plugins.md has no code block about processors in the language ${language}`);
+    throw new Error(`docs/reference/plugins.md has no code block about processors in the language ${language}`);
   return text;
 }
 

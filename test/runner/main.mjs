@@ -1,4 +1,4 @@
-// `npm test`, `npm run test:quick` and `npm run test:full`, which docs/testing.md describes. A failed check and an
+// `npm test`, `npm run test:quick` and `npm run test:full`, which docs/internals/testing.md describes. A failed check and an
 // unhandled error count as failed tests, so "0 failed" means that everything is correct.
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';

@@ -16,9 +16,9 @@ describe('generated references', () => {
     },
   );
 
-  it('the values in docs/limits.md match the code (run `npm run docs` to update them)', () => {
-    const text = readFileSync('docs/limits.md', 'utf8');
-    if (process.env.UPDATE_DOCS === '1') writeFileSync('docs/limits.md', withLimitValues(text));
+  it('the values in docs/reference/limits.md match the code (run `npm run docs` to update them)', () => {
+    const text = readFileSync('docs/reference/limits.md', 'utf8');
+    if (process.env.UPDATE_DOCS === '1') writeFileSync('docs/reference/limits.md', withLimitValues(text));
     else expect(text, 'stale: run `npm run docs`').toBe(withLimitValues(text));
     expect(withLimitValues('| `leaseMs` | 1 |')).toBe('| `leaseMs` | 20,000 |');
   });

@@ -9,7 +9,7 @@ import { errorStatuses } from '../support/api/openapi.ts';
 import { fakeConfigHost, given } from '../support/fakes/config-host.ts';
 
 const read = (name: string): string => readFileSync(path.resolve(import.meta.dirname, '../../docs', name), 'utf8');
-const page = read('operations.md');
+const page = read('reference/exit-codes.md');
 
 /** Returns the cells of the table in a section, without the table header. */
 function tableOf(document: string, section: string): readonly (readonly string[])[] {
@@ -30,8 +30,8 @@ describe('exit codes', () => {
     for (const code of codes) expect(code >= 64 && code < 126, String(code)).toBe(true);
   });
 
-  it('are exactly those that docs/operations.md lists', () => {
-    const documented = tableOf(page, 'Exit codes')
+  it('are exactly those that docs/reference/exit-codes.md lists', () => {
+    const documented = tableOf(page, 'Nodes')
       .filter(([, name]) => name !== '')
       .map(([code, name = '']) => [name.slice(1, -1), Number(code)]);
     expect(Object.fromEntries(documented)).toEqual(exitCodes);
@@ -88,8 +88,8 @@ describe('a stopping node', () => {
   });
 });
 
-describe('docs/limits.md', () => {
-  const rows = tableOf(read('limits.md'), 'Limits').filter(([, name]) => name !== '');
+describe('docs/reference/limits.md', () => {
+  const rows = tableOf(read('reference/limits.md'), 'Limits').filter(([, name]) => name !== '');
 
   it('lists only API errors that exist', () => {
     for (const [what, , , beyond = ''] of rows) {

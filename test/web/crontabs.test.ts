@@ -50,7 +50,7 @@ it('the page Nodes only links to the crontabs if the user may read them', needsB
   await ask('PUT', '/v1/settings', { tokens: 'everywhere' });
   const links: number[] = [];
   for (const token of tokens)
-    await visit('/ui/docs/limits', async (page) => {
+    await visit('/ui/docs/reference/limits', async (page) => {
       await page.route('**/v1/members', async (route) => {
         const response = await route.fetch();
         const members: readonly { readonly Tags: object }[] = await response.json();

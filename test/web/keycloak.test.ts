@@ -12,7 +12,7 @@ import { needsBrowser, openBrowser } from './support/browser.ts';
 
 /** The folder in which Keycloak is installed. */
 const { KEYCLOAK: installation = '' } = process.env;
-const documentation = readFileSync(path.resolve(import.meta.dirname, '../../docs/login.md'), 'utf8');
+const documentation = readFileSync(path.resolve(import.meta.dirname, '../../docs/operate/company-login.md'), 'utf8');
 /** Returns the first code block in this language from the documentation. */
 const block = (language: string): string =>
   new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(documentation)?.[1] ?? '';

@@ -49,7 +49,7 @@ const json = ({ text }: HttpAnswer) => JSON.parse(text);
 const statusesOf = async (request: string, token: string): Promise<readonly number[]> =>
   (await Promise.all(nodes.map((node) => ask(request, { token }, node)))).map(({ status }) => status);
 
-const documentation = readFileSync(path.resolve(import.meta.dirname, '../../docs/login.md'), 'utf8');
+const documentation = readFileSync(path.resolve(import.meta.dirname, '../../docs/operate/company-login.md'), 'utf8');
 /** The groups and their roles from the table in the documentation. */
 const documentedGroups = [
   ...documentation.matchAll(/^\| `([^`]+)` \| `(admin|operator|runner|viewer)` \| (?:`([^`]+)` )?\|$/gm),

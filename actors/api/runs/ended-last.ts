@@ -26,7 +26,7 @@ type State = Pick<StateReads, 'latestExecutions' | 'latestEntries' | 'get' | 'ha
  * in the index of runs by time.
  *
  * If only some jobs are wanted, most entries of this index can belong to other jobs. So their executions are read, in
- * the order in which the jobs last ended, according to the index of jobs in memory. See docs/performance.md.
+ * the order in which the jobs last ended, according to the index of jobs in memory. See docs/internals/performance.md.
  */
 export function findEndedLast(
   { jobIndex, state, after }: Pick<Services, 'jobIndex' | 'state' | 'after'>,

@@ -191,7 +191,7 @@ function parseJson(body: Uint8Array, isOptional = false): unknown {
   }
 }
 
-/** Declares a route, such as `route('GET /v1/pools', {…})`. See "A route" in `docs/hacking.md`. */
+/** Declares a route, such as `route('GET /v1/pools', {…})`. See "A route" in `docs/internals/hacking.md`. */
 export function route<
   const Target extends `${string} /${string}`,
   const Sent extends Answers,

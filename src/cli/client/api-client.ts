@@ -158,7 +158,7 @@ export function parentsIn(job: JsonObject): readonly string[] {
   return parent === '' ? [] : [parent];
 }
 
-/** Data directory of the service (docs/operations.md). */
+/** Data directory of the service (docs/operate/installation.md). */
 const SERVICE_DATA = '/var/lib/carillon';
 
 /** Whether the URL refers to this machine. */

@@ -46,7 +46,7 @@ function extraWords(words: readonly string[]): readonly Notice[] {
 function agentOption(flag: FlagDefinition): Option {
   const value = flag.kind === 'bool' ? ' [boolean]' : ` <${flag.placeholder}>`;
   const standard = flag.default === '' ? '' : ` (default ${flag.default})`;
-  // The help texts are also part of docs/configuration.md, and contain links to other pages.
+  // The help texts are also part of docs/reference/configuration.md, and contain links to other pages.
   const help = flag.help.replace(/\[([^\]]+)\]\([^)]*\)/g, '$1');
   return new Option(`--${flag.name}${value}`, `${help}${standard}`);
 }

@@ -102,7 +102,7 @@ export interface CliClock {
   pause(durationMs: number, signal: AbortSignal): Promise<void>;
 }
 
-/** Exit codes of commands (docs/cli.md). `carillon agent` has its own. */
+/** Exit codes of commands (docs/reference/exit-codes.md). `carillon agent` has its own. */
 export const exitCodes = {
   ok: 0,
   /** The command line, a setting or a file is invalid. Nothing was sent. */

@@ -318,7 +318,7 @@ const failingRow = (job: Listed<'GET /v1/jobs'>): FailingRow => ({
   errors: numberOf(job, 'error_count'),
 });
 
-/** The data as JSON (docs/cli.md), with the keys of the API. */
+/** The data as JSON (docs/reference/command-line.md), with the keys of the API. */
 export const snapshotJson = ({ leader, jobs, running, waiting, failing }: Snapshot): string =>
   JSON.stringify({
     leader,

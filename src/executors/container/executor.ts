@@ -43,7 +43,7 @@ interface ContainerExecutorOptions {
   readonly timers?: Timers;
 }
 
-/** Runs jobs as Docker or Podman containers (see docs/executors.md). */
+/** Runs jobs as Docker or Podman containers (see docs/reference/executors.md). */
 export function createContainerExecutor(options: ContainerExecutorOptions): Executor {
   return new ContainerExecutor(options);
 }

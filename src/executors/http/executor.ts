@@ -314,7 +314,7 @@ interface HttpExecutorOptions {
 
 /**
  * Runs jobs that send an HTTP request, with the same settings, results and messages as Dkron's `http` executor (see
- * docs/executors.md). As in Dkron, there is no output until the request has ended.
+ * docs/reference/executors.md). As in Dkron, there is no output until the request has ended.
  */
 export function createHttpExecutor(options: HttpExecutorOptions): Executor {
   return new HttpExecutor(`Carillon/${options.version}`, options.files ?? new FileWork(systemTimers));

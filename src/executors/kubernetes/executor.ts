@@ -43,7 +43,7 @@ export interface KubernetesExecutorOptions extends AccessOptions {
   readonly faultMs?: number;
 }
 
-/** Runs jobs as Kubernetes Jobs (see docs/executors.md). */
+/** Runs jobs as Kubernetes Jobs (see docs/reference/executors.md). */
 export const createKubernetesExecutor = (options: KubernetesExecutorOptions): Executor =>
   new KubernetesExecutor(options);
 

@@ -5,7 +5,7 @@ import { createParentVariables } from '../../state/runs/chains/after.ts';
 
 /**
  * The environment variables that jobs inherit from the agent's process. All other variables are removed, because they
- * may contain secrets. This list is documented in docs/executors.md.
+ * may contain secrets. This list is documented in docs/reference/executors.md.
  */
 const inheritedNames =
   /^(?:PATH|HOME|LANG|LANGUAGE|LC_[A-Z]+|TZ|USER|LOGNAME|SHELL|TMPDIR|SystemRoot|SystemDrive|ComSpec|PATHEXT|WINDIR|TEMP|TMP|USERPROFILE|USERNAME)$/i;

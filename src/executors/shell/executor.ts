@@ -142,7 +142,7 @@ export interface ShellExecutorOptions {
 
 /**
  * Creates the executor that runs jobs as processes. It supports Dkron's settings and returns the same results and
- * messages (docs/executors.md).
+ * messages (docs/reference/executors.md).
  */
 export function createShellExecutor(options: ShellExecutorOptions): Executor {
   return new ShellExecutor(options);

@@ -395,7 +395,7 @@ export const jobFields: Fields = {
           default: null,
           isLater: true,
           unset: 'never',
-          about: 'reports a `shell` run that used more processor time than this',
+          about: 'reports a `shell` run that used more CPU time than this',
         },
         fasterThan: {
           type: duration(1),

@@ -15,7 +15,7 @@ export type ErrorTexts = Readonly<Record<string, readonly [status: number, sente
  * returns are described in that handler's file.
  */
 export const refusals = {
-  limit_reached: [422, 'A limit was reached: /ui/docs/limits lists all limits.'],
+  limit_reached: [422, 'A limit was reached: /ui/docs/reference/limits lists all limits.'],
   ...jobRefusals,
   ...runRefusals,
   ...rerunRefusals,

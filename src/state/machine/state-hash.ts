@@ -26,7 +26,7 @@ export const hashText = ({ first, second }: StateHash): string =>
   [first, second].map((half) => half.toString(16).padStart(8, '0')).join('');
 
 /**
- * The sum of the hashes of all records (docs/log.md). It doesn't depend on the order of the records. Two states with
+ * The sum of the hashes of all records (docs/internals/replicated-log.md). It doesn't depend on the order of the records. Two states with
  * the same sum are considered equal.
  */
 export class RecordSum {

@@ -13,7 +13,7 @@ import type { TimeRange } from './time-range.ts';
 /**
  * Corrects a job after the clock was ahead and was set back to `nowMs`. Due times in the future that were recorded as
  * missed become due again. Those that were already launched or skipped are not launched a second time (P1,
- * docs/promises.md).
+ * docs/reference/guarantees.md).
  */
 export function applyRewind(
   ledger: Ledger,

@@ -62,7 +62,7 @@ export function Top() {
         <LiveMark />
         <Link
           className="button plain square only-wide"
-          href="/docs/guide/README"
+          href="/docs/README"
           aria-label="Documentation"
           title="Documentation"
           aria-current={location.startsWith('/docs') ? 'page' : undefined}

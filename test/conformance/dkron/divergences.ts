@@ -46,7 +46,7 @@ const responseStatuses = [
 
 /**
  * Returns all recorded cases in which Carillon's response differs from Dkron's, with the expected response.
- * docs/divergence.md explains them to users and lists the same cases. A test compares the two lists.
+ * docs/migrate/differences-from-dkron.md explains them to users and lists the same cases. A test compares the two lists.
  */
 export const divergencesOf = (recordings: readonly Recording[]): Divergence[] => [
   ...responseStatuses.map(([id, status]): Divergence => {

@@ -42,7 +42,7 @@ export const historyOf = (reader: StateReader, job: JobRecord): JobHistory => ({
 });
 
 /**
- * Checks the guarantees in docs/promises.md for a job, as far as the state shows them. Can be called at any time. Only
+ * Checks the guarantees in docs/reference/guarantees.md for a job, as far as the state shows them. Can be called at any time. Only
  * works for jobs whose whole history is stored, so they must run less often than their retention allows.
  */
 export function checkJob(history: JobHistory, parent: JobRecord | undefined, options: CheckOptions): void {

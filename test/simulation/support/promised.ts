@@ -7,7 +7,7 @@ export const promised = {
   catchupWindowMs: 60_000,
   /** Runs that are at most this late count as on time (docs/api/jobs.md). */
   punctualMs: 1_000,
-  /** Maximum number of stored executions and notes of a job (docs/api/jobs.md, docs/limits.md). */
+  /** Maximum number of stored executions and notes of a job (docs/api/jobs.md, docs/reference/limits.md). */
   executionsPerJob: 100,
   notesPerJob: 100,
   /**
@@ -16,6 +16,6 @@ export const promised = {
    */
   leaseMs: 20_000,
   leaseStopMs: 2_000,
-  /** If a node doesn't respond for this long, its executions are recorded as lost (docs/operations.md). */
+  /** If a node doesn't respond for this long, its executions are recorded as lost (docs/operate/restarts-and-downtime.md). */
   givenUpAfterMs: 30_000,
 } as const;

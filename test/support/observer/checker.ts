@@ -11,7 +11,7 @@ interface Matched {
 }
 
 /**
- * Checks the guarantees P1 to P8 (docs/promises.md) with observations from outside the node. Each due time needs either
+ * Checks the guarantees P1 to P8 (docs/reference/guarantees.md) with observations from outside the node. Each due time needs either
  * one start, or one record that explains why there was none. Starts are assigned to due times so that as many due times
  * as possible have one: first the starts that are on time, and then the late ones. All others are findings.
  */

@@ -47,7 +47,7 @@ export default function AuditPage() {
             : 'Latest changes of jobs. Only admins can see the whole log'}
         </span>
         <span className="push" />
-        <DocLink page="security#audit-log">About the audit log</DocLink>
+        <DocLink page="operate/security#audit-log">About the audit log</DocLink>
       </div>
       {mayReadAll ? <WholeLog /> : <JobChanges />}
     </>

@@ -85,7 +85,7 @@ function Allowed() {
         <div className="section-head">
           <h2>Latest backups</h2>
           <span className="push" />
-          <DocLink page="backups">Back up from the command line</DocLink>
+          <DocLink page="operate/backup-and-restore">Back up from the command line</DocLink>
         </div>
         <Entries entries={entries} hasAddresses />
         {answer !== undefined && entries.length === 0 && <p className="quiet">No backups were created yet.</p>}

@@ -21,7 +21,7 @@ export default function CrontabsPage() {
           To move lines to Carillon, run <code>carillon fleet switch</code>
         </span>
         <span className="push" />
-        <DocLink page="migration">How to migrate</DocLink>
+        <DocLink page="migrate/from-cron-on-hosts">How to migrate</DocLink>
         <button className="button" type="button" onClick={renew}>
           Refresh
         </button>

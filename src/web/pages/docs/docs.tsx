@@ -35,7 +35,7 @@ export default function DocsPage() {
   if (load === undefined) {
     return (
       <Notice isBad isPage title="This page doesn't exist.">
-        <Link href="/docs/guide/README">Show the guide</Link>
+        <Link href="/docs/README">Show the guide</Link>
       </Notice>
     );
   }

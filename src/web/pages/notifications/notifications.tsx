@@ -39,7 +39,7 @@ export function Notifications() {
         none="Not configured"
       />
       <p className="quiet">
-        <DocLink page="notifications">Set up emails, chat messages and webhooks</DocLink>
+        <DocLink page="reference/notifications">Set up emails, chat messages and webhooks</DocLink>
       </p>
       {chosen !== null && (
         <FormDialog

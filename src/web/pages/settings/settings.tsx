@@ -41,7 +41,7 @@ export default function Settings() {
           ))}
           <Link href="/settings/audit">Audit log</Link>
           <Link href="/settings/backups">Backups</Link>
-          <Link href="/docs/guide/README">Documentation</Link>
+          <Link href="/docs/README">Documentation</Link>
         </nav>
         <div className="stack">
           {parts.map(([id, , Part]) => (

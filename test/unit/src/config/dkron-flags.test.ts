@@ -52,7 +52,7 @@ const ofDkron = `
 --webhook-url string
 `;
 
-/** Flags that have another default than in Dkron. docs/divergence.md gives the reasons. */
+/** Flags that have another default than in Dkron. docs/migrate/differences-from-dkron.md gives the reasons. */
 const otherDefaults = { '--data-dir': 'carillon.data', '--http-addr': '127.0.0.1:8080', '--advertise-rpc-port': '0' };
 
 it('every flag of Dkron is supported, with its type and default', () => {

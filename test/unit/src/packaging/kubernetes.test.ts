@@ -68,7 +68,7 @@ describe('the Helm chart', needs('helm'), () => {
   });
 
   it('is documented with flags that exist in Helm', () => {
-    const page = readFileSync('docs/kubernetes/README.md', 'utf8');
+    const page = readFileSync('docs/operate/kubernetes.md', 'utf8');
     const commands = [...page.matchAll(/helm (install|upgrade)((?:[^`\n]|\\\n)*)/g)];
     expect(commands.map(([, command]) => command)).toEqual(['install', 'upgrade']);
     for (const [, command = '', options = ''] of commands) {

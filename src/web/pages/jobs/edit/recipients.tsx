@@ -23,7 +23,7 @@ export function Recipients({ form }: { readonly form: FormState }) {
           Add {name}
         </button>
       ))}{' '}
-      <DocLink page="notifications">Set up email and chats</DocLink>
+      <DocLink page="reference/notifications">Set up email and chats</DocLink>
     </FieldView>
   );
 }

@@ -17,8 +17,12 @@ describe('the documentation', () => {
     expect([...new Set(named)].filter((flag) => !known.has(flag))).toEqual([]);
   });
 
-  it('docs/cli.md lists all exit codes', () => {
-    const documented = [...readText('docs/cli.md').matchAll(/^\| (\d+) \| /gm)].map(([, code]) => Number(code));
+  it('docs/reference/exit-codes.md lists all exit codes', () => {
+    const documented = [
+      ...readText('docs/reference/exit-codes.md')
+        .replace(/## Nodes[\s\S]*/, '')
+        .matchAll(/^\| (\d+) \| /gm),
+    ].map(([, code]) => Number(code));
     expect(documented).toEqual(Object.values(exitCodes));
   });
 });

@@ -40,7 +40,7 @@ function recordings(): readonly Recording[] {
 }
 
 /**
- * Outputs that differ: Dkron drops everything after an operator, but Carillon runs it in a shell (docs/divergence.md).
+ * Outputs that differ: Dkron drops everything after an operator, but Carillon runs it in a shell (docs/migrate/differences-from-dkron.md).
  */
 const runInShell: Readonly<Record<string, string>> = { 'ex-semi': 'a\nb\n' };
 
