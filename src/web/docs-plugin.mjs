@@ -21,10 +21,13 @@ function addressOf(href, file) {
   return `docs/${name.replace(/\.md$/, '')}${anchor === undefined ? '' : `#${anchor}`}`;
 }
 
+const textOf = (file) => readFileSync(file, 'utf8').replace(/<!--.*?-->\n*/gs, '');
+const plainHeading = (text) => text.replace(/[`*]/g, '');
+
 function htmlOf(file) {
   const renderer = {
     heading({ tokens, depth, text }) {
-      return `<h${depth} id="${idOf(text.replace(/[`*]/g, ''))}">${this.parser.parseInline(tokens)}</h${depth}>\n`;
+      return `<h${depth} id="${idOf(plainHeading(text))}">${this.parser.parseInline(tokens)}</h${depth}>\n`;
     },
     link({ href, tokens }) {
       const text = this.parser.parseInline(tokens);
@@ -36,15 +39,64 @@ function htmlOf(file) {
     image: () => '',
   };
   const marked = new Marked({ renderer });
-  return marked.parse(readFileSync(file, 'utf8').replace(/<!--.*?-->\n*/gs, ''));
+  return (
+    marked
+      .parse(textOf(file))
+      // Wide code scrolls, which must also work with the keyboard.
+      .replaceAll('<pre>', '<pre tabindex="0">')
+      .replaceAll('<th></th>', '<td></td>')
+  );
 }
 
-/** Converts the pages of the documentation to HTML, when a module imports `PAGE.md`. */
+/** Splits Markdown at its headings. */
+function partsOf(file) {
+  const parts = [];
+  for (const token of new Marked().lexer(textOf(file))) {
+    if (token.type === 'heading') parts.push({ title: plainHeading(token.text), markdown: '' });
+    else if (parts.length > 0) parts.at(-1).markdown += token.raw;
+  }
+  return parts;
+}
+
+const linkPattern = /!?\[([^\]]*)\]\(([^)\s]+)\)/g;
+
+/** Returns the parts of the index, with the pages that each of them lists. */
+const contentsOf = (index) =>
+  partsOf(index)
+    .map(({ title, markdown }) => ({
+      title,
+      pages: [...markdown.matchAll(linkPattern)].map(([, title, href]) => ({ title, address: addressOf(href, index) })),
+    }))
+    .filter(({ pages }) => pages.length > 0);
+
+/** Returns the sections of all pages in the index, as plain text for the search. */
+const sectionsOf = (index) =>
+  contentsOf(index)
+    .flatMap(({ pages }) => pages)
+    .flatMap(({ title: page, address }) =>
+      partsOf(join(docs, '..', `${address}.md`)).map(({ title, markdown }, at) => ({
+        address: at === 0 ? address : `${address}#${idOf(title)}`,
+        page,
+        heading: at === 0 ? '' : title,
+        text: markdown
+          .replace(linkPattern, (all, text) => (all.startsWith('!') ? '' : text))
+          .replace(/```\w*|`|\*\*/g, '')
+          .replace(/(?:\||-{3,}|^- |\s)+/gm, ' ')
+          .trim(),
+      })),
+    );
+
+const conversions = { contents: contentsOf, sections: sectionsOf };
+
+/** Converts the pages of the documentation to HTML when a module imports `PAGE.md`, and the index to data when it adds `?contents` or `?sections`. */
 export const docsPlugin = {
   name: 'carillon-docs',
   enforce: 'pre',
   load(id) {
-    const [file] = id.split('?');
-    return file.endsWith('.md') ? `export default ${JSON.stringify(htmlOf(file))};` : null;
+    const [file, query] = id.split('?');
+    if (!file.endsWith('.md')) return null;
+    const [, convert = htmlOf] =
+      Object.entries(conversions).find(([name]) => new URLSearchParams(query).has(name)) ?? [];
+    return `export default ${JSON.stringify(convert(file))};`;
   },
 };

@@ -12,6 +12,8 @@ import { askToStop } from '../components/stop-run.tsx';
 import { locale } from '../format/formats.ts';
 import { jobPath, jobState, whyPath } from '../format/job-state.ts';
 import type { StateName } from '../format/states.ts';
+import { titleOf } from '../pages/docs/sections.ts';
+import { useFoundSections } from '../pages/docs/use-sections.ts';
 import { openPauseDialog } from '../pages/pauses/pause-selection.ts';
 import { switchTheme } from './theme.ts';
 
@@ -25,9 +27,10 @@ interface Command {
 }
 
 const shownJobs = 6;
+const shownSections = 4;
 const focusNow = (field: HTMLElement | null): void => field?.focus();
 
-/** The command palette, which finds jobs, pages and actions by a part of their name. */
+/** The command palette, which finds jobs, pages and actions by a part of their name, and help by its text. */
 export function Palette() {
   const [text, setText] = useState('');
   const search = text.trim();
@@ -167,12 +170,18 @@ function useCommands(search: string): Findings {
     { words: 'Settings', kind: 'Page', icon: 'settings', run: go('/settings') },
     { words: 'Audit log', kind: 'Page', icon: 'clock', run: go('/settings/audit') },
     { words: 'Backups', kind: 'Page', icon: 'download', run: go('/settings/backups'), needs: 'admin' },
+    { words: 'Help', kind: 'Page', icon: 'help', run: go('/docs/README') },
     { words: 'New job', kind: 'Action', icon: 'plus', run: go('/new'), needs: 'operator' },
     { words: 'Pause schedules…', kind: 'Action', icon: 'paused', run: openPauseDialog, needs: 'operator' },
     { words: 'Light or dark theme', kind: 'Action', icon: 'theme', run: switchTheme },
   ];
   const matching = pages.filter(isAllowed()).filter(({ words }) => words.toLowerCase().includes(search.toLowerCase()));
   const isOld = search !== '' && (isPending || isPlaceholderData);
+  const help = (useFoundSections(search) ?? [])
+    .slice(0, shownSections)
+    .map(
+      (section): Command => ({ words: titleOf(section), kind: 'Help', icon: 'help', run: go(`/${section.address}`) }),
+    );
   if (search === '' || data === undefined) return { commands: matching, isOld };
   const jobs: readonly Command[] = data.body.map((job) => ({
     words: job.name,
@@ -191,7 +200,7 @@ function useCommands(search: string): Findings {
     client.invalidateQueries().catch(() => undefined);
   };
   const actions = first === undefined ? [] : actionsOn(first, renew, go).filter(isAllowed(first.name));
-  return { commands: [...jobs, ...actions, ...(data.total > jobs.length ? [all] : []), ...matching], isOld };
+  return { commands: [...jobs, ...actions, ...(data.total > jobs.length ? [all] : []), ...matching, ...help], isOld };
 }
 
 const actionsOn = (

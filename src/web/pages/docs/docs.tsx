@@ -1,17 +1,39 @@
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useRef } from 'react';
-import { Link, useLocation, useParams } from 'wouter';
+import { Link, Redirect, useLocation, useParams } from 'wouter';
+import { useLocationProperty } from 'wouter/use-browser-location';
 import { Notice } from '../../components/notice.tsx';
 import { useTitle } from '../../components/use-title.ts';
+import { Contents } from './contents.tsx';
 
 /** All pages of the documentation, as HTML. They are only loaded when they are opened. */
 const pages = import.meta.glob<string>('../../../../docs/**/*.md', { import: 'default' });
+const loaderOf = (path: string) => pages[`../../../../docs/${path}.md`];
 
 /** Shows a page of the documentation that belongs to the installed version. */
 export default function DocsPage() {
   const { '*': path = '' } = useParams();
-  const load = pages[`../../../../docs/${path}.md`];
-  const { data } = useQuery({ queryKey: ['documentation', path], queryFn: () => load?.() ?? null });
+  const hash = useLocationProperty(() => location.hash);
+  // Released error messages contain addresses such as `/ui/docs/limits`.
+  if (loaderOf(`reference/${path}`) !== undefined) return <Redirect replace to={`/docs/reference/${path}${hash}`} />;
+  if (path === '' || path === 'guide/README') return <Redirect replace to="/docs/README" />;
+  if (loaderOf(path) === undefined) {
+    return (
+      <Notice isBad isPage title="This page doesn't exist.">
+        <Link href="/docs/README">Show all pages</Link>
+      </Notice>
+    );
+  }
+  return (
+    <div className="help">
+      <Contents path={path} />
+      <Article path={path} heading={hash.slice(1)} />
+    </div>
+  );
+}
+
+function Article({ path, heading }: { readonly path: string; readonly heading: string }) {
+  const { data } = useQuery({ queryKey: ['documentation', path], queryFn: () => loaderOf(path)?.() ?? null });
   const [, navigate] = useLocation();
   const article = useRef<HTMLElement>(null);
   useTitle(/<h1[^>]*>(.*?)<\/h1>/.exec(data ?? '')?.[1]?.replace(/<[^>]*>/g, '') ?? 'Documentation');
@@ -19,7 +41,6 @@ export default function DocsPage() {
     const { current } = article;
     if (current === null || !data) return;
     current.innerHTML = data;
-    showHeading(location.hash.slice(1));
     // Links to other pages of the documentation don't load the whole web interface again.
     const follow = (event: MouseEvent): void => {
       const link = event.target instanceof Element ? event.target.closest('a') : null;
@@ -27,19 +48,12 @@ export default function DocsPage() {
       if (!address.startsWith('docs/') || event.ctrlKey || event.metaKey || event.shiftKey) return;
       event.preventDefault();
       navigate(`/${address}`);
-      showHeading(address.split('#')[1] ?? '');
     };
     current.addEventListener('click', follow);
     return () => current.removeEventListener('click', follow);
   }, [data, navigate]);
-  if (load === undefined) {
-    return (
-      <Notice isBad isPage title="This page doesn't exist.">
-        <Link href="/docs/README">Show the guide</Link>
-      </Notice>
-    );
-  }
+  useEffect(() => {
+    if (data) (document.getElementById(heading) ?? article.current?.querySelector('h1'))?.scrollIntoView();
+  }, [data, heading]);
   return <article className="documentation" ref={article} />;
 }
-
-const showHeading = (id: string): void => document.getElementById(decodeURIComponent(id))?.scrollIntoView();
