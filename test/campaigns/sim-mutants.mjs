@@ -158,10 +158,10 @@ async function hunt(patch) {
 }
 
 /** Runs the tests with each patch in the same copy of the sources, because Vitest then reuses the unchanged modules. */
-async function missedByTests(patches) {
+async function missedByTests(patches, paths) {
   const tree = copySources();
   const report = join(tree, 'report.json');
-  const args = ['--root', tree, '--reporter=json', `--outputFile=${report}`, ...options.tests];
+  const args = ['--root', tree, '--reporter=json', `--outputFile=${report}`, ...paths];
   const env = { ...process.env, TEST_SEED: options.seed };
   let missed = 0;
   try {
@@ -191,6 +191,9 @@ function decisionOf(patch) {
   const [first = ''] = fs.readFileSync(patch, 'utf8').split('\n', 1);
   return /^(diff|---|Index|From) /.test(first) ? '' : first;
 }
+
+/** A patch whose scenario is too rare for the simulation names the tests that detect it, in a line `Tests: PATH…`. */
+const testsFor = (patch) => /^Tests: (.+)$/m.exec(fs.readFileSync(patch, 'utf8'))?.[1].split(' ');
 
 const plainLine = (message) => {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: colours of the assertion library
@@ -247,6 +250,9 @@ async function missedBySimulation(patches) {
 }
 
 await ensure();
-const missed = await (options.tests === undefined ? missedBySimulation : missedByTests)(chosenPatches());
+const chosen = chosenPatches().map((patch) => ({ patch, tests: options.tests ?? testsFor(patch) }));
+let missed = await missedBySimulation(chosen.filter(({ tests }) => tests === undefined).map(({ patch }) => patch));
+if (options.tests !== undefined) missed += await missedByTests(chosenPatches(), options.tests);
+else for (const { patch, tests } of chosen) if (tests !== undefined) missed += await missedByTests([patch], tests);
 console.log(missed === 0 ? 'all found' : `${missed} not found`);
 process.exitCode = missed === 0 ? 0 : 1;

@@ -53,7 +53,9 @@ function Article({ path, heading }: { readonly path: string; readonly heading: s
     return () => current.removeEventListener('click', follow);
   }, [data, navigate]);
   useEffect(() => {
-    if (data) (document.getElementById(heading) ?? article.current?.querySelector('h1'))?.scrollIntoView();
+    if (!data) return;
+    if (heading === '') window.scrollTo(0, 0);
+    else document.getElementById(heading)?.scrollIntoView();
   }, [data, heading]);
   return <article className="documentation" ref={article} />;
 }

@@ -144,6 +144,11 @@ describe('an append to etcd without a response', () => {
     expect(appends.refused).toEqual([]);
   });
 
+  it("an append that reaches etcd late can't overwrite later entries", () => {
+    // The leader is still the same, so only the revision of the head shows that the log has continued.
+    expect(begin().transaction?.compare).toContainEqual({ key: etcdKeys.head, modRevision: start.revision });
+  });
+
   it('an append without a response is not repeated if etcd contains the entry', () => {
     const { appends } = begin();
     const { head } = written(
