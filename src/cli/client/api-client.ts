@@ -18,6 +18,7 @@ import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-file
 import { OWN_TOKEN_FILE } from '../../state/access/access.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import type { AnswerTo, ItemIn, ObjectIn } from './answer-types.ts';
+import { withCommands } from './route-commands.ts';
 
 /**
  * Error codes which mean that the requested job, execution or other object doesn't exist. Status 404 alone isn't
@@ -38,9 +39,7 @@ const hints: ReadonlyMap<string, string> = new Map([
   ['execution_not_found', "'carillon executions list' lists the stored executions"],
   ['run_not_found', "'carillon executions list' lists the stored runs"],
   ['route_not_found', 'check the name and --api'],
-  ['pause_not_found', "'carillon pause list' lists all pauses"],
   ['has_dependents', "'carillon jobs list' shows the dependent jobs"],
-  ['job_disabled', "to enable the job, run 'carillon jobs toggle'"],
 ]);
 
 /** Converts a response with an error to the error that is shown to the user. */
@@ -48,7 +47,7 @@ export function refusalOf(answer: ApiAnswer, about: string): CliError {
   const code = codeOf(answer);
   const hint = hints.get(code);
   const isMissing = code === '' ? answer.status === 404 : notFoundCodes.has(code);
-  const said = sentenceOf(answer).replace(/\.$/, '');
+  const said = withCommands(sentenceOf(answer)).replace(/\.$/, '');
   return new CliError(
     `${about}: ${said}${hint === undefined ? '' : `; ${hint}`}`,
     isMissing ? exitCodes.notFound : exitCodes.refused,

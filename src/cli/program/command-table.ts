@@ -13,6 +13,8 @@ export interface CommandEntry {
   readonly description: string;
   readonly usage: string;
   readonly options: readonly OptionEntry[];
+  /** Whose names its arguments are, for shell completion. Null if they are something else. */
+  readonly names: 'jobs' | 'nodes' | null;
   readonly children: readonly CommandEntry[];
 }
 
@@ -55,9 +57,20 @@ export function commandTable(command: Command, parents: readonly string[] = []):
     path,
     description: command.description(),
     usage: `${path.join(' ')} ${command.usage()}`,
-    options: [...command.options.map(describeOption), helpOption],
-    children: command.commands.map((child) => commandTable(child, path)),
+    options: [...command.options.filter(({ hidden }) => !hidden).map(describeOption), helpOption],
+    names: namesOf(command),
+    children: new Help()
+      .visibleCommands(command)
+      .filter((child) => command.commands.includes(child))
+      .map((child) => commandTable(child, path)),
   };
+}
+
+function namesOf(command: Command): CommandEntry['names'] {
+  const argument = command.registeredArguments[0]?.name() ?? '';
+  const isAboutJobs = command.parent?.name() === 'jobs' || command.name() === 'run';
+  if (argument === 'job' || command.name() === 'chain' || (isAboutJobs && /^names?$/.test(argument))) return 'jobs';
+  return argument === 'node' ? 'nodes' : null;
 }
 
 /** Returns the command and all its subcommands, parents first. */

@@ -1,4 +1,6 @@
 import type { Command } from 'commander';
+import { textOf } from '../../encoding/json-object.ts';
+import { objectsIn, withApi } from '../client/api-client.ts';
 import { allCommands, type CommandEntry, commandTable, type OptionEntry } from './command-table.ts';
 import type { CliHost } from './types.ts';
 
@@ -23,7 +25,31 @@ export function addCompletionCommand(program: Command, host: CliHost): void {
         host.output.out(write(commandTable(program), descriptions));
       });
   }
+  completion
+    .command('names <kind> [prefix]', { hidden: true })
+    .action((kind: string, prefix: string | undefined) => printNames(kind, prefix ?? '', host));
 }
+
+const mostNames = 1_000;
+/** The shell waits for the response. */
+const namesTimeoutMs = 2_000;
+
+/** Prints the names of the jobs or nodes that begin with `prefix`, for the completion scripts. */
+async function printNames(kind: string, prefix: string, host: CliHost): Promise<void> {
+  await withApi(undefined, host, async (client) => {
+    const request = { method: 'GET', about: 'the names', timeoutMs: namesTimeoutMs } as const;
+    const query = new URLSearchParams({ search: prefix, _start: '0', _end: String(mostNames) });
+    const names =
+      kind === 'nodes'
+        ? objectsIn(await client.ask({ ...request, path: 'v1/members' })).map((node) => textOf(node, 'Name'))
+        : objectsIn(await client.ask({ ...request, path: `v1/jobs?${query}` })).map((job) => textOf(job, 'name'));
+    // The shell puts a name into the command line as it is, so it must not have a meaning there.
+    const offered = names.filter((name) => name.startsWith(prefix) && /^[\p{L}\p{N}_.:@-]+$/u.test(name));
+    host.output.out(offered.map((name) => `${name}\n`).join(''));
+  });
+}
+
+const namesCommand = ({ path, names }: CommandEntry): string => `${path[0]} completion names ${names}`;
 
 /**
  * Returns the completion script for bash, which can't show descriptions. Bash splits words at `=`, so the script
@@ -69,9 +95,11 @@ function valueCase({ path }: CommandEntry, { long, short, value, choices }: Opti
   return value === 'none' ? [] : [`${pattern} COMPREPLY=(); return ;;`];
 }
 
-function commandCase({ path, options, children }: CommandEntry): string {
-  const names = children.map((child) => child.path.at(-1));
-  return `        ${quoted(path)}) words="${[...names, ...options.map(({ long }) => long)].join(' ')}" ;;`;
+function commandCase(entry: CommandEntry): string {
+  const { path, options, children, names } = entry;
+  const stored = names === null ? [] : [`$([[ "$current" == -* ]] || ${namesCommand(entry)} "$current" 2>/dev/null)`];
+  const words = [...children.map((child) => child.path.at(-1)), ...stored, ...options.map(({ long }) => long)];
+  return `        ${quoted(path)}) words="${words.join(' ')}" ;;`;
 }
 
 const quoted = (words: readonly string[]): string => `"${words.join(' ')}"`;
@@ -96,7 +124,9 @@ fi
 
 function commandFunction(entry: CommandEntry, descriptions: boolean): string {
   const specifications = entry.options.flatMap((option) => optionSpecifications(option, descriptions));
+  const stored = `compadd -- $(${namesCommand(entry)} "$PREFIX" 2>/dev/null)`;
   if (entry.children.length === 0) {
+    if (entry.names !== null) specifications.push(quoteForZsh(`*:name:{${stored}}`));
     return `${functionName(entry)}() {\n  _arguments \\\n    ${specifications.join(' \\\n    ')}\n}\n`;
   }
   const names = entry.children.map(({ path, description }) => {
@@ -114,7 +144,7 @@ function commandFunction(entry: CommandEntry, descriptions: boolean): string {
       local -a commands=(
         ${names.join('\n        ')}
       )
-      _describe command commands ;;
+      ${entry.names === null ? '' : `${stored}; `}_describe command commands ;;
     argument)
       case $words[1] in
 ${cases.join('\n')}
@@ -160,7 +190,9 @@ function fishCompletion(root: CommandEntry, descriptions: boolean): string {
   const name = root.path.join(' ');
   const lines = allCommands(root).flatMap((entry) => {
     const condition = conditionOf(entry);
+    const stored = quoteForFish(`(${namesCommand(entry)} (commandline -ct) 2>/dev/null)`);
     return [
+      ...(entry.names === null ? [] : [`complete -c ${name} -n ${quoteForFish(condition)} -a ${stored}`]),
       ...entry.children.map(
         (child) =>
           `complete -c ${name} -n ${quoteForFish(condition)} -a ${child.path.at(-1)}${say(child.description, descriptions)}`,
@@ -220,6 +252,9 @@ ${commands.map((entry) => candidateLines(entry, descriptions)).join('\n')}
   $values = @{
 ${values.join('\n')}
   }
+  $names = @{
+${commands.flatMap(({ path, names }) => (names === null ? [] : [`    ${quoteForPowershell(path.join(' '))} = '${names}'`])).join('\n')}
+  }
   $typed = @($commandAst.CommandElements | Where-Object { $_.Extent.EndOffset -lt $cursorPosition } | ForEach-Object { $_.ToString() })
   $command = ${quoteForPowershell(name)}
   foreach ($word in ($typed | Select-Object -Skip 1)) {
@@ -231,6 +266,11 @@ ${values.join('\n')}
       [System.Management.Automation.CompletionResult]::new($_, $_, 'ParameterValue', $_)
     }
   } else {
+    if ($names.ContainsKey($command) -and $wordToComplete -notlike '-*') {
+      ${name} completion names $names[$command] $wordToComplete 2>$null | ForEach-Object {
+        [System.Management.Automation.CompletionResult]::new($_, $_, 'ParameterValue', $_)
+      }
+    }
     $candidates[$command] | Where-Object { $_[0] -like "$wordToComplete*" } | ForEach-Object {
       [System.Management.Automation.CompletionResult]::new($_[0], $_[0], 'ParameterValue', $_[1])
     }

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 
 /** Other names of commands, by their name. They work in every group that has no command with this name. */
 const aliases: Readonly<Record<string, readonly string[]>> = {
@@ -23,6 +23,13 @@ export function addAliases(program: Command): void {
       }
     }
   }
+}
+
+/** Scripts pass `--yes` to every command that changes something, without knowing which of them ask for confirmation. */
+export function acceptYes(command: Command): void {
+  const has = (flag: string): boolean => command.options.some(({ long }) => long === flag);
+  if (has('--api') && !has('--yes')) command.addOption(new Option('--yes').hideHelp());
+  for (const child of command.commands) acceptYes(child);
 }
 
 /** What people type who know other tools, by the command that they need. */

@@ -31,10 +31,10 @@ import { addLoadCommand } from '../schedules/load.ts';
 import { addSecretsCommand } from '../secrets/secrets.ts';
 import { addVarsCommand } from '../variables/variables.ts';
 import { addAgentCommand } from './agent.ts';
-import { optionTerm } from './command-table.ts';
 import { addCompletionCommand } from './completion.ts';
 import { addDocCommand } from './doc.ts';
-import { addAliases } from './other-names.ts';
+import { groupCommands, helpConfiguration } from './help.ts';
+import { acceptYes, addAliases } from './other-names.ts';
 import type { ServerOptions } from './shared.ts';
 import type { CliHost } from './types.ts';
 
@@ -58,7 +58,7 @@ export function buildProgram(given: Omit<CliHost, keyof ServerOptions>): Command
       writeErr: (text) => host.output.error(text),
       outputError: (text, write) => write(text.replace(/^error: /, 'Error: ')),
     })
-    .configureHelp({ optionTerm })
+    .configureHelp(helpConfiguration)
     .hook('preAction', (_, command) => {
       server = command.optsWithGlobals<ServerOptions>();
     });
@@ -104,6 +104,8 @@ export function buildProgram(given: Omit<CliHost, keyof ServerOptions>): Command
   addVersionCommand(program, host);
   addWhyCommand(program, host);
   addAliases(program);
+  acceptYes(program);
+  groupCommands(program);
   return program.helpCommand('help [command]', 'Help about any command');
 }
 

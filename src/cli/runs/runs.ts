@@ -23,11 +23,11 @@ const notable = 'failed,recovered,stopped,missed';
 
 export function addRunsCommand(program: Command, host: CliHost): void {
   const runs = program
-    .command('runs')
+    .command('runs [job]')
     .description(
-      'Show how the runs of a period went, by default of the last 24 hours: what failed and what did not run',
+      'Show how the runs of a period went, by default of the last 24 hours: what failed and what did not run. With a job, list all its runs',
     )
-    .usage('[options]')
+    .usage('[job] [options]')
     .option(
       '--since <time>',
       'Only runs that were due after this time, such as 22:00, 12h or 2026-12-24T22:00:00Z',
@@ -39,7 +39,7 @@ export function addRunsCommand(program: Command, host: CliHost): void {
     .option('--status <list>', `succeeded, failed, recovered, stopped, missed or skipped (default: ${notable})`)
     .option('--all', 'List all runs, also successful and skipped ones')
     .option('-n, --count <number>', 'Maximum number of listed runs', parseCount, 100);
-  addApiOptions(runs).action((options: RunsOptions) => showRuns(options, host));
+  addApiOptions(runs).action((job: string | undefined, options: RunsOptions) => showRuns(job, options, host));
 }
 
 const columns: readonly Column[] = [
@@ -53,10 +53,18 @@ const styles: Readonly<Record<string, StyleName>> = { failed: 'red', missed: 're
 /** The server returns at most this number of runs per request. */
 const pageLength = 100;
 
-async function showRuns(options: RunsOptions, host: CliHost): Promise<void> {
+async function showRuns(job: string | undefined, options: RunsOptions, host: CliHost): Promise<void> {
   const { api, json, since, before, owner, reason, all, count } = options;
-  const period = new URLSearchParams({ from: since, ...(before && { to: before }), ...(owner && { owner }) });
-  const filter = { status: options.status ?? (all || reason !== undefined ? '' : notable), ...(reason && { reason }) };
+  const period = new URLSearchParams({
+    from: since,
+    ...(before && { to: before }),
+    ...(owner && { owner }),
+    ...(job && { job }),
+  });
+  const filter = {
+    status: options.status ?? (all || job || reason !== undefined ? '' : notable),
+    ...(reason && { reason }),
+  };
   await withApi(api, host, async (client) => {
     const runs: Listed<'GET /v1/runs'>[] = [];
     let total = 0;

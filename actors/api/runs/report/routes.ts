@@ -8,12 +8,14 @@ import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
 import { findExecution } from '../../../../src/state/runs/runs.ts';
 import type { Caller } from '../../access/authentication.ts';
+import { mayAccessJob } from '../../access/authentication.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { Repetitions } from '../../reruns/repetitions.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
-import { reject } from '../../server/refusals.ts';
+import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import type { Services } from '../../server/services.ts';
+import { findJob } from '../../server/services.ts';
 import { durationMs, failureText } from '../execution-texts.ts';
 import { runListLimits } from '../limits.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
@@ -29,10 +31,10 @@ export const limits = {
 
 const DAY_MS = 86_400_000;
 
-/** Reads the period and the owner. */
+/** Reads the period, and which jobs are meant. */
 function reportQuery(
-  services: Pick<Services, 'rules' | 'nowMs'>,
-  { from, to, owner = '' }: QueryValues<typeof period>,
+  services: Pick<Services, 'rules' | 'nowMs' | 'state'>,
+  { from, to, owner = '', job }: QueryValues<typeof period>,
   caller: Caller | null,
 ): ReportQuery {
   const toMs = to === undefined ? services.nowMs() : readPastTime(services, 'to', to);
@@ -40,7 +42,10 @@ function reportQuery(
   if (fromMs >= toMs) reject('from', '`from` must be before `to`');
   if (toMs - fromMs > limits.reportDays * DAY_MS)
     reject('from', `\`from\` must be at most ${limits.reportDays} days before \`to\``);
-  return { fromMs, toMs, owner, prefix: caller?.jobs ?? '' };
+  if (job === undefined) return { fromMs, toMs, owner, prefix: caller?.jobs ?? '' };
+  const { name } = findJob(services, job);
+  if (!mayAccessJob(caller, name)) refuse('job_not_found');
+  return { fromMs, toMs, owner, prefix: name, isWholeName: true };
 }
 
 const summarizeRuns = route('GET /v1/runs/summary', {
@@ -51,7 +56,7 @@ const summarizeRuns = route('GET /v1/runs/summary', {
   isQueryStrict: true,
   query: period,
   answers: { 200: ['The summary.', reportSummary] },
-  errors: ['query_invalid'],
+  errors: ['query_invalid', 'job_not_found'],
   handle({ query, caller }, services: Pick<Services, 'runReports' | 'rules' | 'state' | 'after' | 'nowMs'>) {
     const { runReports, state, after, nowMs } = services;
     const asked = reportQuery(services, query, caller);
@@ -172,7 +177,7 @@ const listRuns = route('GET /v1/runs', {
     ...pageWithin(runLimits.listedLaunches),
   },
   answers: { 200: ['The page, with up to 100 of the latest 10,000 runs.', listOf(reportedRun)] },
-  errors: ['query_invalid'],
+  errors: ['query_invalid', 'job_not_found'],
   handle({ query, caller }, services: Pick<Services, 'runReports' | 'rules' | 'state' | 'after' | 'nowMs'>) {
     const { status = [], _sort: sort, _start: start = 0 } = query;
     const asked = reportQuery(services, query, caller);

@@ -23,6 +23,7 @@ export const period = {
   },
   to: { ...localTime, description: 'Only runs that were scheduled before this time. Default: now.' },
   owner: { ...text, description: 'Only jobs of this owner.' },
+  job: { ...text, description: 'Only this job.' },
 };
 
 const nullableTime = nullable(time);

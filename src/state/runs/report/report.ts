@@ -24,6 +24,8 @@ export interface ReportQuery extends Period {
   readonly owner: string;
   /** Only jobs whose names start with this text. */
   readonly prefix: string;
+  /** Only the job whose name is `prefix`. */
+  readonly isWholeName?: true;
 }
 
 /** `recovered`: the run failed, but a later run of the job has succeeded. */
@@ -131,7 +133,7 @@ export function* reportRuns({ state, rules }: Sources, index: JobOwners, query: 
     if (!isFirst) yield;
     isFirst = false;
     for (const [name, records] of outcomes) {
-      if (!name.startsWith(prefix)) continue;
+      if (query.isWholeName ? name !== prefix : !name.startsWith(prefix)) continue;
       const ranges = records.flatMap((record) => record.ranges);
       builder.add(name, index.find(name), exactRanges(rules, name, ranges, query));
       // Computing the due times of a long outage can take a few milliseconds.

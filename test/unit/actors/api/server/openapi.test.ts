@@ -850,6 +850,8 @@ const executionCases: Case[] = [
   { ask: 'GET /v1/runs' },
   { ask: 'GET /v1/runs?status=good', code: 'query_invalid' },
   { ask: 'GET /v1/runs/summary' },
+  { ask: 'GET /v1/runs/summary?job=none', code: 'job_not_found' },
+  { ask: 'GET /v1/runs?job=none', code: 'job_not_found' },
   { ask: 'GET /v1/runs/summary?from=now', code: 'query_invalid' },
   { ask: 'GET /v1/problems' },
   { ask: 'GET /v1/problems?_end=x', code: 'query_invalid' },

@@ -7,6 +7,7 @@ const script = (await cli(['completion', 'bash'])).out;
 /** Returns bash's completions for the last word. For this, it loads the script and calls the completion function. */
 function complete(words: readonly string[]): readonly string[] {
   const program = `${script}
+    carillon() { echo "some-$3"; }
     COMP_WORDS=(${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length - 1}
     COMPREPLY=(); _carillon; printf '%s\\n' "\${COMPREPLY[@]}"`;
   return execFileSync('bash', ['--norc', '-c', program], { encoding: 'utf8' })
@@ -26,6 +27,10 @@ describe('bash completion', () => {
       ['agent', 'apply'],
     ],
     [['carillon', 'raft', 'l'], ['list-peers']],
+    [['carillon', 'why', 's'], ['some-jobs']],
+    [['carillon', 'jobs', 'delete', 'a', 's'], ['some-jobs']],
+    [['carillon', 'drain', 's'], ['some-nodes']],
+    [['carillon', 'secrets', 'set', 's'], []],
     [
       ['carillon', 'completion', ''],
       ['bash', 'zsh', 'fish', 'powershell', '--help'],

@@ -172,3 +172,44 @@ it('a token whose role has no effect causes a warning', async () => {
   const { error } = await cli(['jobs', 'list'], { environment });
   expect(error).toMatch(/^No jobs found\nWarning: your token was ignored, /);
 });
+
+it('carillon runs JOB lists all runs of only this job', async () => {
+  for (const name of ['sync', 'sync-all']) {
+    api.create({ name, executor_config: { command: 'echo done' } });
+    await type(`jobs run ${name} --yes`);
+  }
+  api.harness.runToEnd();
+  const { out } = await type('runs sync --since 1h --before 2026-11-22T00:00:00Z');
+  expect(out).toMatch(/^1 succeeded\n\nJOB .*\nsync +\S+ +succeeded .*\n$/);
+  expect((await type('runs other')).exitCode).toBe(2);
+});
+
+it('carillon status JOB uses one time zone, and one word for success', async () => {
+  api.create({ name: 'tokyo', timezone: 'Asia/Tokyo', executor_config: { command: 'echo done' } });
+  await type('jobs run tokyo');
+  api.harness.runToEnd();
+  const { out } = await type('status tokyo');
+  expect(out).toMatch(/^tokyo: succeeded\n[\s\S]*Z .* succeeded /);
+  expect(out).not.toMatch(/success|\+09:00/);
+});
+
+it('the help shows each command once, in a group, with a summary', async () => {
+  const { out } = await cli(['--help']);
+  const listed = [...out.matchAll(/^ {2}([a-z]+) {2,}[A-Z]/gm)].map(([, name]) => name);
+  const all = /"carillon"\) words="([a-z ]+) --/.exec((await cli(['completion', 'bash'])).out)?.[1]?.split(' ') ?? [];
+  expect(listed.toSorted()).toEqual([...all, 'help'].toSorted());
+  expect(out).toMatch(/\nEveryday\n {2}apply [\s\S]*\nExamples:\n/);
+  expect((await cli(['jobs', '--help'])).out).not.toMatch(/^ {2}(?:apply|run|list\|ls)\b/m);
+});
+
+it('messages of the server name commands instead of routes', async () => {
+  const { error } = await type('pools remove none --yes');
+  expect(error).toContain("'carillon pools list' lists all pools");
+});
+
+it('completion gets the names of jobs and nodes from the server', async () => {
+  for (const name of ['sync', 'sync-all', 'async']) api.create({ name, executor_config: { command: 'true' } });
+  const names = async (...words: readonly string[]) =>
+    (await cli(['completion', 'names', ...words], { environment: { CARILLON_API: api.url } })).out;
+  expect([await names('jobs', 'sy'), await names('nodes')]).toEqual(['sync\nsync-all\n', 'n0\n']);
+});
