@@ -1,6 +1,6 @@
 import { toPlainText } from '../encoding/plain-text.ts';
 import type { NamedWebhook } from '../state/notifications/records.ts';
-import { HIDDEN } from '../state/secrets/job-secrets.ts';
+import { HIDDEN } from '../state/secrets/masked-command.ts';
 import type { HttpMessage } from './http.ts';
 import { headersOf } from './settings.ts';
 import { compileTemplate, type TemplateData, TemplateError } from './template.ts';

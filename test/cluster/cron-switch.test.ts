@@ -68,7 +68,7 @@ describe.skipIf(!isRoot)('jobs import --machine --switch', () => {
   const node = new SharedNode({ name: 'web1', flags: [fewThreads] });
   let folder: TemporaryFolder;
   const table = Buffer.from(
-    '# T\xe4glich\n17 3 * * * root true\r\n18 3 * * * nobody cd / && ls >/dev/null\n',
+    '# T\xe4glich\n17 3 * * * root true # from Windows\r\n18 3 * * * nobody cd / && ls >/dev/null\n',
     'latin1',
   );
   const own = '# mine\n0 4 * * * /bin/true --all\n@reboot /bin/true\n';

@@ -1,10 +1,12 @@
 import { type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
 import type { LineRef } from '../../../src/importers/crontab/reported-lines.ts';
-import { crontabKey, lineKey, onceKey, staysDisabled } from '../../../src/state/crontabs/crontab-switches.ts';
+import { crontabKey, hashKey, lineKey, onceKey, staysDisabled } from '../../../src/state/crontabs/crontab-switches.ts';
 import type { JobChangeRecord } from '../../../src/state/jobs/history-records.ts';
 import { readVersion } from '../../../src/state/jobs/job-changes.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { matchesTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
+import type { ClusterMember } from '../nodes/cluster-view.ts';
 
 /** Identifies a line of a host, as in the metadata of its job. */
 const lineKeyOf = (crontab: string, id: string): string => `${crontab}\n${id}`;
@@ -29,21 +31,47 @@ export interface DeletedCrontabJob {
 /** The jobs that were imported from crontabs. */
 export class CrontabJobs {
   readonly #jobs = new Map<string, CrontabJob>();
-  readonly #state: Pick<StateReads, 'get' | 'jobChanges'>;
+  /** The enabled jobs that run a line once for several hosts, by the hash of the line. */
+  readonly #shared = new Map<string, CrontabJob[]>();
+  readonly #state: Pick<StateReads, 'get' | 'job' | 'jobChanges'>;
+  readonly #members: ReadonlyMap<string, ClusterMember>;
 
-  constructor(index: JobIndex, state: Pick<StateReads, 'get' | 'jobChanges'>) {
+  constructor(
+    index: JobIndex,
+    state: Pick<StateReads, 'get' | 'job' | 'jobChanges'>,
+    members: readonly ClusterMember[],
+  ) {
     this.#state = state;
+    this.#members = new Map(members.map((member) => [member.name, member]));
     index.visitCrontabJobs((name, metadata, isDisabled) => {
       const key = lineKeyOf(metadata.get(crontabKey) ?? '', metadata.get(lineKey) ?? '');
       // Copies of a job have the same metadata if an older release has made them.
       if (this.#jobs.has(key)) return;
       const stays = staysDisabled(metadata);
-      this.#jobs.set(key, { name, isDisabled, staysDisabled: stays, isRunElsewhere: stays && metadata.has(onceKey) });
+      const job = { name, isDisabled, staysDisabled: stays, isRunElsewhere: stays && metadata.has(onceKey) };
+      this.#jobs.set(key, job);
+      const hash = metadata.get(hashKey) ?? '';
+      if (metadata.has(onceKey) && !isDisabled) this.#shared.set(hash, [...(this.#shared.get(hash) ?? []), job]);
     });
   }
 
   ofLine(node: string, { source, id }: Pick<LineRef, 'source' | 'id'>): CrontabJob | undefined {
     return this.#jobs.get(lineKeyOf(`${node}:${source}`, id));
+  }
+
+  /**
+   * Like `ofLine`. But if cron runs the line, and the job of another host runs it once for all hosts with the tags of
+   * this one, returns that job. For example, this host was offline during the switch.
+   */
+  responsibleFor(node: string, line: LineRef, isSwitched: boolean): CrontabJob | undefined {
+    const own = this.ofLine(node, line);
+    if (isSwitched || own?.isDisabled === false) return own;
+    const coversNode = ({ name }: CrontabJob): boolean =>
+      matchesTags(
+        parseTags(this.#state.job(name)?.tags ?? null),
+        tagsWithName(node, this.#members.get(node)?.tags ?? {}),
+      );
+    return this.#shared.get(line.hash)?.find(coversNode) ?? own;
   }
 
   /**

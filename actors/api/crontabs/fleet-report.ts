@@ -24,7 +24,7 @@ const lineGroup = objectOf({
   state: {
     ...oneOf(fleetLineStates),
     description:
-      '`ready`: a job can replace the line. `switched`: a job has replaced it. `both`: cron and a job run it. `neither`: it is a comment, but its job does not exist, or is disabled although no user has disabled it. `dead`: its user, program or folder does not exist. `ignored`: cron does not run it. `daemon`: it starts a background process. `reboot`: it runs when the host starts. `invalid`: it cannot be converted.',
+      '`ready`: a job can replace the line. `switched`: a job has replaced it. `both`: cron and a job run it. `neither`: it is a comment, but its job does not exist, or is disabled although no user has disabled it. `dead`: its user, program or folder does not exist, or it ends with CR LF. `ignored`: cron does not run it. `daemon`: it starts a background process. `reboot`: it runs when the host starts. `invalid`: it cannot be converted.',
   },
   path: text,
   line: { ...count, description: 'Number of the line on the first host.' },
@@ -77,7 +77,8 @@ export function combineReports(nodes: readonly ReportedNode[], jobs: CrontabJobs
   const hosts = nodes.map(({ node, report, state, problem }) => {
     const counts = new Map<FleetLineState, number>();
     for (const line of report?.lines ?? []) {
-      const job = jobs.ofLine(node, line);
+      const own = jobs.ofLine(node, line);
+      const job = line.state === 'ready' ? jobs.responsibleFor(node, line, false) : own;
       const found =
         (line.state === 'ignored' ? null : jobs.findConflict(node, line.state === 'switched', job)) ?? line.state;
       counts.set(found, (counts.get(found) ?? 0) + 1);
@@ -99,7 +100,7 @@ export function combineReports(nodes: readonly ReportedNode[], jobs: CrontabJobs
       };
       groups.set(key, group);
       if (group.hosts.at(-1) !== node) group.hosts.push(node);
-      if (job !== undefined) group.jobs.push(job.name);
+      if (own !== undefined) group.jobs.push(own.name);
     }
     addHost(notes, node, report?.notes);
     addHost(timers, node, report?.timers);

@@ -46,7 +46,9 @@ const getFleet = route('GET /v1/crontabs', {
     services.writes.recordAuditEntry('crontabs_read', quantity(nodes.length, 'host'));
     return ({ answer }) =>
       readReports(services, nodes, (reports) =>
-        services.jobIndex((index) => answer(combineReports(reports, new CrontabJobs(index, services.state)))),
+        services.jobIndex((index) =>
+          answer(combineReports(reports, new CrontabJobs(index, services.state, services.cluster.members()))),
+        ),
       );
   },
 });
@@ -124,7 +126,7 @@ const undoSwitch = route('POST /v1/crontabs/:node/undo', {
         respond.whenDone(
           (lines) => (again) =>
             services.jobIndex((index) => {
-              const known = new CrontabJobs(index, services.state);
+              const known = new CrontabJobs(index, services.state, services.cluster.members());
               const jobs = lines.flatMap((line) => known.ofLine(node, line) ?? []);
               const names = jobs.filter(({ isDisabled }) => !isDisabled).map(({ name }) => jobName(name));
               again.reply(() => moveLines(call, services, { node, to: 'cron', jobs: names }));

@@ -31,7 +31,8 @@ import {
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
-import { describeLostSecret, HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
+import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
+import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import type { Caller } from '../access/authentication.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
@@ -418,7 +419,9 @@ interface WholeJob {
 
 /** If the client sent a job with hidden secrets, replaces the placeholders with the secrets of the stored job. */
 function withStoredSecrets({ secrets, state }: Pick<Services, 'secrets' | 'state'>, draft: JobDraft): Result<WholeJob> {
-  if (secrets.keep(draft, undefined).ok) return { ok: true, value: { job: submittedJob(draft) } };
+  // In a command, only the stored job shows whether `***` stands for a password.
+  const hasMark = Object.values(draft.executorConfig ?? {}).some((value) => value.includes(HIDDEN));
+  if (!hasMark && secrets.keep(draft, undefined).ok) return { ok: true, value: { job: submittedJob(draft) } };
   const stored = state.job(jobName(draft.name));
   const kept = secrets.keep(draft, stored);
   if (kept.ok) return { ok: true, value: { job: submittedJob(kept.job), ...(stored && { replaces: stored }) } };

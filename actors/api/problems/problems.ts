@@ -187,14 +187,14 @@ class ProblemList implements Omit<Problems, 'causes'> {
 
   /** Adds jobs whose crontab lines are run by cron too, or by neither cron nor Carillon. */
   *addCrontabLines(index: JobIndex): TimeSliced<void> {
-    const { crontabs, state } = this.#services;
+    const { crontabs, state, cluster } = this.#services;
     if (crontabs.watched.size === 0) return;
-    const jobs = new CrontabJobs(index, state);
+    const jobs = new CrontabJobs(index, state, cluster.members());
     const withoutJob: { readonly node: NodeName; readonly line: KnownLine }[] = [];
     for (const [node, { lines, atMs }] of crontabs.watched) {
       yield;
       for (const line of lines) {
-        const found = jobs.ofLine(node, line);
+        const found = jobs.responsibleFor(node, line, line.isSwitched);
         const conflict = jobs.findConflict(node, line.isSwitched, found);
         if (conflict === null) continue;
         const job = found === undefined ? undefined : state.job(found.name);

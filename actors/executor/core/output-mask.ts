@@ -1,7 +1,7 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import type { ExecutionEvents, ExecutionHandle, ExecutionResult } from '../../../src/state/jobs/executors.ts';
-import { HIDDEN } from '../../../src/state/secrets/job-secrets.ts';
 import { secretLimits } from '../../../src/state/secrets/limits.ts';
+import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const STARS = encode(HIDDEN);

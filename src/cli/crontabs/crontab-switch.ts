@@ -1,5 +1,6 @@
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { carriageReturn } from '../../importers/crontab/crontab.ts';
 import {
   anacrontab,
   commentOut,
@@ -84,6 +85,7 @@ export async function switchOver(
     const jobs = await importedJobs(client);
     warnOfStoppedLines(selectLines(linesWithJobs(sources, jobs, true), isDisabled), options, host);
     const taken = linesWithJobs(sources, jobs, false);
+    refuseCarriageReturns(selectLines(taken, isDisabled));
     if (taken.length === 0) {
       throw new CliError(
         `none of the lines that cron runs has been imported as a job. To import them: ${importCommand(options)} | carillon jobs apply -f -${serverOptions(options, host)}`,
@@ -128,6 +130,20 @@ export async function switchOver(
     );
     host.output.out(`Switched to Carillon. To return to cron: ${switchCommand(options, host)} --undo\n`);
   });
+}
+
+/** Such lines aren't imported, but they may have jobs from an earlier version of the crontab or of Carillon. */
+function refuseCarriageReturns(taken: readonly SwitchedLines[]): void {
+  const problems = taken.flatMap(({ source: { crontab, of }, lines }) =>
+    crontab.entries
+      .filter(({ line, endsWithCarriageReturn }) => endsWithCarriageReturn && lines.has(line))
+      .map(({ line }) => `${of.path}, line ${line}: ${carriageReturn}, or delete the job`),
+  );
+  if (problems.length > 0)
+    throw new CliError(
+      ["nothing was changed, because jobs would run lines that don't work in cron", ...problems],
+      exitCodes.refused,
+    );
 }
 
 /** Shows the jobs that `--switch` doesn't enable. Cron stops running their lines, so nothing runs them afterwards. */

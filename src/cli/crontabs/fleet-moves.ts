@@ -6,7 +6,7 @@ import { type FiledJob, jobsInText } from '../jobs/apply/job-files.ts';
 import { originOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { Progress } from '../show/table.ts';
-import { type FleetOptions, type FleetReport, hostsText, readFleet } from './fleet-report.ts';
+import { type FleetOptions, type FleetReport, hostsIn, hostsText, missingHosts, readFleet } from './fleet-report.ts';
 import { quantity } from './switch-steps.ts';
 
 /** Options of the commands that change crontabs. */
@@ -40,19 +40,30 @@ export interface Moved {
   readonly problem: string;
 }
 
-const hostsIn = ({ hosts }: FleetReport, states: readonly string[]): readonly string[] =>
-  hosts.filter((host) => states.includes(textOf(host, 'state'))).map((host) => textOf(host, 'node'));
-
-/** Warns about hosts that can't be changed now. The command can be repeated for them later. */
-export function warnOfMissingHosts(report: FleetReport, { output }: CliHost): void {
+/** Warns about hosts that can't be changed now, before the user confirms. Returns the same as `missingHosts`. */
+export function warnOfMissingHosts(
+  report: FleetReport,
+  names: readonly string[],
+  { output }: CliHost,
+): readonly string[] {
   for (const [state, text] of [
     ['offline', 'offline. Repeat the command later'],
     ['not_managed', 'skipped, because `manage-crontabs` is not set there'],
     ['failed', 'skipped, because the crontabs could not be read'],
   ] as const) {
-    const names = hostsIn(report, [state]);
-    if (names.length > 0) output.error(`Warning: ${quantity(names.length, 'host')} ${text}: ${hostsText(names)}\n`);
+    const hosts = hostsIn(report, state);
+    if (hosts.length > 0) output.error(`Warning: ${quantity(hosts.length, 'host')} ${text}: ${hostsText(hosts)}\n`);
   }
+  return missingHosts(report, names);
+}
+
+/** `result`: what has happened to these hosts, such as `not switched`. */
+export function failIfHostsAreMissing(missing: readonly string[], result: string): void {
+  if (missing.length > 0)
+    throw new CliError(
+      `${quantity(missing.length, 'host')} ${result}. Repeat the command for: ${missing.join(', ')}`,
+      exitCodes.hostsMissing,
+    );
 }
 
 export const send = (node: string, action: 'switch' | 'undo', client: ApiClient, body?: string): Promise<ApiAnswer> =>
@@ -94,7 +105,13 @@ export async function moveEach(
 }
 
 /** Prints the results, and fails if some lines were not moved. */
-export function showResult(moved: readonly Moved[], what: string, options: MoveOptions, host: CliHost): void {
+export function showResult(
+  moved: readonly Moved[],
+  missing: readonly string[],
+  what: string,
+  options: MoveOptions,
+  host: CliHost,
+): void {
   const lines = moved.reduce((sum, one) => sum + one.lines, 0);
   const failed = moved.filter(({ problem }) => problem !== '');
   if (options.json) host.output.out(`${JSON.stringify(moved)}\n`);
@@ -109,6 +126,7 @@ export function showResult(moved: readonly Moved[], what: string, options: MoveO
     [
       'some lines were not moved. The command can be repeated',
       ...[...reasons].map(([problem, nodes]) => `${hostsText(nodes)}: ${visible(problem)}`),
+      ...(missing.length === 0 ? [] : [`Also repeat it for: ${missing.join(', ')}`]),
     ],
     exitCodes.refused,
   );

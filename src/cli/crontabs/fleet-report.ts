@@ -2,7 +2,7 @@ import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import type { ApiOptions } from '../program/shared.ts';
-import type { CliHost } from '../program/types.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Column, type Paint, painter, renderTable } from '../show/table.ts';
 import { quantity } from './switch-steps.ts';
 
@@ -89,6 +89,25 @@ export function hostsText(names: readonly string[], most = 3): string {
   const shown = more > 1 ? names.slice(0, most) : names;
   return `${shown.map(visible).join(', ')}${more > 1 ? ` and ${more} more` : ''}`;
 }
+
+export const hostsIn = ({ hosts }: FleetReport, state: string): readonly string[] =>
+  hosts.filter((host) => textOf(host, 'state') === state).map((host) => textOf(host, 'node'));
+
+/**
+ * Returns the selected hosts whose crontabs are unknown, with the reason, such as `web2 (offline)`. Nodes that don't
+ * manage crontabs, such as most servers, only count if they were selected by one of these names.
+ */
+export const missingHosts = (report: FleetReport, names: readonly string[]): readonly string[] => [
+  ...withReason(hostsIn(report, 'offline'), 'offline'),
+  ...withReason(hostsIn(report, 'failed'), 'crontabs not readable'),
+  ...withReason(
+    hostsIn(report, 'not_managed').filter((name) => names.includes(name)),
+    'manage-crontabs not set',
+  ),
+];
+
+const withReason = (hosts: readonly string[], reason: string): readonly string[] =>
+  hosts.map((name) => `${visible(name)} (${reason})`);
 
 const hostColumns: readonly Column[] = [
   { title: 'HOSTS' },
@@ -231,7 +250,7 @@ export function planText(report: FleetReport, isFull: boolean, paint: Paint): st
   }
   const secret = report.lines.filter((line) => line.has_password === true);
   if (secret.length > 0) {
-    const advice = 'Everybody who may see the jobs can read it. To hide it, store it with: carillon secrets set';
+    const advice = 'In the jobs, only admins can read it. To encrypt it, store it with: carillon secrets set';
     parts.push(section(headingOf('Contain a password', secret, advice), secret, isFull, paint));
   }
   const notes = isFull ? report.notes : report.notes.slice(0, maxRows);
@@ -252,7 +271,28 @@ export async function showFleetStatus(names: readonly string[], options: FleetOp
   await withApi(options.api, host, async (client) => {
     const report = await readFleet(names, options, client);
     host.output.out(options.json ? `${report.text}\n` : statusText(report, painter(host)));
+    checkStatus(report, names);
   });
+}
+
+/** Fails unless each line is known to run exactly once. */
+function checkStatus(report: FleetReport, names: readonly string[]): void {
+  const conflicts = (['both', 'neither'] as const).flatMap((state) =>
+    withReason(
+      report.hosts.filter((host) => countIn(host, state) > 0).map((host) => textOf(host, 'node')),
+      `lines ${summaries[state]}`,
+    ),
+  );
+  const all = [
+    ...conflicts,
+    ...missingHosts(report, names),
+    ...withReason(hostsIn(report, 'unfinished'), 'switch not complete'),
+  ];
+  if (all.length > 0)
+    throw new CliError(
+      `check these hosts: ${all.join(', ')}`,
+      conflicts.length > 0 ? exitCodes.crontabConflict : exitCodes.hostsMissing,
+    );
 }
 
 function statusText(report: FleetReport, paint: Paint): string {

@@ -12,6 +12,7 @@ import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { painter } from '../show/table.ts';
 import {
+  failIfHostsAreMissing,
   type Moved,
   type MoveOptions,
   messagesOf,
@@ -25,13 +26,12 @@ import {
 } from './fleet-moves.ts';
 import { countIn, hostsText, planText } from './fleet-report.ts';
 import { readOwnersFile } from './owner-rules.ts';
+import { type ShareOptions, shareLines } from './shared-lines.ts';
 import { sendTestEmail } from './switch-checks.ts';
 import { isConfirmed, optionsText, quantity, serverOptions, wordOf } from './switch-steps.ts';
 
-export interface SwitchOptions extends MoveOptions {
+export interface SwitchOptions extends MoveOptions, ShareOptions {
   readonly withoutEmail?: true;
-  /** The hashes of lines that are on several hosts, and should run only once. */
-  readonly once?: readonly string[];
   readonly owners?: string;
 }
 
@@ -41,18 +41,19 @@ export async function switchFleet(names: readonly string[], options: SwitchOptio
     const report = await readSelected(names, options, client);
     const say = messagesOf(options, host);
     say(planText(report, false, painter(host)));
-    warnOfMissingHosts(report, host);
+    const missing = warnOfMissingHosts(report, names, host);
     const nodes = report.hosts
       .filter((one) => countIn(one, 'ready') + countIn(one, 'both') > 0)
       .map((one) => textOf(one, 'node'));
     if (nodes.length === 0) {
+      failIfHostsAreMissing(missing, 'not switched');
       say('Nothing to switch: cron runs no lines on these hosts that can move\n');
       return;
     }
     const read = await readJobs(nodes, 'ready', client, host);
     const before = objectsIn(await storedJobs(client, true));
     const edited = withEdits(read.jobs, jobsByOrigin(before));
-    const filed = runOnce(withOwners(edited, ownerRules), options);
+    const filed = await shareLines(withOwners(edited, ownerRules), { stored: before, report }, options, client);
     const files = { jobs: filed, scopes: [], hasOtherFiles: false };
     const plan = makePlan({ files, stored: before, prune: null, rules: plainRules() });
     const { created, changed } = countsOf(plan);
@@ -78,10 +79,15 @@ export async function switchFleet(names: readonly string[], options: SwitchOptio
         .filter((name) => !rejected.has(name));
       return await switchHost(node, wanted, client);
     });
-    showResult([...moved, ...read.failed], 'moved to Carillon', options, host);
+    const withoutJob = filed
+      .filter(({ job, origin = '' }) => rejected.has(textOf(stored.get(origin) ?? job, 'name')) || !stored.has(origin))
+      .map(({ file }) => file);
+    const left = [...new Set(withoutJob)].map((node) => ({ node, lines: 0, problem: 'the server has rejected jobs' }));
+    showResult([...moved, ...read.failed, ...left], missing, 'moved to Carillon', options, host);
     const selected = optionsText([...(options.tag ?? [])].map(([key, value]) => ['--tag', `${key}=${value}`] as const));
     const hosts = options.all ? ' --all' : `${selected}${names.map((name) => ` ${wordOf(name)}`).join('')}`;
     say(`To return to cron: carillon fleet undo${serverOptions(options, host)}${hosts}\n`);
+    failIfHostsAreMissing(missing, 'not switched');
   });
 }
 
@@ -132,33 +138,6 @@ const withOwners = (filed: readonly FiledJob[], rules: readonly OwnerRule[]): re
     const owner = ownerByRules(line, rules);
     return owner === undefined ? one : { ...one, job: { ...job, owner } };
   });
-
-/**
- * For lines that should run only once in the fleet, one of the jobs runs on any host with the tag, and the jobs of the
- * other hosts stay disabled.
- */
-function runOnce(filed: readonly FiledJob[], { once = [], tag }: SwitchOptions): readonly FiledJob[] {
-  if (once.length === 0) return filed;
-  const [first, ...others] = tag ?? [];
-  if (first === undefined) throw new CliError('--once requires --tag, which selects the hosts that can run the line');
-  const tags = Object.fromEntries([[first[0], `${first[1]}:1`], ...others]);
-  const nodes = new Map<string, string>();
-  for (const { file, job } of filed) {
-    const hash = metadataOf(job, hashKey);
-    if (once.includes(hash) && !nodes.has(hash)) nodes.set(hash, file);
-  }
-  const unknown = once.find((hash) => !nodes.has(hash));
-  if (unknown !== undefined)
-    throw new CliError(
-      `--once: no line that can move has the hash ${visible(unknown)}. 'carillon fleet plan' shows them`,
-    );
-  return filed.map((entry) => {
-    const node = nodes.get(metadataOf(entry.job, hashKey));
-    if (node === undefined) return entry;
-    const metadata = { ...(isJsonObject(entry.job.metadata) ? entry.job.metadata : {}), [onceKey]: node };
-    return { ...entry, job: { ...entry.job, metadata, ...(entry.file === node ? { tags } : {}) } };
-  });
-}
 
 const recipientsOf = (jobs: readonly JsonObject[]): readonly string[] => [
   ...new Set(jobs.flatMap(({ notify }) => (isJsonObject(notify) ? listOf(notify, 'to') : []))),

@@ -1,6 +1,6 @@
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { crontabKey, lineKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
+import { lineKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
 import { listOf, objectsIn, withApi } from '../client/api-client.ts';
 import { plainRules, storedJobs } from '../jobs/apply/command.ts';
 import { changeText } from '../jobs/apply/plan.ts';
@@ -8,6 +8,7 @@ import { jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { differencesFrom } from './changed-lines.ts';
 import {
+  failIfHostsAreMissing,
   type HostJobs,
   type MoveOptions,
   messagesOf,
@@ -20,10 +21,8 @@ import {
   warnOfMissingHosts,
 } from './fleet-moves.ts';
 import { countIn, hostsText } from './fleet-report.ts';
+import { hostOf } from './shared-lines.ts';
 import { isConfirmed, isDisabled, quantity, rememberDisabledJobs } from './switch-steps.ts';
-
-/** The host whose crontab contained the line of a job. Empty if the job wasn't imported from a crontab. */
-const hostOf = (job: JsonObject): string => metadataOf(job, crontabKey).replace(/:.*/s, '');
 
 /** Refuses to return a line to cron on some hosts only, if it runs once for all of them. */
 function checkSharedLines(undone: ReadonlySet<string>, stored: readonly JsonObject[]): void {
@@ -94,12 +93,13 @@ export async function undoFleet(names: readonly string[], options: MoveOptions, 
   await withApi(options.api, host, async (client) => {
     const report = await readSelected(names, options, client);
     const say = messagesOf(options, host);
-    warnOfMissingHosts(report, host);
+    const missing = warnOfMissingHosts(report, names, host);
     const states = ['switched', 'neither', 'both'] as const;
     const nodes = report.hosts
       .filter((one) => states.some((state) => countIn(one, state) > 0))
       .map((one) => textOf(one, 'node'));
     if (nodes.length === 0) {
+      failIfHostsAreMissing(missing, 'not returned to cron');
       say('Nothing to undo: no line of these hosts was moved to Carillon\n');
       return;
     }
@@ -126,6 +126,7 @@ export async function undoFleet(names: readonly string[], options: MoveOptions, 
       host,
     );
     const moved = await moveEach(nodes, host, async (node) => movedBy(node, await send(node, 'undo', client)));
-    showResult(moved, 'returned to cron', options, host);
+    showResult(moved, missing, 'returned to cron', options, host);
+    failIfHostsAreMissing(missing, 'not returned to cron');
   });
 }

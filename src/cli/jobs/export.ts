@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { resolvePath } from '../../config/file.ts';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { HIDDEN } from '../../state/secrets/job-secrets.ts';
+import { HIDDEN } from '../../state/secrets/masked-command.ts';
 import { objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';

@@ -116,6 +116,10 @@ export const exitCodes = {
   jobFailed: 5,
   /** Files differ from the jobs on the server (`jobs diff --exit-code`). */
   differences: 6,
+  /** Some of the selected hosts are offline, or their crontabs can't be used (`fleet`). */
+  hostsMissing: 7,
+  /** Crontab lines run twice, or not at all (`fleet status`). */
+  crontabConflict: 8,
   /** Interrupted with Ctrl-C before the outcome was known. As in shells, this is 128 plus the number of the signal. */
   interrupted: 130,
 } as const;

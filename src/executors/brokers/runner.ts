@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { parseGoInteger } from '../../encoding/go-text.ts';
 import { type ClientKind, clientPackages, type ExecutionHandle } from '../../state/jobs/executors.ts';
-import { HIDDEN, hidden } from '../../state/secrets/job-secrets.ts';
+import { hidden } from '../../state/secrets/job-secrets.ts';
+import { HIDDEN } from '../../state/secrets/masked-command.ts';
 import { PluginResponse } from '../plugins/answer.ts';
 import { serveHost } from '../plugins/host-main.ts';
 import { pluginLimits } from '../plugins/limits.ts';

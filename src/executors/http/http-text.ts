@@ -1,6 +1,7 @@
 import type { ResponseHead } from '../../http/exchange.ts';
 import { canonicalName, type HttpRequest } from '../../http/request.ts';
-import { HIDDEN, hidden, isSecretName } from '../../state/secrets/job-secrets.ts';
+import { hidden, isSecretName } from '../../state/secrets/job-secrets.ts';
+import { HIDDEN } from '../../state/secrets/masked-command.ts';
 
 const limits = {
   /** Maximum number of cached names of HTTP response headers, and their maximum length. Together they take 64 KB. */

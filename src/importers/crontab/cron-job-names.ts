@@ -1,3 +1,4 @@
+import { maskPasswords } from '../../state/secrets/masked-command.ts';
 import { simpleCommandsIn } from './simple-commands.ts';
 
 /** The parts of a crontab line that its job is named after. */
@@ -17,17 +18,17 @@ const maxCommandLength = 1000;
  * Returns a name for the job of a crontab line, without the host. It consists of the program that does the work and of
  * what it works on, such as `certbot-renew` or `tar-www`. If that says little, as with `run.sh`, the name also contains
  * the folder, or is derived from the comment above the line. A name that a tool such as Ansible has written into the
- * comment always counts.
+ * comment always counts. Everybody can read names, so they contain no arguments that may be passwords.
  */
 export function cronJobName({ command, source, comments }: NamedLine): string {
   const given = comments.map((text) => managedName.exec(text)?.[1] ?? '').find((text) => text !== '');
   if (given !== undefined) return shortened(words(given));
-  const found = [...tasksIn(command.slice(0, maxCommandLength), '')].reduce<Task | null>(
+  const found = [...tasksIn(maskPasswords(command.slice(0, maxCommandLength)), '')].reduce<Task | null>(
     (best, task) => (best === null || task.weight > best.weight ? task : best),
     null,
   );
   const parts = (found?.parts ?? []).flatMap(words);
-  const title = comments.length === 1 ? titleIn(comments[0] ?? '') : [];
+  const title = comments.length === 1 ? titleIn(maskPasswords(comments[0] ?? '')) : [];
   if (title.length > 0 && (found === null || found.weight < weights.work || parts.length === 0))
     return shortened(title);
   return shortened([...packagePrefix(source, parts), ...parts]) || 'job';
@@ -227,6 +228,28 @@ function operandsOf(program: string, all: readonly string[]): readonly string[] 
 const isPlain = (word: string): boolean =>
   /^[a-z][\w:.-]{1,29}$/i.test(word) && !(/\d/.test(word) && /[A-Z]/.test(word)) && !/\.\w{1,4}$/.test(word);
 
+/** Words that say what a program does. Any other argument of an unknown program may be a password. */
+const actions: ReadonlySet<string> = new Set(
+  `all archive autoremove backup build cache check clean cleanup clear compact cp create cron daily database db delete
+  deploy digest download dump event expire export fetch flush forget full gc generate hourly import incremental index
+  logs ls mail maintenance media migrate mirror monthly mv nightly notify optimize ping poll process prune publish pull
+  purge push queue rebuild refresh reindex reload remove renew report reset restart restore rm rotate run scan schedule
+  scrub send sessions snapshot start stats status stop sync test trim update upgrade upload vacuum verify weekly
+  yearly`.split(/\s+/),
+);
+
+const isAction = (word: string): boolean => word.split(/[-_:]/).every((part) => actions.has(part));
+
+/**
+ * Returns the operands that a name may contain. The first operand of a known program is a subcommand or a database, but
+ * later ones may be passwords, as in `artisan user:create PASSWORD`.
+ */
+const harmlessOperands = (operands: readonly string[], isKnown: boolean): readonly string[] =>
+  operands.filter(isPlain).filter((word) => isAction(word) || (isKnown && word === operands[0]));
+
+/** Whether a word is a path, and not a key in Base64 or a user with a password. */
+const isPath = (word: string): boolean => /^(?:~|\.{1,2}|\$\w+)?\/[^A-Z+=@]*$/.test(word);
+
 /** Yields the commands of a script. `folder`: the folder or the container in which they run. */
 function* tasksIn(script: string, folder: string): Generator<Task> {
   let current = folder;
@@ -308,7 +331,8 @@ function taskOf(path: string, program: string, rest: readonly string[], folder: 
     return { parts: [subject, program], weight: weights.output };
   }
   const operands = operandsOf(program, rest);
-  const plain = operands.filter(isPlain);
+  const isKnown = valueOptions.has(program) || consoles.test(withoutExtension(program));
+  const plain = harmlessOperands(operands, isKnown);
   const weight = helpers.test(program) ? weights.helper : weights.work;
   if (/^(?:systemctl|service|invoke-rc\.d|rc-service)$/.test(program)) {
     const verb = /^(?:start|stop|restart|try-restart|reload|force-reload|reload-or-restart|kill|condrestart)$/;
@@ -327,7 +351,7 @@ function taskOf(path: string, program: string, rest: readonly string[], folder: 
     const verbs = plain.filter((word) => !word.includes(':')).slice(0, 1);
     return { parts: [program, ...verbs, baseOf(operands.find((word) => word.includes('/')) ?? '')], weight };
   }
-  const file = plain.length === 0 ? operands.find((word) => word.includes('/')) : undefined;
+  const file = plain.length === 0 ? operands.find(isPath) : undefined;
   return { parts: [program, ...plain.slice(0, 2), baseOf(file ?? '')], weight };
 }
 
@@ -363,20 +387,19 @@ function interpretedTask(program: string, rest: readonly string[], folder: strin
   if (program === 'python' && module >= 0) return { parts: [rest[module + 1] ?? ''], weight: weights.work };
   const [script = '', ...others] = afterOptions(program, rest).filter((word) => !/^(?:exec|run)$/.test(word));
   if (script === '') return { parts: [program], weight: weights.output };
-  const operands = operandsOf('', others).filter(isPlain);
-  if (consoles.test(withoutExtension(baseOf(script)))) return consoleTask(script, operands, folder);
-  return scriptTask(script, operands, folder);
+  const isConsole = consoles.test(withoutExtension(baseOf(script)));
+  return (isConsole ? consoleTask : scriptTask)(script, harmlessOperands(operandsOf('', others), isConsole), folder);
 }
 
 /**
- * The task of a command that requests a URL. The name contains the host and the last word of the path, but no longer
- * parts, which may be keys.
+ * The task of a command that requests a URL. The name contains the host, and a script or an action in the path. Other
+ * parts of the path may be keys.
  */
 function requestTask(program: string, rest: readonly string[]): Task {
   const url =
     rest.find((word) => /^https?:\/\//.test(word)) ?? rest.find((word) => /^[\w-]+(?:\.[\w-]+)+(?:\/|$)/.test(word));
   const [host = '', ...path] = (url ?? '').replace(/^\w+:\/\/(?:[^/@]*@)?|[?#].*$/g, '').split('/');
-  const page = path.map(withoutExtension).findLast((part) => /^[a-z][a-z_-]{1,19}$/i.test(part));
+  const page = path.findLast((part) => isAction(part) || withoutExtension(part) !== part) ?? '';
   if (host === '') return { parts: [program], weight: weights.output };
-  return { parts: [host.replace(/^www\.|:\d+$/g, ''), page ?? ''], weight: weights.work };
+  return { parts: [host.replace(/^www\.|:\d+$/g, ''), withoutExtension(page)], weight: weights.work };
 }

@@ -7,10 +7,11 @@ import { descriptors, sixFields } from '../../schedule/parse.ts';
 import { crontabKey, hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import { readRecipient } from '../../state/notifications/recipients.ts';
+import { findPasswordsInVariable, maskPasswords } from '../../state/secrets/masked-command.ts';
 import { type CronKind, type Limit, limitCommands, servicePath } from './cron-environment.ts';
 import { cronJobName, legal } from './cron-job-names.ts';
 import { serviceUmask } from './cron-umask.ts';
-import { type CronEntry, type Crontab, commandOf, opensSession } from './crontab.ts';
+import { type CronEntry, type Crontab, carriageReturn, commandOf, opensSession } from './crontab.ts';
 import { bytesOf, hasForeignBytes, readable, shellWord } from './foreign-bytes.ts';
 import { defaultOwner, type OwnerRule, ownerByRules } from './job-owners.ts';
 import { withLock } from './machine-lock.ts';
@@ -148,6 +149,8 @@ export function convertLines(
   return entries.map((entry, index) => {
     const id = ids[index] ?? '';
     if (entry.isSwitched) return { entry, id, job: null, problem: '' };
+    // A copy of a crontab may have got its line endings from an editor, so this only applies to those that cron reads.
+    if (origin.isDisabled && entry.endsWithCarriageReturn) return { entry, id, job: null, problem: carriageReturn };
     const translated = translateSchedule(entry, origin.cron.kind);
     if (!translated.ok) return { entry, id, job: null, problem: translated.reason };
     const { command } = commandOf(entry, origin.cron.kind);
@@ -159,13 +162,17 @@ export function convertLines(
 }
 
 /** `names`: as for `convertLines`. */
-export function importCrontab(crontab: Crontab, origin: CrontabOrigin, names: Set<string>): ImportedJobs {
+export function importCrontab(
+  crontab: Crontab,
+  origin: CrontabOrigin,
+  names: Set<string>,
+): ImportedJobs & { readonly definitions: readonly JsonObject[] } {
   const notes = new Set<string>();
-  let jobs = 0;
+  const definitions: JsonObject[] = [];
   const documents = convertLines(crontab, origin, names).map(({ entry, job, problem }) => {
     if (job === null) return { line: entry.line, text: problem === '' ? '' : comment(entry, problem) };
     for (const note of differencesOf(entry, origin)) notes.add(note);
-    jobs += 1;
+    definitions.push(job);
     return {
       line: entry.line,
       text: `---\n${notesOf(entry, origin.cron.kind)}${stringify(job, { lineWidth: 0 })}`,
@@ -173,7 +180,7 @@ export function importCrontab(crontab: Crontab, origin: CrontabOrigin, names: Se
   });
   const others = crontab.unread.map((line) => ({ line: line.line, text: comment(line, line.reason) }));
   const sorted = [...documents, ...others].sort((a, b) => a.line - b.line);
-  return { text: sorted.map(({ text }) => text).join(''), jobs, notes: [...notes] };
+  return { text: sorted.map(({ text }) => text).join(''), jobs: definitions.length, definitions, notes: [...notes] };
 }
 
 /**
@@ -211,6 +218,14 @@ export function* differencesOf(entry: CronEntry, origin: CrontabOrigin): Generat
   const { variables, user } = entry;
   for (const text of recipientsOf(entry, origin).filter((recipient) => !isRecipient(recipient)))
     yield `${shown(text)} will receive no email, because it is neither an email address nor the name of a user. Correct MAILTO in the crontab`;
+  for (const [name, value] of [...sessionOf(entry, origin).environment, ...variables]) {
+    if (findPasswordsInVariable(name, value).length === 0) continue;
+    yield `${origin.source}: the variable ${shown(name)} seems to contain a password. It is copied into the jobs, where only admins can read it. ` +
+      "To encrypt it, store it with 'carillon secrets set', and use env_secrets";
+  }
+  if (entry.endsWithCarriageReturn) {
+    yield `${origin.source} has Windows line endings (CR LF). The jobs ignore them, but cron doesn't, so the jobs may run commands that have never worked in cron`;
+  }
   const zone = variables.get('CRON_TZ') ?? '';
   if (zone !== '' && cron.kind === 'debian') {
     yield `Debian's cron ignores CRON_TZ=${shown(zone)}, so the imported jobs also run in ${cron.timezone}. ` +
@@ -281,7 +296,7 @@ function jobOf(
   const to = recipientsOf(entry, origin)
     .filter(isRecipient)
     .map((recipient) => `mail:${recipient}`);
-  const description = readable(comments.join(' '));
+  const description = maskPasswords(readable(comments.join(' ')));
   const { host, source, ownerRules = [] } = origin;
   const line = { host, source, user: entry.user ?? origin.user, command: entry.command };
   const owner = ownerByRules(line, ownerRules) ?? defaultOwner(line, variables.get('MAILTO') ?? '');

@@ -1,7 +1,7 @@
 import type { ConfigHost } from '../../config/host.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
-import { maskPasswords } from '../../state/secrets/masked-command.ts';
-import type { CronEntry } from './crontab.ts';
+import { findPasswordsInVariable, maskPasswords } from '../../state/secrets/masked-command.ts';
+import { type CronEntry, carriageReturn } from './crontab.ts';
 import { anacrontab, type MachineFiles } from './crontab-files.ts';
 import { asLines, type ConvertedLine, convertLines, differencesOf, lineHash } from './crontab-jobs.ts';
 import { findLinesIgnoredByCron, type IgnoredLines } from './ignored-crontabs.ts';
@@ -102,10 +102,13 @@ function describeLine(
     schedule: entry.schedule.join(' '),
     user,
     command,
-    hasPassword: command !== entry.command.trimEnd(),
+    hasPassword:
+      command !== entry.command.trimEnd() ||
+      [...entry.variables].some(([name, value]) => findPasswordsInVariable(name, value).length > 0),
   };
   if (entry.isSwitched) return { ...line, state: 'switched', reason: '' };
   if (!source.origin.homes.has(user)) return { ...line, state: 'dead', reason: `the user ${user} doesn't exist` };
+  if (entry.endsWithCarriageReturn) return { ...line, state: 'dead', reason: carriageReturn };
   if (why !== undefined) return { ...line, state: 'ignored', reason: why.reason };
   if (entry.schedule[0] === '@reboot') return { ...line, state: 'reboot', reason: 'it runs when the host starts' };
   if (leavesWorkToSystemd(entry) && !files.isMissing('/run/systemd/system'))

@@ -11,6 +11,8 @@ export interface CronEntry {
   /** The user in the sixth column. Null if the crontab belongs to a single user. */
   readonly user: string | null;
   readonly command: string;
+  /** Whether the line ends with CR LF, and the CR isn't in a comment of the shell. `command` doesn't contain the CR. */
+  readonly endsWithCarriageReturn: boolean;
   /** Variables that are set above this line. The last value of each variable counts. */
   readonly variables: ReadonlyMap<string, string>;
   /** Comments directly above this line. */
@@ -31,6 +33,13 @@ export interface CronEntry {
 export const switchMark = /^#carillon(?: ([0-9a-f]{8}))?# /;
 export const switchMarkOf = (lineId: string): string => `#carillon ${lineId}# `;
 
+/** Why cron can't run a line as it is written. */
+export const carriageReturn =
+  'it ends with CR LF, as on Windows, and cron treats the CR as a part of the command. Convert the file with dos2unix';
+
+/** A comment at the end of a command. Quotes after the `#` may mean that it is a part of an argument. */
+const finalComment = /\s#[^"']*$/;
+
 interface UnreadLine {
   readonly line: number;
   readonly text: string;
@@ -48,7 +57,8 @@ export function parseCrontab(text: string, hasUsers: boolean): Crontab {
   const unread: UnreadLine[] = [];
   const variables = new Map<string, string>();
   let comments: string[] = [];
-  for (const [index, written] of text.split(/\r?\n/).entries()) {
+  for (const [index, withEnding] of text.split('\n').entries()) {
+    const written = withEnding.replace(/\r$/, '');
     const [mark = '', markedId = null] = switchMark.exec(written) ?? [];
     const isSwitched = mark !== '';
     const line = written.slice(mark.length).trimStart();
@@ -61,9 +71,18 @@ export function parseCrontab(text: string, hasUsers: boolean): Crontab {
     else if (line !== '') {
       const at = { line: index + 1, text: line.trimEnd() };
       const columns = columnsOf(line, hasUsers);
-      if (typeof columns !== 'string')
-        entries.push({ ...at, ...columns, variables: new Map(variables), comments, isSwitched, markedId });
-      else if (!isSwitched) unread.push({ ...at, reason: columns });
+      if (typeof columns !== 'string') {
+        const endsWithCarriageReturn = written !== withEnding && !finalComment.test(columns.command);
+        entries.push({
+          ...at,
+          ...columns,
+          endsWithCarriageReturn,
+          variables: new Map(variables),
+          comments,
+          isSwitched,
+          markedId,
+        });
+      } else if (!isSwitched) unread.push({ ...at, reason: columns });
     }
     comments = [];
   }

@@ -65,6 +65,8 @@ export function findLinesIgnoredByCron(
 function findSyntaxProblem(text: string, { entries, unread }: Crontab): string | null {
   const lines = text.split('\n');
   if (!/^\s*(?:#|$)/.test(lines.at(-1) ?? '')) return 'its last line does not end with a newline';
+  const blank = lines.findIndex((line) => /^[ \t]*\r$/.test(line));
+  if (blank >= 0) return `the empty line ${blank + 1} ends with CR LF, as on Windows`;
   const wrong = unread.find(({ reason }) => reason !== tooManyFields);
   if (wrong !== undefined) return `of line ${wrong.line} (${wrong.reason})`;
   for (const { line, schedule, command } of entries) {

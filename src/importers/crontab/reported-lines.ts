@@ -2,7 +2,7 @@
  * What can be done with a crontab line:
  * - `ready`: a job can replace it.
  * - `switched`: it was turned into a comment, because a job replaces it.
- * - `dead`: its user, program or folder doesn't exist.
+ * - `dead`: its user, program or folder doesn't exist, or it ends with CR LF.
  * - `ignored`: cron doesn't run it, for example because of an error in its file.
  * - `daemon`: it starts a background process, which would end with the agent.
  * - `reboot`: it runs when the host starts.
@@ -24,6 +24,7 @@ export interface ReportedLine {
   readonly user: string;
   /** The command. Passwords are replaced by `***`. */
   readonly command: string;
+  /** Whether the command, or a variable above the line, contains a password. */
   readonly hasPassword: boolean;
   readonly state: LineState;
   /** Why the line is in this state. Empty for `ready` and `switched`. */

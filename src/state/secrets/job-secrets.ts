@@ -1,4 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
+import { crontabKey } from '../crontabs/crontab-switches.ts';
+import { findPasswords, findPasswordsInVariable, HIDDEN, type PasswordPlace, secretNames } from './masked-command.ts';
 
 interface HasRecipients {
   readonly to: readonly string[];
@@ -41,6 +43,15 @@ export const secretKeys: Readonly<Record<'executors' | 'processors', Readonly<Re
   },
 };
 
+/**
+ * The secrets of a `shell` job that was imported from a crontab. Before the import, only root and the user of the
+ * crontab could read them, so they are hidden, unlike in other `shell` jobs.
+ */
+const crontabRow: Row = { command: 'commands', env: 'variables', payload: 'whole' };
+
+const isFromCrontab = (job: WithSecrets | undefined): boolean =>
+  job?.executor === 'shell' && job.metadata?.[crontabKey] !== undefined;
+
 /** For each plugin, the config keys that the configuration declares as secret. */
 export interface DeclaredSecrets {
   readonly executors: Readonly<Record<string, readonly string[]>>;
@@ -55,6 +66,7 @@ export interface WithSecrets {
   readonly executorConfig: StringMap | null;
   readonly processors: Readonly<Record<string, StringMap | null>> | null;
   readonly notify: HasRecipients | null;
+  readonly metadata?: StringMap | null;
 }
 
 export type SecretRestoreResult<Job> =
@@ -71,7 +83,12 @@ export class JobSecrets {
   }
 
   hide<Job extends WithSecrets>(job: Job): Job {
-    const executorConfig = this.hideConfig('executors', job.executor, job.executorConfig);
+    const executorConfig = isFromCrontab(job)
+      ? mapValues(job.executorConfig, (value, key) => {
+          const finder = ownValue(crontabRow, key);
+          return finder === undefined ? value : hidden(value, finder);
+        })
+      : this.hideConfig('executors', job.executor, job.executorConfig);
     const processors = mapValues(job.processors, (config, name) => this.hideConfig('processors', name, config));
     const notify = hideRecipients(job.notify);
     const isSame = executorConfig === job.executorConfig && processors === job.processors && notify === job.notify;
@@ -90,6 +107,8 @@ export class JobSecrets {
   /** Replaces each `***` in `job` with the secret from the stored job. */
   keep<Job extends WithSecrets>(job: Job, stored: WithSecrets | undefined): SecretRestoreResult<Job> {
     const missing: string[] = [];
+    // Clients may send the job back without its metadata.
+    const hasCrontabRow = isFromCrontab(job) || (job.executor === 'shell' && isFromCrontab(stored));
     const keepConfig = (
       kind: keyof DeclaredSecrets,
       name: string,
@@ -98,7 +117,11 @@ export class JobSecrets {
       path: string,
     ): StringMap | null =>
       mapValues(config, (value, key) => {
-        const finder = value.includes(HIDDEN) ? this.#finder(kind, name, key, value) : null;
+        if (!value.includes(HIDDEN)) return value;
+        const finder =
+          kind === 'executors' && hasCrontabRow
+            ? (ownValue(crontabRow, key) ?? null)
+            : this.#finder(kind, name, key, value);
         if (finder === null) return value;
         const kept = revealed(value, ownValue(known, key), finder);
         if (kept === null) missing.push(`${path}.${key}`);
@@ -183,19 +206,10 @@ function keepRecipients<Policy extends HasRecipients>(notify: Policy, stored: Ha
   return { ...notify, to };
 }
 
-/** Displayed in place of a secret. */
-export const HIDDEN = '***';
-
 /** The position of a secret within a value. `label` identifies the same secret in another version of the value. */
-interface Span {
-  readonly start: number;
-  readonly end: number;
+interface Span extends PasswordPlace {
   readonly label: string;
 }
-
-/** Matches names of settings, URL parameters and headers that contain secrets. */
-const secretNames =
-  /passw(?:or)?d|passphrase|secret|token|credential|api[-_]?key|access[-_]?key|private[-_]?key|signature|service[-_]?account|dsn|auth(?!ors?\b)|cookie/i;
 
 export const isSecretName = (name: string): boolean => secretNames.test(name);
 
@@ -265,7 +279,43 @@ function isJsonArray(text: string): boolean {
 
 const spanAt = (start: number, text: string, label: string): Span => ({ start, end: start + text.length, label });
 
-const finders = { whole, addresses: inAddresses, webhooks: inWebhooks, headers: inHeaders } as const;
+/** Labels a password with the option or the name before it, such as `-p` or `token=`. */
+const labelled = (value: string, places: readonly PasswordPlace[]): readonly Span[] =>
+  places.map(({ start, end }, at) => {
+    const before = value.slice(Math.max(start - 80, places[at - 1]?.end ?? 0), start);
+    return { start, end, label: /[\w-]*\W*$/.exec(before)?.[0] ?? '' };
+  });
+
+const inCommand = (value: string): readonly Span[] => labelled(value, findPasswords(value));
+
+/** Finds the passwords in a list such as `HOME=/root,PGPASSWORD=…`. */
+const inVariables = (value: string): readonly Span[] =>
+  [...value.matchAll(/(?<![^,])([^,=]+)=([^,]*)/g)].flatMap(({ index, 1: name = '', 2: text = '' }) => {
+    const offset = index + name.length + 1;
+    return findPasswordsInVariable(name, text).map(({ start, end }) => ({
+      start: offset + start,
+      end: offset + end,
+      label: name,
+    }));
+  });
+
+/**
+ * Returns the marks in an edited command that follow the same option as a stored password. If the program was replaced,
+ * for example by a script, their positions no longer look like those of passwords.
+ */
+function movedMarks(command: string, known: readonly Span[]): readonly Span[] {
+  const marks = [...command.matchAll(/\*\*\*/g)].map(({ index }) => ({ start: index, end: index + HIDDEN.length }));
+  return labelled(command, marks).filter((mark) => known.some(({ label }) => label === mark.label));
+}
+
+const finders = {
+  whole,
+  addresses: inAddresses,
+  webhooks: inWebhooks,
+  headers: inHeaders,
+  commands: inCommand,
+  variables: inVariables,
+} as const;
 type Finder = keyof typeof finders;
 
 /** Whether the text only refers to a stored secret, as in `${secret.NAME}`. Such a text doesn't need to be hidden. */
@@ -288,10 +338,10 @@ export function hidden(value: string, finder: Finder): string {
 /** Replaces each `***` in `value` with the secret from `stored`. Null if one of them isn't stored. */
 function revealed(value: string, stored: string | undefined, finder: Finder): string | null {
   if (value === HIDDEN) return stored ?? null;
-  const spans = finders[finder](value);
+  const known = stored === undefined ? [] : finders[finder](stored);
+  const spans = inOrder(finders[finder](value), finder === 'commands' ? movedMarks(value, known) : []);
   const isMark = ({ start, end }: Span): boolean => value.slice(start, end) === HIDDEN;
   if (!spans.some(isMark)) return value;
-  const known = stored === undefined ? [] : finders[finder](stored);
   const seen = new Map<string, number>();
   let isComplete = true;
   const text = replaced(value, spans, (span) => {

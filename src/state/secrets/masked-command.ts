@@ -1,30 +1,110 @@
-/** What replaces a password. */
-const mask = '***';
-/** A value that isn't a reference to a variable or a file. */
-const value = String.raw`(?:"[^"$]+"|'[^']+'|[^\s"'$;&|<>()]+)`;
+/** Displayed in place of a secret. */
+export const HIDDEN = '***';
 
-/** Where commands contain passwords. The first group is the text before the password, and the second the text after it. */
+/** The position of a password in a text. */
+export interface PasswordPlace {
+  readonly start: number;
+  readonly end: number;
+}
+
+/** Matches names of settings, URL parameters and headers that contain secrets. */
+export const secretNames =
+  /passw(?:or)?d|passphrase|secret|token|credential|api[-_]?key|access[-_]?key|private[-_]?key|signature|service[-_]?account|dsn|auth(?!ors?\b)|cookie/i;
+
+/** Scripts and their variables also use abbreviations, as in `DBPASS`, `MYSQL_PWD` and `--key`. */
+const abbreviations =
+  /(?<!by|com)pass(?!ive|es|ed|thr)|pwd|pw(?![a-z])|key(?![a-z]{2})|cred|webhook|(?<![a-z])(?:sig|pin)$/i;
+/** Names of things that belong to a secret, but aren't secret, such as `RESTIC_PASSWORD_FILE` and `--no-password`. */
+const harmlessNames = /(?:file|path|dir|stdin|command|sock|key_id)$|^-*(?:no|ask|skip)-|^(?:OLD)?PWD$|^XAUTHORITY$/i;
+/** A value that is the path of a key, and not a key in Base64 that happens to begin with a slash. */
+const keyPath = /^["']?[~.]?\/[a-z]+\/[\w./-]+["']?$/;
+
+/** Whether a variable, an option or a parameter with this name and this value is probably a password. */
+export const isPassword = (name: string, value: string): boolean =>
+  value !== '' &&
+  (secretNames.test(name) || abbreviations.test(name)) &&
+  !harmlessNames.test(name) &&
+  !(/key|cred|cookie/i.test(name) && keyPath.test(value));
+
+const bare = String.raw`(?:\\.|[^\s"'\\;&|<>()\x60])`;
+/** A word of the shell that doesn't begin with a variable or a substitution. */
+const word = String.raw`(?:"(?![$\x60])(?:\\.|[^"\\])+"|'(?:'\\''|[^'])+'|(?!\$)${bare})(?:${bare}|"[^"\s]*"|'[^'\s]*')*`;
+/** The rest of a word that may be in quotes, such as the password in `"user:password"`. */
+const rest = String.raw`(?:(?<='[^\s']{1,200})[^'\s][^']*(?=')|(?<="[^\s"]{1,200})[^"\s$][^"]*(?=")|${word})`;
+const name = String.raw`(?<name>[\w.-]{1,80})`;
+
+/** Matches if one of these programs precedes this position in the same command. */
+const after = (programs: string): string =>
+  String.raw`(?<=(?<![\w.-])(?:${programs})(?=\s)(?:[^;&|"']|"[^"]{0,500}"|'[^']{0,500}'){0,500})`;
+
+/** Short options that take a password. They mean something else for other programs. */
+const shortOptions: Readonly<Record<string, string>> = {
+  p: String.raw`mysql\w*|mariadb[\w-]*|mydumper|(?:inno|xtra|maria)backup(?:ex)?|mongo\w*|(?:docker|podman|helm|az|oc|cf)\s+(?:registry\s+)?login|7z[ar]?|rar|unrar|ncftp\w*|cqlsh|cypher-shell|rabbitmqadmin`,
+  P: String.raw`zip|unzip|sqlcmd|bcp|isql|tsql|ipmitool|mosquitto_\w+`,
+  a: '(?:redis|valkey)-cli',
+  w: String.raw`ldap\w+`,
+  k: 'openssl',
+  '[cAX]': String.raw`snmp\w+`,
+  '(?:xp|ap)': 'send[eE]mail|swaks',
+};
+
+/** The group `secret` is the password. If there is a group `name`, it determines whether the value is one. */
 const places: readonly RegExp[] = [
-  // Variables such as MYSQL_PWD=…, PGPASSWORD=… and AWS_SECRET_ACCESS_KEY=…, but not the path of a key
-  new RegExp(
-    String.raw`(\b\w*(?:passw(?:or)?d|passphrase|_pwd|_pass|secret|token|apikey|_key(?!=["']?/))=)${value}()`,
-    'gi',
+  // Parameters of URLs and forms, variables, and options
+  String.raw`[?&]${name}=(?<secret>[^\s"'$&#;|)\x60][^\s"'&#;|)\x60]*)`,
+  String.raw`(?<![\w.?&-])${name}=(?=(?<secret>${word}))`,
+  String.raw`(?<!\S)(?=-|(?<=setenv ))${name}[ \t]+(?!-)(?=(?<secret>${word}))`,
+  // Headers and JSON
+  String.raw`["']${name}:[ \t]*(?:(?:Basic|Bearer|Token|token)\s+)?(?!(?:Basic|Bearer|Token|token)\s)(?<secret>[^\s"'$\\][^"'\\]*)`,
+  String.raw`"${name}\\?"\s*:\s*\\?"(?<secret>[^"$\\][^"\\]*)`,
+  ...Object.entries(shortOptions).map(
+    ([option, programs]) => String.raw`\s-${option}${after(programs)}[ \t]*(?!-)(?<secret>${word})`,
   ),
-  new RegExp(
-    String.raw`(?<![\w-])(--(?:[\w-]*-)?(?:password|passwd|pass|secret|token|(?:api|access|secret)-?key)(?:=|\s+))(?!-)${value}()`,
-    'gi',
-  ),
-  new RegExp(String.raw`(\b(?:mysql|mariadb)[\w-]*\s(?:[^;&|]*?\s)?-p)${value}()`, 'g'),
-  new RegExp(String.raw`(\bsshpass\s+-p\s*)${value}()`, 'g'),
-  new RegExp(String.raw`(\bredis-cli\s(?:[^;&|]*?\s)?-a\s*)${value}()`, 'g'),
-  /(\b(?:lftp|smbclient)\s(?:[^;&|]*?\s)?-[uU]\s*["']?[^\s"',%]+[,%])[^\s"'$]+()/g,
-  // User and password for curl, and in URLs
-  /(\s(?:-[a-zA-Z]*u|--user|--proxy-user)[\s=]*["']?[^\s:"'$]+:)[^\s"'$]+()/g,
-  /(:\/\/[^\s:/@"']*:)[^\s/@"'$]+(@)/g,
-  /(\bauthorization:\s*(?:\w+\s+)?)[^\s"'$]+()/gi,
-  /(\bhooks\.slack\.com\/services\/)[^\s"']+()/g,
-];
+  String.raw`\bsshpass\s+-p\s*(?<secret>${word})`,
+  String.raw`\spass:(?<secret>${word})`,
+  // A user with a password
+  String.raw`\s(?:-[a-zA-Z]*[uU]|--(?:proxy-)?user|--auth|-a)${after('curl|https?')}[\s=]*["']?[^\s:"']*:(?<secret>${rest})`,
+  String.raw`\s(?:-[uU]|--user)${after(String.raw`lftp|smb\w+|rpcclient`)}[\s=]*["']?[^\s"',%]+[,%](?<secret>${rest})`,
+  String.raw`:\/\/[^\s:/"']*:(?!\d+\/|\$)(?<secret>[^\s"'@]*@[^\s"'/]*(?=@)|[^\s"'@]+(?=@))`,
+  String.raw`(?<![^\s"'=])[\w.-]+:(?![/$])(?<secret>[^\s"'/]+)@(?!sha256:)`,
+  // Oracle's USER/PASSWORD@DATABASE
+  String.raw`(?<![^\s"'=])[\w$#]+\/(?!\$)(?<secret>[^\s"'/@]+)@(?!sha256:)(?<!\b(?:zfs|syncoid)\s[^;&|]{0,500})`,
+  String.raw`[\s=]${after('sqlplus|sqlldr|rman|expdp|impdp|exp|imp|dgmgrl|connect')}["']?[\w$#]+\/(?!\$)(?<secret>\\?"[^"\s]+"|[^\s"'/@;&|<>]+)(?![^\s"'@;&|<>])`,
+  // Tokens in URLs
+  String.raw`\bhttps?:\/\/(?<secret>[^\s:/@"'$]+)@`,
+  String.raw`\b(?:hooks\.slack\.com\/services|discord(?:app)?\.com\/api\/webhooks|hc-ping\.com)\/(?<secret>[^\s"'$;&|)]+)`,
+  String.raw`\/(?<=\bhttps?:\/\/[^\s"']{1,500})(?<secret>(?=[\w:-]*?(?:(?=[a-zA-Z]{0,40}\d)[a-zA-Z\d]{16}|[\da-f]{8}(?:-[\da-f]{4}){3}))[\w:-]+|\*\*\*)(?![\w.:-])`,
+  // A password for the standard input of the next command
+  String.raw`\b(?:echo|printf)\s+(?:-n\s+)?(?<secret>${word})\s*\|\s*(?:\S*\/)?(?:kinit|chpasswd|sudo\s+-S|[^;&|]{0,200}--pass\w*-(?:stdin|fd))`,
+].map((pattern) => new RegExp(pattern, 'dg'));
+
+/** Returns the positions of the passwords in a command, in order. */
+export function findPasswords(command: string): readonly PasswordPlace[] {
+  const found = places
+    .flatMap((place) => [...command.matchAll(place)])
+    .filter(({ groups = {} }) => groups.name === undefined || isPassword(groups.name, groups.secret ?? ''))
+    .map(({ indices }) => indices?.groups?.secret ?? [0, 0])
+    .sort(([a], [b]) => a - b);
+  const merged: { start: number; end: number }[] = [];
+  for (const [start, end] of found) {
+    const last = merged.at(-1);
+    if (last !== undefined && start <= last.end) last.end = Math.max(last.end, end);
+    else merged.push({ start, end });
+  }
+  return merged;
+}
+
+/** Returns the positions of the passwords in the value of a variable. */
+export const findPasswordsInVariable = (variable: string, value: string): readonly PasswordPlace[] =>
+  isPassword(variable, value) ? [{ start: 0, end: value.length }] : findPasswords(value);
 
 /** Replaces passwords in a command, so that it can be shown to others. */
 export const maskPasswords = (command: string): string =>
-  places.reduce((text, place) => text.replace(place, `$1${mask}$2`), command);
+  findPasswords(command).reduceRight(
+    (text, { start, end }) => `${text.slice(0, start)}${HIDDEN}${text.slice(end)}`,
+    command,
+  );
+
+/** Whether the command has `***` where a password is expected. */
+export const hasHiddenPassword = (command: string): boolean =>
+  command.includes(HIDDEN) && findPasswords(command).some(({ start, end }) => command.slice(start, end) === HIDDEN);

@@ -61,6 +61,10 @@ function Once({ job, input, onStarted }: Omit<Props, 'onClose'>) {
     const path = { job: job.name };
     const body: RunInput = { params: values, ...(mayChange ? Object.fromEntries(changed) : {}) };
     attempt(async () => {
+      // The server runs a changed command as it is, and doesn't restore the passwords that it has hidden.
+      const hasMark = (text: string | undefined): boolean => text?.includes('***') === true;
+      if (job.metadata?.crontab !== undefined && (hasMark(body.command) || hasMark(body.env)))
+        throw new Error('Replace *** with the password, or undo your change');
       if (start === null) await request('POST /v1/jobs/{job}/run', { path, body });
       else {
         const plan = { at: new Date(start).toISOString(), params: values };

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
+import { wallMs } from '../../../common/units.ts';
 import { configLimits } from '../../../config/limits.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { findInPath } from '../../../executors/shell/programs.ts';
@@ -29,7 +30,7 @@ import { type ApiOptions, addApiOptions } from '../../program/shared.ts';
 import { CliError, type CliHost } from '../../program/types.ts';
 import { standardInput } from '../apply/job-files.ts';
 import { type ForeignOptions, importForeign, isForeign } from './foreign-import.ts';
-import { type ImportInput, nameOfInput, readInputs } from './import-inputs.ts';
+import { type ImportInput, nameOfInput, readInputs, refuseOtherFormats, refuseWrappedData } from './import-inputs.ts';
 import { printImported } from './import-output.ts';
 
 interface ImportOptions extends ApiOptions, ForeignOptions {
@@ -98,15 +99,17 @@ async function importJobs(path: string | undefined, options: ImportOptions, host
   if (path !== undefined) {
     const inputs = await readInputs(path, host);
     const [input] = inputs;
+    if (input !== undefined && inputs.length === 1) refuseWrappedData(input);
     if (input === undefined || inputs.length > 1 || isForeign(input)) {
       if (options.check) throw new CliError('--check can only be used with crontabs');
       if (options.owners !== undefined) throw new CliError('--owners can only be used with crontabs');
       return await importForeign(path, inputs, options, host);
     }
+    refuseOtherFormats(input);
     if (options.switch) throw new CliError('--switch requires --machine, or a file with Kubernetes CronJobs');
     const source = sourceOf(input, options, host);
     if (options.check) checkTimes([source], host);
-    else writeJobs([source], path, options, host);
+    else await writeJobs([source], path, options, host);
     return;
   }
   const files = new MachineFiles(options.root);
@@ -123,7 +126,7 @@ async function importJobs(path: string | undefined, options: ImportOptions, host
   if (options.switch) await switchOver(sources, files, options, host);
   else {
     if (files.hasUnusedAnacrontab()) host.output.error(noAnacron);
-    writeJobs(sources, 'this machine', options, host);
+    await writeJobs(sources, 'this machine', options, host);
   }
 }
 
@@ -200,7 +203,12 @@ function callerOf({ config }: CliHost, homes: Homes): string {
   return LOGNAME || USER || [...homes].find(([, home]) => home === config.homeDirectory)?.[0] || 'root';
 }
 
-function writeJobs(sources: readonly CrontabSource[], what: string, options: ImportOptions, host: CliHost): void {
+async function writeJobs(
+  sources: readonly CrontabSource[],
+  what: string,
+  options: ImportOptions,
+  host: CliHost,
+): Promise<void> {
   const names = new Set<string>();
   const written = sources.map(({ crontab, origin }) => {
     const { text, ...imported } = importCrontab(crontab, origin, names);
@@ -216,6 +224,10 @@ function writeJobs(sources: readonly CrontabSource[], what: string, options: Imp
       : `${nameOfInput(what)} contains no lines that can be imported`,
     notes: sources.flatMap(({ origin }) => origin.cron.notes),
   });
+  // Loaded only here, so that other commands start faster.
+  const { describeSchedules } = await import('./schedule-words.ts');
+  const jobs = written.flatMap(({ definitions }) => definitions);
+  host.output.error(describeSchedules(jobs, wallMs(host.clock.nowMs())));
   if (count > 0 && sources.some(({ origin }) => origin.isDisabled)) {
     host.output.error(
       `The jobs are disabled. Apply them, and then switch from cron to Carillon: ${switchCommand(options, host)}\n`,

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InputError, lenientTextOf } from '../../../encoding/input-text.ts';
+import { parseCrontab } from '../../../importers/crontab/crontab.ts';
 import { CliError, type CliHost } from '../../program/types.ts';
 import { fileBytes, filesAt, standardInput } from '../apply/job-files.ts';
 
@@ -42,6 +43,54 @@ export async function readInputs(path: string, host: CliHost): Promise<readonly 
     throw new CliError(`${nameOfInput(file)}: ${error instanceof Error ? error.message : String(error)}`);
   }
   throw new CliError(`${path} contains no .yaml, .yml, .json or .xml files`);
+}
+
+const isComment = (line: string): boolean => /^(?:#|\/\/|$)/.test(line);
+const isFence = (line: string): boolean => /^(?:```|~~~)/.test(line);
+const linesOf = ({ text }: ImportInput): readonly string[] => text.split('\n').map((line) => line.trim());
+
+/** Returns the format of a text that begins with this line. Null if it may be a crontab. */
+function formatBeginningWith(line: string): string | null {
+  if (/^(?:\{|\[\s*(?:[{"\]]|$))/.test(line)) return 'JSON';
+  if (/^<[?!a-z]/i.test(line)) return 'XML or HTML';
+  return /^(?:---$|(?:- +)?["']?[a-z_][\w.-]*["']?:(?:\s|$))/.test(line) ? 'YAML' : null;
+}
+
+/** Throws if JSON, YAML or XML is surrounded by text that its importer can't read, as in a copy from a chat. */
+export function refuseWrappedData(input: ImportInput): void {
+  const lines = linesOf(input);
+  const name = nameOfInput(input.file);
+  // An indented fence may be a part of a description in YAML.
+  const fence = input.text.split('\n').findIndex(isFence);
+  const isInData = formatBeginningWith(lines.find((line) => !isComment(line)) ?? '') !== null;
+  const fenced = formatBeginningWith(lines.slice(fence + 1).find((line) => !isComment(line)) ?? '');
+  if (fence >= 0 && !isInData && fenced !== null)
+    throw new CliError(
+      `${name} contains ${fenced} in a code block of Markdown: remove the lines with ${lines[fence]?.slice(0, 3)}, and the text around the block`,
+    );
+  const start = lines.findIndex((line) => !isComment(line));
+  const hasComment = lines.slice(0, start).some((line) => line.startsWith('//'));
+  if (hasComment && formatBeginningWith(lines[start] ?? '') === 'JSON')
+    throw new CliError(`${name} contains JSON after a comment: remove everything before line ${start + 1}`);
+}
+
+/** Throws if a text that no other importer has recognized is not a crontab either. */
+export function refuseOtherFormats(input: ImportInput): void {
+  const lines = linesOf(input);
+  const start = lines.findIndex((line) => !isComment(line));
+  const format = formatBeginningWith(lines[start] ?? '');
+  // A crontab may begin with a stray line, such as a message of the command that has printed it. Indented
+  // lines don't count, because YAML may contain a crontab as a value.
+  const unindented = input.text.replace(/^[ \t].*/gm, '');
+  if (format === null || parseCrontab(unindented, false).entries.length > 0) return;
+  const name = nameOfInput(input.file);
+  if (format === 'JSON' && lines.slice(0, start).some((line) => line !== ''))
+    throw new CliError(
+      `${name} is not a crontab, but JSON after a comment: remove everything before line ${start + 1}`,
+    );
+  throw new CliError(
+    `${name} is not a crontab, but ${format}, and contains no jobs of Kubernetes, Rundeck or Cronicle. For jobs of Carillon or Dkron, use 'carillon jobs apply -f'`,
+  );
 }
 
 function textIn(bytes: Uint8Array | null): string {

@@ -6,6 +6,7 @@ import { calendarEndWarning } from '../../../schedule/calendars.ts';
 import { describeCaseMismatch, kubernetesProblem, matchesTags, neededTags, parseTags } from '../../nodes/targets.ts';
 import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
 import { findDateMacro } from '../../runs/run-dates.ts';
+import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import { configKeys, neededKeys, resolveConfigKey, runsOutsideNodes } from '../executors.ts';
@@ -280,6 +281,10 @@ function* commandWarnings(config: StringMap): Generator<string> {
   if (shellWordsOf(config) === null) {
     if (signs.test(command)) yield* splitWarnings(command);
     if (shell === '') yield* expansionWarnings(command);
+  }
+  // A copy of a job from a crontab has the marks of the hidden passwords, but not the passwords.
+  if (hasHiddenPassword(command) || env.split(',').some(hasHiddenPassword)) {
+    yield `executor_config contains ${HIDDEN} in place of a password. If this is a copy of another job, enter the password, or use env_secrets`;
   }
   const cut = env.split(',').filter((entry) => entry.trim() !== '' && !entry.includes('='));
   if (cut.length > 0) {

@@ -83,7 +83,7 @@ describe('carillon fleet', () => {
       HOSTS       CRONTAB         SCHEDULE  USER  COMMAND
       web1, web2  /etc/crontab:3  @reboot   root  /srv/start
 
-      Contain a password: 2 lines. Everybody who may see the jobs can read it. To hide it, store it with: carillon secrets set
+      Contain a password: 2 lines. In the jobs, only admins can read it. To encrypt it, store it with: carillon secrets set
       HOSTS       CRONTAB         SCHEDULE   USER  COMMAND                        HASH
       web1, web2  /etc/crontab:1  0 6 * * *  root  /srv/report.sh --password=***  0a677880
 
@@ -159,10 +159,11 @@ describe('carillon fleet', () => {
     agent('web1').folder.write('etc/crontab', report);
     const { members } = api.harness;
     api.harness.members = members.map((one) => (one.name === 'web1' ? { ...one, status: 'failed' } : one));
-    const { out, error } = await fleet('switch', 'web1', '--yes');
-    expect([out, error]).toEqual([
-      expect.stringContaining('Nothing to switch'),
-      'Warning: 1 host offline. Repeat the command later: web1\n',
+    const { out, error, exitCode } = await fleet('switch', 'web1', '--yes');
+    expect(out).not.toContain('Nothing to switch');
+    expect([exitCode, error]).toEqual([
+      7,
+      expect.stringContaining('Warning: 1 host offline. Repeat the command later: web1\n'),
     ]);
     api.harness.members = members;
     await fleet('switch', 'web1', '--yes');
@@ -289,6 +290,237 @@ describe('carillon fleet', () => {
         expect(api.harness.send(method, target, { headers, body: '{"jobs":["a"]}' }).status, target).toBe(403);
       api.harness.asksForTokens = false;
     }
+  });
+});
+
+const setOffline = (...names: readonly string[]): void => {
+  api.harness.members = api.harness.members.map((one) => ({
+    ...one,
+    status: names.includes(one.name) ? 'failed' : 'alive',
+  }));
+};
+const lastLine = ({ exitCode, error }: { exitCode: number; error: string }) => [
+  exitCode,
+  error.trimEnd().split('\n').at(-1),
+];
+
+describe('a line that runs once for several hosts', () => {
+  const once = ['switch', '--tag', 'tier=web', '--once', '0a677880', '--yes'];
+  const tagHosts = (...names: readonly string[]): void => {
+    api.harness.members = api.harness.members.map((one) => ({
+      ...one,
+      tags: { ...one.tags, tier: names.includes(one.name) ? 'web' : 'db' },
+    }));
+  };
+  const switchWithout = async (name: string): Promise<void> => {
+    setOffline(name);
+    expect((await fleet(...once)).exitCode).toBe(7);
+    setOffline();
+  };
+  beforeEach(() => {
+    for (const { folder } of agents.values()) folder.write('etc/crontab', report);
+    tagHosts('web1', 'web2');
+  });
+
+  it.each([
+    ['web2', once, 'web1-report'],
+    ['web1', once, 'web2-report'],
+    ['web2', ['switch', 'web2', '--yes'], 'web1-report'],
+  ])('%s was offline, and joins the existing job with %j', async (late, args, job) => {
+    await switchWithout(late);
+    expect(await problems()).toEqual([`${job} runs_twice`]);
+    expect(lastLine(await fleet('status'))).toEqual([8, `Error: check these hosts: ${late} (lines run twice)`]);
+    expect((await fleet(...args)).exitCode).toBe(0);
+    expect([enabled(), api.harness.state.job(job).tags]).toEqual([[job], { tier: 'web:1' }]);
+    expect(agent(late).read('etc/crontab')).toMatch(/^#carillon/);
+    expect([await problems(), (await fleet('status')).exitCode]).toEqual([[], 0]);
+    expect((await fleet('undo', late, '--yes')).error).toContain('Also select');
+  });
+
+  it.each(['web1', 'web2'])('stays shared if the crontab of %s is written again', async (name) => {
+    await fleet(...once);
+    agent(name).folder.write('etc/crontab', report);
+    expect(await problems()).toEqual(['web1-report runs_twice']);
+    expect((await fleet('switch', name, '--yes')).exitCode).toBe(0);
+    expect([enabled(), api.harness.state.job('web1-report').tags]).toEqual([['web1-report'], { tier: 'web:1' }]);
+  });
+
+  it('stays disabled if a user has disabled its job before the second host joins', async () => {
+    await switchWithout('web2');
+    recordChanges();
+    api.harness.send('POST', '/v1/jobs/web1-report/toggle');
+    expect([(await fleet(...once)).exitCode, enabled()]).toEqual([0, []]);
+  });
+
+  it('does not include a host without the tag', async () => {
+    tagHosts('web1');
+    await fleet(...once);
+    expect(await problems()).toEqual([]);
+    await fleet('switch', 'web2', '--yes');
+    expect(enabled()).toEqual(['web1-report', 'web2-report']);
+  });
+
+  it('is refused if one of the hosts already has its own job for the line', async () => {
+    await fleet('switch', 'web1', '--yes');
+    expect(lastLine(await fleet(...once))).toEqual([3, expect.stringMatching(/fleet undo' for: web1$/)]);
+    expect([enabled(), agent('web2').read('etc/crontab')]).toEqual([['web1-report'], report]);
+  });
+});
+
+describe('the exit code of carillon fleet', () => {
+  beforeEach(() => {
+    for (const { folder } of agents.values()) folder.write('etc/crontab', report);
+  });
+
+  it('is 7 if a host is offline, and the last line names the host', async () => {
+    setOffline('web2');
+    const repeat = 'Repeat the command for: web2 (offline)';
+    expect(lastLine(await fleet('switch', '--all', '--yes'))).toEqual([7, `Error: 1 host not switched. ${repeat}`]);
+    expect(enabled()).toEqual(['web1-report']);
+    expect(lastLine(await fleet('status'))).toEqual([7, 'Error: check these hosts: web2 (offline)']);
+    for (const _ of ['first', 'repeated'])
+      expect(lastLine(await fleet('undo', '--all', '--yes'))).toEqual([
+        7,
+        `Error: 1 host not returned to cron. ${repeat}`,
+      ]);
+    expect(enabled()).toEqual([]);
+  });
+
+  it('is 7 if a host that was selected by name does not manage crontabs', async () => {
+    expect(lastLine(await fleet('switch', 'web1', 'n0', '--yes'))).toEqual([
+      7,
+      expect.stringMatching(/n0 \(manage-crontabs not set\)$/),
+    ]);
+  });
+
+  it('is 8 if status finds lines that run twice or nowhere, also with --json', async () => {
+    await fleet('switch', '--all', '--yes');
+    expect((await fleet('status')).exitCode).toBe(0);
+    agent('web1').folder.write('etc/crontab', report);
+    api.harness.send('DELETE', '/v1/jobs/web2-report');
+    const status = await fleet('status', '--json');
+    expect(lastLine(status)).toEqual([8, 'Error: check these hosts: web1 (lines run twice), web2 (lines run nowhere)']);
+    expect(JSON.parse(status.out).hosts).toHaveLength(3);
+  });
+});
+
+describe('a crontab with Windows line endings', () => {
+  const reasons = async (): Promise<readonly string[]> =>
+    JSON.parse((await fleet('plan', 'web1', '--json')).out).lines.map(
+      (line: { state: string; reason: string }) => `${line.state} ${line.reason}`,
+    );
+
+  it.each([
+    ['etc/cron.d/shop', '0 1 * * * root /srv/a.sh\r\n'],
+    ['var/spool/cron/crontabs/ann', '@daily /srv/a.sh >/dev/null 2>&1\r\n'],
+  ])('the line in %s is dead, and stays in cron', async (path, line) => {
+    agent('web1').folder.write(path, line);
+    expect(await reasons()).toEqual([expect.stringMatching(/^dead it ends with CR LF/)]);
+    await fleet('switch', 'web1', '--yes');
+    expect([api.names(), agent('web1').read(path)]).toEqual([[], line]);
+  });
+
+  it('a CR in a comment is harmless, but one in an empty line makes cron ignore the file', async () => {
+    const text = '# Shop\r\n0 1 * * * root /srv/a.sh # nightly\r\n';
+    agent('web1').folder.write('etc/cron.d/shop', text);
+    expect(await reasons()).toEqual(['ready ']);
+    agent('web1').folder.write('etc/cron.d/shop', `${text}\r\n`);
+    expect(await reasons()).toEqual(['ignored the empty line 3 ends with CR LF, as on Windows']);
+  });
+
+  it('--machine does not import the line, and --switch refuses to enable an earlier job of it', async () => {
+    const { folder } = agent('web1');
+    const machine = ['jobs', 'import', '--machine', '--root', folder.path, '--host', 'web1'];
+    folder.write('etc/cron.d/shop', report);
+    await api.cli(['jobs', 'apply', '-f', '-'], undefined, folder.path, (await api.cli(machine)).out);
+    folder.write('etc/cron.d/shop', report.replace('\n', '\r\n'));
+    expect((await api.cli(machine)).error).toMatch(/NOT IMPORTED, line 1: .*it ends with CR LF/);
+    expect(lastLine(await api.cli([...machine, '--switch', '--yes']))).toEqual([
+      3,
+      expect.stringContaining('line 1: it ends with CR LF'),
+    ]);
+    expect(enabled()).toEqual([]);
+  });
+});
+
+describe('passwords in crontabs', () => {
+  const crontab = `PGPASSWORD=Tiger99
+DATABASE_URL=postgres://ann:Tiger99@db1/shop
+API_KEY=Tiger99,Tiger99
+FOLDER=/backup
+# OLD_TOKEN=Tiger99
+0 1 * * * root sqlplus scott/Tiger99@orcl
+0 2 * * * root mongodump -p Tiger99
+0 3 * * * root curl https://example.com/cron.php?key=Tiger99
+0 4 * * * root kinit%Tiger99
+`;
+  const read = (name: string) => JSON.parse(String(api.harness.send('GET', `/v1/jobs/${name}`).body));
+  const save = (job: object) => api.harness.send('POST', '/v1/jobs', { body: JSON.stringify(job) });
+  const configOf = (name: string) => api.harness.state.job(name).executorConfig;
+  beforeEach(() => agent('web1').folder.write('etc/crontab', crontab));
+
+  it('plan reports the variables, and shows no password', async () => {
+    const { out } = await fleet('plan', '--full');
+    expect(out.match(/(?<=the variable )\w+(?= seems to contain a password)/g)).toEqual([
+      'PGPASSWORD',
+      'DATABASE_URL',
+      'API_KEY',
+    ]);
+    expect(out).toContain('Contain a password: 4 lines');
+    expect(out).toContain('sqlplus scott/***@orcl');
+  });
+
+  it('the jobs have the passwords, but viewers cannot read them', async () => {
+    recordChanges();
+    await fleet('switch', 'web1', '--yes');
+    expect(api.names()).toEqual(['web1-example-com-cron', 'web1-kinit', 'web1-mongodump', 'web1-sqlplus']);
+    expect(configOf('web1-sqlplus')?.env).toContain('PGPASSWORD=Tiger99');
+    expect(read('web1-sqlplus').executor_config).toMatchObject({
+      command: 'export API_KEY=***; sqlplus scott/***@orcl',
+      env: expect.stringContaining('PGPASSWORD=***,DATABASE_URL=postgres://ann:***@db1/shop,FOLDER=/backup'),
+    });
+    const job = read('web1-mongodump');
+    save({ ...job, executor_config: { ...job.executor_config, command: 'mongodump -p Tiger99b' } });
+    api.harness.send('DELETE', '/v1/jobs/web1-example-com-cron');
+    const created = api.harness.send('POST', '/v1/tokens', { body: '{"name":"viewer","role":"viewer"}' });
+    const headers = { authorization: `Bearer ${JSON.parse(String(created.body)).token}` };
+    api.harness.asksForTokens = true;
+    for (const target of ['jobs', 'jobs/web1-kinit', 'jobs/web1-mongodump/changes', 'deleted-jobs']) {
+      const answer = await fetch(`${api.url}/v1/${target}`, { headers });
+      expect(answer.status, target).toBe(200);
+      expect(await answer.text(), target).not.toMatch(new RegExp(`tiger99|${btoa('Tiger9')}`, 'i'));
+    }
+    expect(api.harness.send('GET', '/v1/jobs?secrets=shown', { headers }).status).toBe(403);
+  });
+
+  it('a job that is edited keeps its hidden passwords, and a copy gets a warning', async () => {
+    await fleet('switch', 'web1', '--yes');
+    const before = configOf('web1-kinit');
+    expect(save({ ...read('web1-kinit'), retries: 2 }).status).toBe(201);
+    expect(configOf('web1-kinit')).toEqual(before);
+    const job = read('web1-mongodump');
+    expect(save({ ...job, name: 'copy' }).status).toBe(400);
+    expect(JSON.stringify(save({ ...job, name: 'copy', metadata: null }).headers)).toContain('in place of a password');
+    save({ ...job, metadata: null, executor_config: { command: '/srv/dump.sh --all -p ***' } });
+    expect(configOf('web1-mongodump')?.command).toBe('/srv/dump.sh --all -p Tiger99');
+  });
+
+  it('a job with a name from an earlier release stays the job of its line', async () => {
+    agent('web1').folder.write('etc/crontab', '0 1 * * * root sqlplus scott/Tiger99@orcl\n');
+    const [job] = JSON.parse(await (await fetch(`${api.url}/v1/crontabs/web1/jobs`)).text());
+    save({ ...job, name: 'web1-sqlplus-tiger99-orcl' });
+    const imported = await api.cli([
+      'jobs',
+      'import',
+      '--machine',
+      '--root',
+      agent('web1').folder.path,
+      '--host',
+      'web1',
+    ]);
+    expect((await api.cli(['jobs', 'apply', '-f', '-'], undefined, '/', imported.out)).out).toContain('0 to create');
+    await fleet('switch', 'web1', '--yes');
+    expect([api.names(), enabled()]).toEqual([['web1-sqlplus-tiger99-orcl'], ['web1-sqlplus-tiger99-orcl']]);
   });
 });
 

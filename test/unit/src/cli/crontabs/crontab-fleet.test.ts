@@ -216,6 +216,33 @@ describe('system crontabs of one host from standard input', () => {
   });
 });
 
+it('the import shows each schedule in words with its next three times', async () => {
+  const { error } = await imported('30 2 1 * * /srv/report.sh\n', ...web1, '--timezone', 'UTC');
+  expect(error).toMatch(
+    /^web1-report: At 02:30, on day 1 of the month \(UTC\)\. Next: (?:\d{4}-\d\d-01T02:30:00Z(?:, |$)){3}/m,
+  );
+});
+
+it.each([
+  ['```json\n[{"name": "a"}]\n```\n', 'contains JSON in a code block of Markdown'],
+  ['Here it is:\n```yaml\napiVersion: batch/v1\nkind: CronJob\n```\n', 'contains YAML in a code block of Markdown'],
+  ['# Export\n[{"name": "a"}]\n', 'is not a crontab, but JSON after a comment: remove everything before line 2'],
+  ['// Export\n{\n"apiVersion": "batch/v1"}\n', 'contains JSON after a comment: remove everything before line 2'],
+  ['name: a\nscript: |\n  0 1 * * * /srv/a.sh\n', 'is not a crontab, but YAML'],
+  ['<html>\n<body>Not found</body>\n', 'is not a crontab, but XML or HTML'],
+])('a file that is not a crontab is refused: %j', async (text, message) => {
+  expect(await imported(text)).toMatchObject({
+    exitCode: 1,
+    out: '',
+    error: expect.stringContaining(`Error: standard input ${message}`),
+  });
+});
+
+it.each(['```\n0 1 * * * /srv/a.sh\n```\n', 'Warning: added web1 to the known hosts\n0 1 * * * /srv/a.sh\n'])(
+  'a crontab with stray lines is imported: %j',
+  async (text) => expect((await jobOf(text, ...web1)).name).toBe('web1-a'),
+);
+
 describe('an empty crontab', () => {
   const empty = ['', '\n', ' \n\t\r\n', '\ufeff', '\ufeff\n'];
   it.each(empty)('an empty crontab on standard input is rejected, and no job is deleted: %j', async (nothing) => {

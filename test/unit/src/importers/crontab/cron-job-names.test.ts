@@ -62,7 +62,7 @@ const packages: readonly Row[] = [
   [
     '/etc/cron.d/amavisd-new',
     'test -e /usr/sbin/amavisd-new-cronjob && /usr/sbin/amavisd-new-cronjob sa-sync',
-    'amavisd-new-cronjob-sa-sync',
+    'amavisd-new-cronjob',
   ],
   [
     '/etc/cron.d/awstats',
@@ -185,6 +185,23 @@ describe('the name of an imported cron job', () => {
   });
 
   it.each([
+    ['sqlplus scott/Tiger99@orcl', 'sqlplus'],
+    ['mongodump -p Tiger99', 'mongodump'],
+    ['curl https://example.com/cron.php?key=Tiger99', 'example-com-cron'],
+    ['curl https://example.com/ping/swordfish', 'example-com-ping'],
+    ['curl https://ann:sword/fish@example.com/', 'example-com'],
+    ['/srv/login.sh swordfish', 'login'],
+    ['python3 /srv/fetch.py tiger99 daily', 'fetch-daily'],
+    ['htpasswd ann swordfish', 'htpasswd'],
+    ['uploader wJalrXUtnFEMI/K7MDENG/bPxRfiCY', 'uploader'],
+    ['mysqldump -u root -p swordfish shop', 'mysqldump'],
+    ['php /srv/shop/artisan user:check swordfish', 'shop-user-check'],
+  ])('contains no argument that may be a password: %s', (command, name) => {
+    expect(cronJobName({ source: 'root', command, comments: [] })).toBe(name);
+  });
+
+  it.each([
+    ['PGPASSWORD=Tiger99', './run.sh', 'pgpassword'],
     ['#Ansible: Rotate shop logs', '/usr/local/bin/x.sh', 'rotate-shop-logs'],
     ['Puppet Name: backup-db', '/usr/local/bin/x.sh', 'backup-db'],
     ['Send the newsletter (every Monday)', './run.sh', 'send-newsletter'],
