@@ -27,8 +27,8 @@ export const isPassword = (name: string, value: string): boolean =>
   !(/key|cred|cookie/i.test(name) && keyPath.test(value));
 
 const bare = String.raw`(?:\\.|[^\s"'\\;&|<>()\x60])`;
-/** A word of the shell that doesn't begin with a variable or a substitution. */
-const word = String.raw`(?:"(?![$\x60])(?:\\.|[^"\\])+"|'(?:'\\''|[^'])+'|(?!\$)${bare})(?:${bare}|"[^"\s]*"|'[^'\s]*')*`;
+/** A word of the shell that doesn't begin with a variable or a substitution. Lengths are limited to keep the search fast. */
+const word = String.raw`(?:"(?![$\x60])(?:\\.|[^"\\])+"|'(?:'\\''|[^'])+'|(?!\$)${bare})(?:${bare}|"[^"\s]*"|'[^'\s]*'){0,1000}`;
 /** The rest of a word that may be in quotes, such as the password in `"user:password"`. */
 const rest = String.raw`(?:(?<='[^\s']{1,200})[^'\s][^']*(?=')|(?<="[^\s"]{1,200})[^"\s$][^"]*(?=")|${word})`;
 const name = String.raw`(?<name>[\w.-]{1,80})`;
@@ -65,7 +65,7 @@ const places: readonly RegExp[] = [
   // A user with a password
   String.raw`\s(?:-[a-zA-Z]*[uU]|--(?:proxy-)?user|--auth|-a)${after('curl|https?')}[\s=]*["']?[^\s:"']*:(?<secret>${rest})`,
   String.raw`\s(?:-[uU]|--user)${after(String.raw`lftp|smb\w+|rpcclient`)}[\s=]*["']?[^\s"',%]+[,%](?<secret>${rest})`,
-  String.raw`:\/\/[^\s:/"']*:(?!\d+\/|\$)(?<secret>[^\s"'@]*@[^\s"'/]*(?=@)|[^\s"'@]+(?=@))`,
+  String.raw`:\/\/[^\s:/"']*:(?!\d+\/|\$)(?<secret>[^\s"'@]{0,500}@[^\s"'/]{0,500}(?=@)|[^\s"'@]{1,500}(?=@))`,
   String.raw`(?<![^\s"'=])[\w.-]+:(?![/$])(?<secret>[^\s"'/]+)@(?!sha256:)`,
   // Oracle's USER/PASSWORD@DATABASE
   String.raw`(?<![^\s"'=])[\w$#]+\/(?!\$)(?<secret>[^\s"'/@]+)@(?!sha256:)(?<!\b(?:zfs|syncoid)\s[^;&|]{0,500})`,
@@ -83,7 +83,7 @@ export function findPasswords(command: string): readonly PasswordPlace[] {
   const found = places
     .flatMap((place) => [...command.matchAll(place)])
     .filter(({ groups = {} }) => groups.name === undefined || isPassword(groups.name, groups.secret ?? ''))
-    .map(({ indices }) => indices?.groups?.secret ?? [0, 0])
+    .map(({ indices }) => indices?.groups?.secret ?? ([0, 0] as const))
     .sort(([a], [b]) => a - b);
   const merged: { start: number; end: number }[] = [];
   for (const [start, end] of found) {

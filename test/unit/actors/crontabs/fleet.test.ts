@@ -485,7 +485,13 @@ FOLDER=/backup
     const created = api.harness.send('POST', '/v1/tokens', { body: '{"name":"viewer","role":"viewer"}' });
     const headers = { authorization: `Bearer ${JSON.parse(String(created.body)).token}` };
     api.harness.asksForTokens = true;
-    for (const target of ['jobs', 'jobs/web1-kinit', 'jobs/web1-mongodump/changes', 'deleted-jobs']) {
+    for (const target of [
+      'jobs',
+      'jobs/web1-kinit',
+      'jobs/web1-mongodump/changes',
+      'jobs/web1-example-com-cron/changes',
+      'job-changes',
+    ]) {
       const answer = await fetch(`${api.url}/v1/${target}`, { headers });
       expect(answer.status, target).toBe(200);
       expect(await answer.text(), target).not.toMatch(new RegExp(`tiger99|${btoa('Tiger9')}`, 'i'));

@@ -124,3 +124,17 @@ describe('job secrets', () => {
     );
   });
 });
+
+it('the command and the variables of a job from a crontab are unchanged after the masked job is sent back', () => {
+  const piece = fc.constantFrom(
+    ...'mysql -p|curl -u |https://|PASS=|?key=|--token |a|/|:|@|,|;|$|"|\'|\\| '.split('|'),
+  );
+  const text = fc.array(piece, { maxLength: 14 }).map((pieces) => pieces.join(''));
+  fc.assert(
+    fc.property(text, text, (command, env) => {
+      const stored = { ...job('shell', { command, env }), metadata: { crontab: 'web1:root' } };
+      expect(secrets.keep(secrets.hide(stored), stored)).toMatchObject({ ok: true, job: stored });
+    }),
+    { numRuns: 500 },
+  );
+});
