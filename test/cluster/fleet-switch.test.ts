@@ -89,7 +89,8 @@ it('the crontabs of a fleet can be moved with one command and back, and no line 
         deadlineMs: 70_000,
       });
       first?.write('/etc/crontab', crontab);
-      expect(await carillon('fleet status')).toContain('Run by cron and by a job: 1 line');
+      const { code, out } = await run('fleet status');
+      expect([code, out]).toEqual([8, expect.stringContaining('Run by cron and by a job: 1 line')]);
       await carillon('fleet switch --all --yes');
       await nextMinute(hosts, 'job');
     }
