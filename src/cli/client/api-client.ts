@@ -39,6 +39,7 @@ const hints: ReadonlyMap<string, string> = new Map([
   ['execution_not_found', "'carillon executions list' lists the stored executions"],
   ['run_not_found', "'carillon executions list' lists the stored runs"],
   ['route_not_found', 'check the name and --api'],
+  ['job_disabled', "to enable the job, run 'carillon jobs toggle'"],
   ['has_dependents', "'carillon jobs list' shows the dependent jobs"],
 ]);
 
