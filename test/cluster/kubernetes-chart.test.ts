@@ -53,6 +53,35 @@ describe('the manifests for Carillon', needs(...kubernetesPrograms), () => {
     expect(new Set(kinds)).toEqual(new Set(Object.keys(groups)));
   });
 
+  it('define pods that the Pod Security level restricted admits', needs('helm'), async () => {
+    await cluster.createNamespace('strict');
+    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+    await cluster.request(
+      'PATCH',
+      '/api/v1/namespaces/strict',
+      { metadata: { labels } },
+      'application/merge-patch+json',
+    );
+    /** For each kind of pod: `admitted`, or the error of the API server. */
+    const admit = (values: string, namespace = 'strict') =>
+      Promise.all(
+        parseAllDocuments(renderChart(`encrypt: a\nkubernetesJobs: { enabled: true }\n${values}`))
+          .flatMap((document) => document.toJS()?.spec?.template?.spec ?? [])
+          .map((template) => {
+            // The StatefulSet adds the volume of a server.
+            const spec = { volumes: [{ name: 'data', emptyDir: {} }], ...template, serviceAccountName: 'default' };
+            const target = `/api/v1/namespaces/${namespace}/pods?dryRun=All`;
+            return cluster.request('POST', target, { metadata: { name: 'one' }, spec }).then(() => 'admitted', String);
+          }),
+      );
+    const all = ['admitted', 'admitted', 'admitted'];
+    expect(await admit('')).toEqual(all);
+    expect(await admit('server: { securityContext: { readOnlyRootFilesystem: true } }')).toEqual(all);
+    const privileged = 'agent: { securityContext: { privileged: true } }';
+    expect(await admit(privileged, 'shop')).toEqual(all);
+    expect(await admit(privileged)).toContainEqual(expect.stringContaining('violates PodSecurity'));
+  });
+
   it('let only separate pods create Kubernetes Jobs', needs('helm'), async () => {
     const values = 'encrypt: a\nkubernetesJobs: { enabled: true, namespaces: [shop] }';
     await createAll(renderChart(values, 'jobs'), 'jobs');

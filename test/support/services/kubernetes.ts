@@ -240,7 +240,7 @@ export class KubernetesCluster {
             // The cluster has no network, so nothing needs the service `kubernetes`.
             ...['--endpoint-reconciler-type=none', '--service-cluster-ip-range=10.0.0.0/24'],
             ...['--tls-cert-file=server.pem', '--tls-private-key-file=server.pem'],
-            ...['--token-auth-file=tokens.csv', '--authorization-mode=RBAC'],
+            ...['--token-auth-file=tokens.csv', '--authorization-mode=RBAC', '--allow-privileged'],
             ...[
               '--service-account-issuer=https://kubernetes.default.svc',
               '--service-account-key-file=service-accounts.pub',

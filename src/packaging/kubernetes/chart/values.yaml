@@ -48,6 +48,7 @@ server:
     runAsUser: 1000
     runAsGroup: 1000
     fsGroup: 1000
+  # Unless the container runs as root or is given privileges, the chart adds what Pod Security `restricted` requires.
   securityContext: {}
   resources: {}
   nodeSelector: {}

@@ -67,6 +67,14 @@ describe('the Helm chart', needs('helm'), () => {
     expect(variablesOf('StatefulSet')).toMatchObject(envs);
   });
 
+  it('leaves agents that run as root their capabilities, which jobs with su need', () => {
+    const values = 'encrypt: a\nagent: { podSecurityContext: { runAsNonRoot: false, runAsUser: 0 } }';
+    const all = parseAllDocuments(renderChart(values)).map((one) => one.toJS());
+    expect(
+      all.find((one) => one?.kind === 'DaemonSet').spec.template.spec.containers[0].securityContext,
+    ).toBeUndefined();
+  });
+
   it('is documented with flags that exist in Helm', () => {
     const page = readFileSync('docs/operate/kubernetes.md', 'utf8');
     const commands = [...page.matchAll(/helm (install|upgrade)((?:[^`\n]|\\\n)*)/g)];

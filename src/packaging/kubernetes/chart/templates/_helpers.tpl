@@ -75,7 +75,16 @@ only in `.role.envs`, because those in `envs` are for servers. Those of Dkron ar
 name: carillon
 image: "{{ .root.Values.image.repository }}:{{ default .root.Chart.AppVersion .root.Values.image.tag }}"
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
-{{- with .role.securityContext }}
+{{- /* The defaults meet the Pod Security level `restricted`. They would break containers that are given privileges. */}}
+{{- $own := default dict .role.securityContext }}
+{{- $all := mergeOverwrite (deepCopy (default dict .role.podSecurityContext)) $own }}
+{{- $isRoot := or (not $all.runAsNonRoot) (eq (toString $all.runAsUser) "0") }}
+{{- $defaults := dict }}
+{{- if not (or $isRoot $own.privileged $own.allowPrivilegeEscalation (dig "capabilities" "add" list $own)) }}
+{{- $seccomp := default (dict "type" "RuntimeDefault") $all.seccompProfile }}
+{{- $defaults = dict "allowPrivilegeEscalation" false "capabilities" (dict "drop" (list "ALL")) "seccompProfile" $seccomp }}
+{{- end }}
+{{- with mergeOverwrite $defaults $own }}
 securityContext:
   {{- toYaml . | nindent 2 }}
 {{- end }}
