@@ -389,7 +389,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     assert(executor !== undefined, 'the worker must only start executions with a known executor');
     const { id } = start;
     const enter = (input: WorkerInput): void => this.#context.enter(() => this.#step(input));
-    const { params, parents } = start;
+    const { params, parents, earlierStart } = start;
     const request: ExecutionRequest = {
       executionId: id,
       jobName: start.job,
@@ -399,10 +399,12 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       outputLimitBytes: getRetainedBytes(start.processors, this.#config.outputLimitBytes),
       ...(params === undefined ? {} : { params }),
       ...(parents === undefined ? {} : { parents }),
+      ...(earlierStart === undefined ? {} : { earlierStart }),
     };
     this.#context.count('executions_started');
     const events: ExecutionEvents = {
       started: (process) => enter({ type: 'processStarted', id, process }),
+      progress: (progress) => enter({ type: 'progress', id, progress }),
       output: (chunk) => enter({ type: 'output', id, chunk }),
       ended: (result) => {
         this.#context.enter(() => {

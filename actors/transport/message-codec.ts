@@ -247,6 +247,7 @@ const startFields = struct<Omit<ExecutionStart, 'startedAs'>>({
     ),
   ),
   limited: optional(flag),
+  earlierStart: optional(oneOf('certain', 'possible')),
 });
 
 const WITH_PARAMS = ' with params';

@@ -13,6 +13,7 @@ import {
   oneOf,
   optional,
   optionalFields,
+  record,
   stringMap,
   struct,
   text,
@@ -32,6 +33,7 @@ import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import { seriesSoFar } from '../../src/state/reruns/records.ts';
 import { measurements, resultDetails } from '../../src/state/runs/execution-result.ts';
+import { outsideProgress } from '../../src/state/runs/outside-progress.ts';
 import { causes, startedBy } from '../../src/state/runs/records.ts';
 import type { ApiCommand, SharedSecretKeys } from '../api/protocol.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/protocol.ts';
@@ -315,7 +317,18 @@ export const messageRows: readonly MessageRow[] = [
     },
     ofExecutors,
   ),
-  toDispatcher(31, 'leaseRenewal', { node: text(), epoch: count(), sentAtMs: amount(), isStopping: flag }, ofExecutors),
+  toDispatcher(
+    31,
+    'leaseRenewal',
+    {
+      node: text(),
+      epoch: count(),
+      sentAtMs: amount(),
+      isStopping: flag,
+      outside: optional(listOf(record({ id: text<ExecutionId>(), progress: outsideProgress }))),
+    },
+    ofExecutors,
+  ),
   toDispatcher(32, 'startAcknowledged', { id: text(), startedAtNs: long() }, ofExecutors),
   toDispatcher(
     33,

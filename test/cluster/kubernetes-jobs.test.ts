@@ -2,79 +2,28 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { createKubernetesExecutor, type KubernetesExecutorOptions } from '../../src/executors/kubernetes/executor.ts';
-import { kubernetesJobName } from '../../src/executors/kubernetes/job-manifest.ts';
-import type { ExecutionRequest, ExecutionResult, Executor } from '../../src/state/jobs/executors.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
 import { KubernetesCluster, kubernetesPrograms } from '../support/services/kubernetes.ts';
+import { KubernetesRuns, resultOf } from '../support/services/kubernetes-runs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
 
 describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
   let cluster: KubernetesCluster;
-  const opened: Executor[] = [];
-  const started: { readonly executor: Executor; readonly id: string }[] = [];
-  let lastStamp = 1_795_264_569_354_236_800n;
+  let runs: KubernetesRuns;
   beforeAll(async () => {
     cluster = await KubernetesCluster.start();
+    runs = new KubernetesRuns(cluster);
   }, 120_000);
-  afterEach(() => {
-    for (const { executor, id } of started.splice(0)) executor.settled?.(id);
-  });
+  afterEach(() => runs.settle());
   afterAll(async () => {
-    for (const executor of opened) executor.close(() => undefined);
+    runs?.close();
     await cluster?.stop();
   });
 
-  const open = (options: Partial<KubernetesExecutorOptions> = {}): Executor => {
-    const executor = createKubernetesExecutor({
-      kubeconfig: cluster.kubeconfig,
-      namespace: '',
-      stopGraceMs: 2_000,
-      faultMs: 300,
-      ...options,
-    });
-    opened.push(executor);
-    return executor;
-  };
-
-  /** Starts an execution. `output` is everything that was printed so far. */
-  function start(executor: Executor, config: Readonly<Record<string, string>>, more: Partial<ExecutionRequest> = {}) {
-    lastStamp += 1n;
-    const request: ExecutionRequest = {
-      executionId: `${lastStamp}-node1`,
-      jobName: 'backup',
-      scheduledAtMs: 0,
-      attempt: 1,
-      config,
-      outputLimitBytes: 1_000,
-      ...more,
-    };
-    const run = { request, output: '', ended: Promise.resolve() as unknown as Promise<ExecutionResult> };
-    started.push({ executor, id: request.executionId });
-    let stop: (graceMs: number) => void = () => undefined;
-    run.ended = new Promise((resolve) => {
-      const handle = executor.start(request, {
-        output: (chunk) => {
-          run.output += Buffer.from(chunk);
-        },
-        ended: resolve,
-      });
-      stop = (graceMs) => handle.stop(graceMs);
-    });
-    return Object.assign(run, { stop });
-  }
-  const resultOf = async (run: { readonly ended: Promise<ExecutionResult> }) => {
-    const { error, output } = await run.ended;
-    return { error, output: Buffer.from(output).toString() };
-  };
-
-  /** The name of the pod of a run. */
-  const podOf = async ({ request }: { readonly request: ExecutionRequest }): Promise<string> => {
-    const pods = await cluster.list(`/api/v1/pods?labelSelector=job-name%3D${kubernetesJobName(request)}`);
-    return pods[0]?.metadata.name ?? '';
-  };
+  const open: KubernetesRuns['open'] = (options) => runs.open(options);
+  const start: KubernetesRuns['start'] = (executor, config, more) => runs.start(executor, config, more);
   const untilNothingIsLeft = () => {
     const paths = ['/apis/batch/v1/jobs', '/api/v1/pods', '/api/v1/secrets'];
     const left = async () => (await Promise.all(paths.map((one) => cluster.list(one)))).flat();
@@ -100,11 +49,9 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
     const slow = start(executor, { image: 'busybox', command: 'exec sleep 60', timeout: '1s' });
     const evicted = start(executor, { image: 'busybox', command: 'echo begun; exec sleep 60' });
     await waitUntil(() => evicted.output !== '', { what: 'the container has begun' });
-    cluster.kubelet.evict(await podOf(evicted));
+    cluster.kubelet.evict(await runs.podOf(evicted));
     expect((await resultOf(greedy)).error).toBe('exit status 137: OOMKilled (mem_limit 64mb)');
-    expect((await resultOf(slow)).error).toBe(
-      'exit status 143: DeadlineExceeded: Pod was active on the node longer than the specified deadline',
-    );
+    expect((await resultOf(slow)).error).toMatch(/DeadlineExceeded: Job was active longer than specified deadline/);
     expect((await resultOf(evicted)).error).toMatch(/: Evicted: The node was low on resource: memory\.$/);
   });
 
@@ -179,7 +126,7 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
     const run = start(open(), config, { variables: { PASSWORD: 'f0und3r$$' } });
     await waitUntil(() => run.output !== '', { what: 'the container has begun' });
     expect(run.output).toBe('$$r3dnu0f\n');
-    const name = await podOf(run);
+    const name = await runs.podOf(run);
     const objects = [await cluster.list('/api/v1/pods'), await cluster.list('/apis/batch/v1/jobs')];
     expect(JSON.stringify(objects)).toContain(name);
     expect(JSON.stringify(objects)).not.toContain('f0und3r');
@@ -299,6 +246,40 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
       expect((await dkron.executions('newest')).filter(isRunning).length).toBeLessThan(2);
       await nodes[0]?.request({ method: 'DELETE', path: '/v1/jobs/newest?stop=true' });
       await untilNothingIsLeft();
+    });
+
+    it('all lists say why it waits, and it can be stopped', async () => {
+      const executor_config = { image: 'busybox', mem_limit: '9gb' };
+      await dkron.create({ name: 'large', executor: 'kubernetes', executor_config });
+      await dkron.run('large');
+      const get = async (target: string) => (await nodes[0]!.request({ method: 'GET', path: target })).text;
+      const reason = '"waiting_for":"Unschedulable: 0/1 nodes are available: 1 Insufficient memory';
+      await waitUntil(async () => (await get('/v1/jobs/large/executions')).includes(reason), { what: 'the run waits' });
+      const [{ id, run }] = JSON.parse(await get('/v1/executions?state=running'));
+      for (const target of ['/v1/executions', '/v1/busy', `/v1/runs/${run}`, `/v1/jobs/large/executions/${id}`])
+        expect(await get(target), target).toContain(reason);
+      expect(JSON.parse(await get(`/v1/runs/${run}`)).answer).toContain('It is waiting: Unschedulable');
+      await nodes[0]?.request({ method: 'POST', path: `/v1/jobs/large/executions/${id}/stop` });
+      expect(await finished('large')).toMatchObject({ success: false, stop: 'request' });
+      expect(await get('/v1/jobs/large/executions')).not.toContain('waiting_for');
+      await untilNothingIsLeft();
+    });
+
+    it('if its Job is deleted while no agent runs, the work is not started again', async () => {
+      const executor_config = { image: 'busybox', command: 'echo 1; exec sleep 600' };
+      await dkron.create({ name: 'once', executor: 'kubernetes', retries: 2, executor_config });
+      await dkron.run('once');
+      await waitUntil(async () => (await logOf('once')) === '1\n', { what: 'the pod runs' });
+      const agents = nodes.filter(({ isAgent }) => isAgent);
+      for (const agent of agents) await agent.kill();
+      await cluster.request('DELETE', '/apis/batch/v1/namespaces/default/jobs', { propagationPolicy: 'Background' });
+      await untilNothingIsLeft();
+      // Kubernetes only retains events for an hour.
+      await cluster.request('DELETE', '/api/v1/namespaces/default/events');
+      await Promise.all(agents.map((agent) => agent.boot()));
+      expect((await finished('once')).output).toBe('its Kubernetes Job was deleted, so its result is unknown\n');
+      expect([...cluster.kubelet.started.keys()].filter((name) => name.startsWith('once-'))).toHaveLength(1);
+      expect(await dkron.executions('once')).toHaveLength(1);
     });
 
     it('if its agent is killed, another one continues to watch it, also after a restart of the server', async () => {

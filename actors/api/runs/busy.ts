@@ -15,7 +15,7 @@ const listBusy = route('GET /v1/busy', {
   answers: { 200: ['The executions, oldest first.', listOf(executionSchema)] },
   emptyErrors: askCodes,
   handle:
-    ({ caller }, { requests }: Pick<Services, 'requests'>) =>
+    ({ caller }, { requests, state }: Pick<Services, 'requests' | 'state'>) =>
     ({ whenDone }) =>
       requests.listBusy(
         whenDone((executions) => {
@@ -23,7 +23,7 @@ const listBusy = route('GET /v1/busy', {
           const sorted = theirs.toSorted((a, b) =>
             a.startedAtNs < b.startedAtNs ? -1 : Number(a.startedAtNs > b.startedAtNs),
           );
-          return sorted.map(busyJson);
+          return sorted.map((busy) => busyJson(busy, state.execution(busy.job, busy.id)));
         }),
       ),
 });

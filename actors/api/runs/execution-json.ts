@@ -86,6 +86,7 @@ function executionWith<const More>(
     late_end: execution.late ?? undefined,
     stop: execution.stop ?? undefined,
     stopped_by: execution.stoppedBy,
+    waiting_for: execution.progress?.waitingFor || undefined,
     input: execution.input && inputJson(execution.input),
     values: execution.values && sortedMap(execution.values),
   };
@@ -132,7 +133,10 @@ export function listedExecutionJson(
 }
 
 /** A running execution with the latest piece of its output. */
-export const busyJson = (busy: BusyExecution): ValueOf<typeof executionSchema> => ({
+export const busyJson = (
+  busy: BusyExecution,
+  stored: ExecutionRecord | undefined,
+): ValueOf<typeof executionSchema> => ({
   id: busy.id,
   job_name: busy.job,
   started_at: formatInstant(instantOfNs(busy.startedAtNs)),
@@ -142,6 +146,7 @@ export const busyJson = (busy: BusyExecution): ValueOf<typeof executionSchema> =
   node_name: busy.node,
   group: busy.runStamp,
   attempt: busy.attempt,
+  waiting_for: stored?.progress?.waitingFor || undefined,
 });
 
 export const NO_OUTPUT = new Uint8Array(0);

@@ -45,6 +45,10 @@ const execution = {
       'Why the execution was stopped: by a client, or because a newer run replaced it. Omitted if it was not stopped.',
   }),
   stopped_by: optional({ ...text, description: 'Name of the user or token that has stopped the execution, if known.' }),
+  waiting_for: optional({
+    ...text,
+    description: 'Why a running `kubernetes` job makes no progress, for example because its pod cannot start.',
+  }),
   input: optional({
     ...runInput,
     description: 'Parameters and other options of the run. The run can be repeated with them.',

@@ -17,7 +17,7 @@ import {
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
@@ -35,6 +35,7 @@ import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks 
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
 import { Nodes } from './nodes.ts';
 import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from './open-executions.ts';
+import { changedProgress, withEarlierStart } from './outside-runs.ts';
 import { Placement } from './placement.ts';
 import { ReportRequests } from './report-requests.ts';
 import { RollbackCheck, type StatePast } from './rollback-check.ts';
@@ -399,7 +400,7 @@ export class DispatcherCore {
    * Handles a request of a node to renew its lease, which covers all its executions. Ignores requests of an earlier
    * process of the node.
    */
-  renewed(now: Now, { node, epoch, sentAtMs, isStopping }: LeaseRenewal, out: Effect[]): void {
+  renewed(now: Now, { node, epoch, sentAtMs, isStopping, outside = [] }: LeaseRenewal, out: Effect[]): void {
     const { worker, refusal } = this.#nodes.of(node);
     if (this.#term === null || epoch < (worker?.epoch ?? 0)) return;
     // If the node has refused to follow this leader, it sent this request to an earlier leader on the same server.
@@ -408,6 +409,12 @@ export class DispatcherCore {
     if (isStopping) this.#nodes.markStopping(node, epoch);
     const lastStamp = this.#rollback.lastStampFor(node);
     out.push({ type: 'grantLease', node, epoch, sentAtMs, ...(lastStamp === undefined ? {} : { lastStamp }) });
+    const items = outside.flatMap(({ id, progress }) => {
+      const start = this.#executions.get(id)?.start;
+      return start?.node === node ? changedProgress(this.#stored, start, progress) : [];
+    });
+    if (items.length > 0 && this.#level >= release07Level)
+      this.#proposals.propose({ type: 'noteProgress', items }, { type: 'progress' }, out);
   }
 
   startAcknowledged(id: ExecutionId, startedAtNs: WallNs): void {
@@ -571,8 +578,9 @@ export class DispatcherCore {
       return;
     }
     const waitMs = getStartDelayMs(execution.start, now.wallNs);
+    const start = withEarlierStart(this.#stored, execution);
     this.#executions.sent(execution, now.monoMs);
-    out.push({ type: 'start', node, term: this.#term, start: execution.start, waitMs });
+    out.push({ type: 'start', node, term: this.#term, start, waitMs });
   }
 
   #runs(now: Now, execution: OpenExecution, out: Effect[]): void {

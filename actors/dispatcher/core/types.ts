@@ -134,6 +134,8 @@ export type Proposal =
    * until the state shows their result.
    */
   | { readonly type: 'due' }
+  /** The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease. */
+  | { readonly type: 'progress' }
   /**
    * Records that the servers run on an old copy of their data. The term is raised after that, or immediately if an
    * older server can't read the command.

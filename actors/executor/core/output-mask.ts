@@ -225,6 +225,7 @@ export class MaskedRun {
     };
     this.events = {
       started: (process) => events.started?.(process),
+      progress: (progress) => events.progress?.({ ...progress, waitingFor: mask.text(progress.waitingFor) }),
       output: (chunk) => pass(stream.write(chunk), chunk.length),
       ended: (result) => {
         pass(stream.end(), 0);

@@ -2,6 +2,7 @@ import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { ResultDetails } from '../../../src/state/runs/execution-result.ts';
+import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
 import type { OutputPart, Written } from './live-output.ts';
 import type { SeenState } from './seen-state.ts';
@@ -119,6 +120,7 @@ export type WorkerInput =
   | { readonly type: 'watchOutput'; readonly id: ExecutionId; readonly written: Written | null }
   | { readonly type: 'watchAllOutput'; readonly isWanted: boolean }
   | { readonly type: 'output'; readonly id: ExecutionId; readonly chunk: Uint8Array }
+  | { readonly type: 'progress'; readonly id: ExecutionId; readonly progress: OutsideProgress }
   | { readonly type: 'ended'; readonly id: ExecutionId; readonly result: ExecutionResult }
   /**
    * The node shuts down. Running executions get `drainMs` to finish, by default the configured time. When all
@@ -203,6 +205,11 @@ export interface LeaseRenewal {
    * sends an additional request for renewal when the shutdown begins.
    */
   readonly isStopping: boolean;
+  /**
+   * The progress of the executions that run outside of the nodes. Each request repeats it, so a lost message or a new
+   * leader needs no special handling. After a change, the node sends an additional request.
+   */
+  readonly outside?: readonly { readonly id: ExecutionId; readonly progress: OutsideProgress }[];
 }
 
 export interface FinishedWork extends ResultDetails {

@@ -12,6 +12,7 @@ import {
   stoppedBeforeStart,
   unstartableOutput,
 } from '../../../src/state/outputs/outputs.ts';
+import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { JournalWriter } from './journal-writer.ts';
 import { type LeaderClaim, LeaderFence, type RefusedAttach } from './leader-fence.ts';
@@ -215,6 +216,8 @@ export class Worker {
   readonly #journal = new JournalWriter();
   readonly #starts: StartQueue;
   readonly #live = new LiveOutput();
+  readonly #progress = new Map<ExecutionId, OutsideProgress>();
+  #hasNewProgress = false;
   readonly #resends = new ResultRetransmission();
   readonly #lease = new WorkerLease();
   readonly #leased = new LeasedWork();
@@ -285,6 +288,11 @@ export class Worker {
         break;
       case 'output':
         this.#output(input.id, input.chunk, now);
+        break;
+      case 'progress':
+        if (this.#executions.get(input.id)?.phase !== 'running') break;
+        this.#progress.set(input.id, input.progress);
+        this.#hasNewProgress = true;
         break;
       case 'ended':
         this.#ended(input.id, input.result, now, out);
@@ -476,6 +484,7 @@ export class Worker {
     this.#executions.delete(id);
     this.#starts.over(id);
     this.#live.drop(id);
+    this.#progress.delete(id);
     this.#journal.add({ type: 'forget', id });
   }
 
@@ -554,10 +563,14 @@ export class Worker {
     // If this process was frozen, the guard has stopped the execution.
     const isRevoked = this.#leased.isRevoked(id) || (this.#leased.has(id) && this.#lease.isLapsed(now.monoMs));
     const reported = isRevoked && !result.success ? { ...result, error: revokedError } : result;
-    const closing = createClosingLines(reported, held.stop);
+    // The leader must know whether a stop has had an effect before it records the end.
+    if (this.#hasNewProgress && this.#attached) this.#renewLease(now, out);
+    const stop = this.#progress.get(id)?.isStopRefused === true ? null : held.stop;
+    this.#progress.delete(id);
+    const closing = createClosingLines(reported, stop);
     const { clock, droppedLines } = this.#live.last(id, result, closing, now, (part) => this.#send(part, out));
     const counted = droppedLines === undefined ? reported : { ...reported, droppedLines };
-    const ending = createWorkEnd(counted, held.stop, held.outputLimitBytes);
+    const ending = createWorkEnd(counted, stop, held.outputLimitBytes);
     const { startedAtNs } = held.entry;
     const isTimed = ending.output.length > 0 && !isBrief({ startedAtNs, finishedAtNs: now.wallNs });
     this.#finish(
@@ -621,7 +634,7 @@ export class Worker {
 
   #keepLease(now: Now, out: WorkerEffect[]): void {
     const step = this.#lease.tick(now.monoMs);
-    if (step === 'renew') this.#renewLease(now, out);
+    if (step === 'renew' || (this.#hasNewProgress && this.#attached)) this.#renewLease(now, out);
     if (step === 'over') for (const id of this.#leased.ids()) this.#revoke(id, out);
   }
 
@@ -636,7 +649,16 @@ export class Worker {
   #renewLease(now: Now, out: WorkerEffect[]): void {
     const { node, epoch } = this.#options;
     this.#lease.renewed(now.monoMs);
-    this.#send({ type: 'leaseRenewal', node, epoch, sentAtMs: now.monoMs, isStopping: this.#stop.isWanted }, out);
+    this.#hasNewProgress = false;
+    const renewal = {
+      type: 'leaseRenewal',
+      node,
+      epoch,
+      sentAtMs: now.monoMs,
+      isStopping: this.#stop.isWanted,
+    } as const;
+    const outside = [...this.#progress].map(([id, progress]) => ({ id, progress }));
+    this.#send(outside.length === 0 ? renewal : { ...renewal, outside }, out);
   }
 
   /** Follows a leader. If its term is new, there is no contact with its dispatcher yet. */

@@ -265,6 +265,7 @@ export class NotifierCore {
       case 'jobSet':
       case 'workOpened':
       case 'executionStopping':
+      case 'executionWaiting':
       case 'launchBegan':
       case 'parentEnded':
       case 'poolFreed':

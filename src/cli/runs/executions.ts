@@ -162,6 +162,8 @@ export function executionRow(execution: AnyExecution, nowMs: number): readonly C
 }
 
 function statusCell(execution: AnyExecution): Cell {
+  const waitingFor = textOf(execution, 'waiting_for');
+  if (waitingFor !== '') return { text: `waiting: ${waitingFor}`, style: 'yellow' };
   if (isRunning(execution)) return { text: 'running', style: 'cyan' };
   if (memberOf(execution, 'success') === true) return { text: 'success', style: 'green' };
   if (textOf(execution, 'state') === 'lost') return { text: 'lost', style: 'red' };

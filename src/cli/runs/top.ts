@@ -287,7 +287,7 @@ const runningRow = (execution: AnyExecution): RunningRow => ({
   node: textOf(execution, 'node_name'),
   attempt: numberOf(execution, 'attempt'),
   startedAt: textOf(execution, 'started_at'),
-  output: lastLine(textOf(execution, 'output')),
+  output: lastLine(textOf(execution, 'waiting_for') || textOf(execution, 'output')),
 });
 
 const lastLine = (output: string): string =>

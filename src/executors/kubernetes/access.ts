@@ -1,16 +1,8 @@
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { YamlText } from '../../encoding/yaml.ts';
-import { kubernetesLimits } from './limits.ts';
-
-const limits = {
-  /**
-   * How long a token is used before it is read again. Kubernetes replaces tokens several minutes before they expire.
-   */
-  kubernetesTokenMs: 60_000,
-} as const;
+import { type CredentialSource, pluginCredentials, tokenFile } from './credentials.ts';
+import { fieldOf, listIn, textIn } from './fields.ts';
 
 /** How to reach a Kubernetes cluster, and as whom. */
 export interface ClusterAccess {
@@ -20,14 +12,13 @@ export interface ClusterAccess {
   readonly skipsVerification: boolean;
   /** The name in the server's certificate, if it isn't the server's address. */
   readonly serverName: string | null;
-  readonly certificate: { readonly certificate: string; readonly key: string } | null;
+  readonly proxy: URL | null;
+  /** Additional headers for each request. */
+  readonly headers: Readonly<Record<string, string[]>>;
   /** The namespace for jobs that don't set one. */
   readonly namespace: string;
-  readonly token: TokenSource;
+  readonly credentials: CredentialSource;
 }
-
-/** Returns the current token, or null if none is used. With `isExpired`, the API server has rejected the last one. */
-export type TokenSource = (isExpired: boolean) => Promise<string | null>;
 
 /** Kubernetes mounts these files into each pod. */
 export const serviceAccountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -40,6 +31,8 @@ export interface AccessOptions {
   readonly kubeconfig: string;
   /** The default namespace. Empty for that of the kubeconfig's context, or of the agent's pod. */
   readonly namespace: string;
+  /** Whether a user sees the messages of a program that returns credentials, and can answer its prompts. */
+  readonly hasUser?: boolean;
   readonly environment?: NodeJS.ProcessEnv;
   readonly serviceAccount?: string;
 }
@@ -67,9 +60,10 @@ async function ownCluster(options: AccessOptions, cluster: string): Promise<Clus
     authority: await read('ca.crt'),
     skipsVerification: false,
     serverName: null,
-    certificate: null,
+    proxy: null,
+    headers: {},
     namespace: (await read('namespace').catch(() => 'default')).trim(),
-    token: tokenFile(path.join(serviceAccount, 'token')),
+    credentials: tokenFile(path.join(serviceAccount, 'token'), null),
   };
 }
 
@@ -79,15 +73,13 @@ interface Part {
   readonly folder: string;
 }
 
-async function fromKubeconfig({ kubeconfig }: AccessOptions, cluster: string): Promise<ClusterAccess> {
-  const files = await Promise.all(kubeconfig.split(path.delimiter).filter(Boolean).map(readConfig));
+async function fromKubeconfig({ kubeconfig, hasUser = false }: AccessOptions, cluster: string): Promise<ClusterAccess> {
+  const files = (await Promise.all(kubeconfig.split(path.delimiter).filter(Boolean).map(readConfig))).flat();
+  if (files.length === 0) throw new Error(`the kubeconfig file ${kubeconfig} does not exist`);
   // If several files have an entry with the same name, the first one counts, as in kubectl.
   const named = (list: string, key: string, name: string): Part => {
     for (const { value, folder } of files) {
-      const entries = fieldOf(value, list);
-      const found = Array.isArray(entries)
-        ? entries.find((entry: unknown) => fieldOf(entry, 'name') === name)
-        : undefined;
+      const found = listIn(value, list).find((entry) => fieldOf(entry, 'name') === name);
       if (found !== undefined) return { value: fieldOf(found, key), folder };
     }
     throw new Error(`${kubeconfig} has no ${key} ${JSON.stringify(name)}`);
@@ -104,73 +96,84 @@ async function fromKubeconfig({ kubeconfig }: AccessOptions, cluster: string): P
     if (data !== '') return Buffer.from(data, 'base64').toString();
     return textIn(part.value, key) === '' ? null : await readFile(fileOf(part, key), 'utf8');
   };
-  const [certificate, key] = [await pem(user, 'client-certificate'), await pem(user, 'client-key')];
-  return {
-    server: new URL(textIn(place.value, 'server')),
-    authority: await pem(place, 'certificate-authority'),
-    skipsVerification: textIn(place.value, 'insecure-skip-tls-verify') === 'true',
-    serverName: textIn(place.value, 'tls-server-name') || null,
-    certificate: certificate === null || key === null ? null : { certificate, key },
-    namespace: textIn(context, 'namespace') || 'default',
-    token: tokenOf(user.value, fileOf(user, 'tokenFile'), user.folder),
-  };
-}
-
-async function readConfig(file: string): Promise<Part> {
-  const text = new YamlText(await readFile(file, 'utf8'));
-  return { value: text.read(text.documents[0]?.contents, 'text'), folder: path.dirname(file) };
-}
-
-function tokenOf(user: unknown, file: string, folder: string): TokenSource {
-  const plugin = fieldOf(user, 'exec');
-  if (plugin !== undefined) return tokenOfPlugin(plugin, folder);
-  return file === '' ? () => Promise.resolve(textIn(user, 'token') || null) : tokenFile(file);
-}
-
-/** Kubernetes replaces the token in the file before it expires, so the file is read again and again. */
-function tokenFile(file: string): TokenSource {
-  let token = '';
-  let readAtMs = Number.NEGATIVE_INFINITY;
-  return async (isExpired) => {
-    if (isExpired || performance.now() - readAtMs > limits.kubernetesTokenMs) {
-      token = (await readFile(file, 'utf8')).trim();
-      readAtMs = performance.now();
+  const [cert, key] = [await pem(user, 'client-certificate'), await pem(user, 'client-key')];
+  const certificate = cert === null || key === null ? null : { cert, key };
+  const server = new URL(textIn(place.value, 'server'));
+  const authority = await pem(place, 'certificate-authority');
+  const skipsVerification = textIn(place.value, 'insecure-skip-tls-verify') === 'true';
+  const credentials = (): CredentialSource => {
+    const settings = fieldOf(user.value, 'exec') ?? null;
+    if (settings !== null) {
+      const extension = listIn(place.value, 'extensions').find((one) => textIn(one, 'name') === pluginExtension);
+      const shown = {
+        server: textIn(place.value, 'server'),
+        'tls-server-name': fieldOf(place.value, 'tls-server-name'),
+        'insecure-skip-tls-verify': skipsVerification,
+        'certificate-authority-data': authority === null ? undefined : Buffer.from(authority).toString('base64'),
+        'proxy-url': fieldOf(place.value, 'proxy-url'),
+        config: fieldOf(extension, 'extension'),
+      };
+      return pluginCredentials({ settings, folder: user.folder, cluster: shown, certificate, hasUser });
     }
-    return token;
+    if (textIn(user.value, 'tokenFile') !== '') return tokenFile(fileOf(user, 'tokenFile'), certificate);
+    const token = textIn(user.value, 'token') || null;
+    const unsupported = ['auth-provider', 'username'].find((name) => fieldOf(user.value, name));
+    if (token === null && certificate === null && unsupported !== undefined)
+      throw new Error(
+        `${unsupported} in the kubeconfig file is not supported: use exec, a token or a client certificate`,
+      );
+    const fixed = { token, certificate };
+    return () => Promise.resolve(fixed);
+  };
+  return {
+    server,
+    authority,
+    skipsVerification,
+    serverName: textIn(place.value, 'tls-server-name') || null,
+    proxy: proxyOf(place.value, server),
+    headers: impersonationOf(user.value),
+    namespace: textIn(context, 'namespace') || 'default',
+    credentials: credentials(),
   };
 }
 
-/** Runs the program that a kubeconfig file names for this user. Cloud providers have such programs. */
-function tokenOfPlugin(plugin: unknown, folder: string): TokenSource {
-  const command = textIn(plugin, 'command');
-  const args = fieldOf(plugin, 'args');
-  const variables = fieldOf(plugin, 'env');
-  const environment = Object.fromEntries(
-    (Array.isArray(variables) ? variables : []).map((entry) => [textIn(entry, 'name'), textIn(entry, 'value')]),
+/** The name of the extension of a cluster that contains settings for the program that returns credentials. */
+const pluginExtension = 'client.authentication.k8s.io/exec';
+
+/** As in kubectl, a missing file is skipped. The result is then empty. */
+async function readConfig(file: string): Promise<readonly Part[]> {
+  try {
+    const text = new YamlText(await readFile(file, 'utf8'));
+    return [{ value: text.read(text.documents[0]?.contents, 'text'), folder: path.dirname(file) }];
+  } catch (error) {
+    if (fieldOf(error, 'code') === 'ENOENT') return [];
+    throw error;
+  }
+}
+
+/** The headers with which a user acts as another one. */
+function impersonationOf(user: unknown): ClusterAccess['headers'] {
+  const extra = fieldOf(user, 'as-user-extra') ?? {};
+  const headers = [
+    ['Impersonate-User', [textIn(user, 'as')]],
+    ['Impersonate-Uid', [textIn(user, 'as-uid')]],
+    ['Impersonate-Group', listIn(user, 'as-groups')],
+    ...Object.keys(extra).map((key) => [`Impersonate-Extra-${encodeURIComponent(key)}`, listIn(extra, key)] as const),
+  ] as const;
+  return Object.fromEntries(
+    headers
+      .map(([name, values]) => [name, values.map(String).filter(Boolean)] as const)
+      .filter(([, { length }]) => length > 0),
   );
-  const request = { apiVersion: textIn(plugin, 'apiVersion'), kind: 'ExecCredential', spec: { interactive: false } };
-  let token: string | null = null;
-  let untilMs = 0;
-  return async (isExpired) => {
-    if (!isExpired && token !== null && Date.now() < untilMs) return token;
-    // As in kubectl, only a path with a slash is relative to the folder of the kubeconfig file.
-    const program = command.includes('/') ? path.resolve(folder, command) : command;
-    const { stdout } = await promisify(execFile)(program, Array.isArray(args) ? args.map(String) : [], {
-      env: { ...process.env, ...environment, KUBERNETES_EXEC_INFO: JSON.stringify(request) },
-      timeout: kubernetesLimits.kubernetesCallMs,
-    });
-    const status = fieldOf(JSON.parse(stdout), 'status');
-    const expiresAtMs = Date.parse(textIn(status, 'expirationTimestamp'));
-    token = textIn(status, 'token') || null;
-    untilMs = Number.isNaN(expiresAtMs) ? Number.POSITIVE_INFINITY : expiresAtMs - limits.kubernetesTokenMs;
-    return token;
-  };
 }
 
-export const fieldOf = (value: unknown, name: string): unknown =>
-  typeof value === 'object' && value !== null ? Object.getOwnPropertyDescriptor(value, name)?.value : undefined;
-
-export function textIn(value: unknown, name: string): string {
-  const text = fieldOf(value, name);
-  return typeof text === 'string' ? text : '';
+function proxyOf(cluster: unknown, server: URL): URL | null {
+  const text = textIn(cluster, 'proxy-url');
+  if (text === '') return null;
+  // The URL may contain a password, so the message doesn't show it.
+  if (!/^https?:/i.test(text) || !URL.canParse(text) || server.protocol !== 'https:')
+    throw new Error(
+      'proxy-url in the kubeconfig file must be an http:// or https:// proxy for an https:// server. For other proxies, run kubectl proxy and use its address as the server',
+    );
+  return new URL(text);
 }

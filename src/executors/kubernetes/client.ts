@@ -1,8 +1,12 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
-import { type ClusterAccess, fieldOf, textIn } from './access.ts';
+import { limitTime } from '../../platform/time-limit.ts';
+import type { ClusterAccess } from './access.ts';
+import type { Credentials } from './credentials.ts';
+import { fieldOf, textIn } from './fields.ts';
 import { kubernetesLimits } from './limits.ts';
+import { TunnelAgent } from './tunnel.ts';
 
 const limits = {
   /** Duration of one watch, after which the next one begins. This is in the range that Kubernetes itself uses. */
@@ -14,12 +18,18 @@ const limits = {
 export class ApiRefusal extends Error {
   override readonly name = 'ApiRefusal';
   readonly status: number;
+  /** Distinguishes refusals with the same status, such as `AlreadyExists` and `Conflict`. Empty if there is none. */
+  readonly reason: string;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, reason = '') {
     super(message);
     this.status = status;
+    this.reason = reason;
   }
 }
+
+export const isForbidden = (error: unknown): error is ApiRefusal =>
+  error instanceof ApiRefusal && (error.status === 401 || error.status === 403);
 
 /** Thrown if there is no response from the API server. It may have performed the request anyway. */
 export class ApiSilence extends Error {
@@ -42,6 +52,12 @@ export interface WatchEvent {
 /** These responses say that the API server is overloaded, starting or stopping, so the request is sent again. */
 const transientStatuses: ReadonlySet<number> = new Set([429, 500, 502, 503, 504]);
 
+function isTransient({ method }: Call, error: unknown): boolean {
+  if (!(error instanceof ApiRefusal)) return true;
+  // Creating an object also updates the quota of its namespace, which conflicts with concurrent updates.
+  return transientStatuses.has(error.status) || (method === 'POST' && error.reason === 'Conflict');
+}
+
 /** The resource version of a watch or list is too old, so everything must be read again. */
 const GONE = 410;
 
@@ -52,14 +68,14 @@ export class KubernetesClient {
 
   constructor(access: ClusterAccess) {
     this.access = access;
-    const { authority, certificate, serverName, skipsVerification } = access;
-    this.#agent = new Agent({
+    const { authority, serverName, skipsVerification, proxy } = access;
+    const options = {
       keepAlive: true,
       rejectUnauthorized: !skipsVerification,
       ...(authority === null ? {} : { ca: authority }),
-      ...(certificate === null ? {} : { cert: certificate.certificate, key: certificate.key }),
       ...(serverName === null ? {} : { servername: serverName }),
-    });
+    };
+    this.#agent = proxy === null ? new Agent(options) : new TunnelAgent(proxy, options);
   }
 
   /**
@@ -73,36 +89,38 @@ export class KubernetesClient {
       ;
       pauseMs = Math.min(pauseMs * 2, kubernetesLimits.maxKubernetesRetryMs)
     ) {
+      const limit = limitTime(signal, kubernetesLimits.kubernetesCallMs);
       try {
-        const text = await textOf(
-          await this.open(call, AbortSignal.any([signal, AbortSignal.timeout(kubernetesLimits.kubernetesCallMs)])),
-        );
+        const text = await textOf(await this.open(call, limit.signal));
         return text === '' ? null : JSON.parse(text);
       } catch (error) {
-        const isTransient = !(error instanceof ApiRefusal) || transientStatuses.has(error.status);
-        if (signal.aborted || !isTransient) throw error;
+        if (signal.aborted || !isTransient(call, error)) throw error;
         unavailable(error instanceof Error ? error : new Error(String(error)));
         await pause(error instanceof Overload ? Math.max(pauseMs, error.pauseMs) : pauseMs, signal);
+      } finally {
+        limit.clear();
       }
     }
   }
 
   /** Sends a request once, and returns the response. Throws `ApiRefusal` or `ApiSilence`. */
   async open(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
-    let response = await this.#send(call, signal, false);
+    const credentials = await this.access.credentials(null);
+    let response = await this.#send(call, signal, credentials);
     // The token may just have expired. Then a new one is used.
     if (response.statusCode === 401) {
       response.resume();
-      response = await this.#send(call, signal, true);
+      response = await this.#send(call, signal, await this.access.credentials(credentials));
     }
     const { statusCode = 0, headers } = response;
     if (statusCode < 400) return response;
     const text = await textOf(response).catch(() => '');
-    const message = messageIn(text) || `status ${statusCode}`;
+    const status = statusIn(text);
+    const message = textIn(status, 'message') || `status ${statusCode}`;
     const seconds = Number(headers['retry-after'] ?? Number.NaN);
     throw Number.isFinite(seconds)
       ? new Overload(statusCode, message, seconds * 1_000)
-      : new ApiRefusal(statusCode, message);
+      : new ApiRefusal(statusCode, message, textIn(status, 'reason'));
   }
 
   /**
@@ -171,15 +189,15 @@ export class KubernetesClient {
   ): AsyncGenerator<WatchEvent> {
     for (let since = version, pauseMs = 0; ; ) {
       const startedAtMs = performance.now();
+      const limit = limitTime(signal, (limits.kubernetesWatchSeconds + 60) * 1_000);
       try {
         const settings = {
           watch: '1',
           allowWatchBookmarks: 'true',
           timeoutSeconds: String(limits.kubernetesWatchSeconds),
         };
-        const silence = AbortSignal.timeout((limits.kubernetesWatchSeconds + 60) * 1_000);
         const call = { path, query: { ...query, ...settings, resourceVersion: since } };
-        for await (const line of linesOf(await this.open(call, AbortSignal.any([signal, silence])))) {
+        for await (const line of linesOf(await this.open(call, limit.signal))) {
           const event = JSON.parse(line);
           const { type, object } = event;
           if (type === 'ERROR') {
@@ -194,6 +212,8 @@ export class KubernetesClient {
         if (error instanceof ApiRefusal && error.status === GONE) return;
         if (error instanceof ApiRefusal && !transientStatuses.has(error.status)) throw error;
         if (error instanceof Overload) pauseMs = Math.max(pauseMs, error.pauseMs);
+      } finally {
+        limit.clear();
       }
       // A watch that lasted for a while was ended as planned, so the next one starts immediately.
       const isShort = performance.now() - startedAtMs < kubernetesLimits.maxKubernetesRetryMs;
@@ -204,16 +224,16 @@ export class KubernetesClient {
     }
   }
 
-  async #send(
+  #send(
     { method = 'GET', path, query = {}, body }: Call,
     signal: AbortSignal,
-    isExpired: boolean,
+    { token, certificate }: Credentials,
   ): Promise<IncomingMessage> {
-    const token = await this.access.token(isExpired);
     const { server } = this.access;
     const payload = body === undefined ? '' : JSON.stringify(body);
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const headers = {
+      ...this.access.headers,
       Accept: 'application/json',
       'User-Agent': 'carillon',
       ...(token === null ? {} : { Authorization: `Bearer ${token}` }),
@@ -226,7 +246,7 @@ export class KubernetesClient {
       const sent =
         target.protocol === 'http:'
           ? httpRequest(target, { method, headers, signal }, resolve)
-          : httpsRequest(target, { method, headers, signal, agent: this.#agent }, resolve);
+          : httpsRequest(target, { method, headers, signal, agent: this.#agent, ...certificate }, resolve);
       sent.on('error', (error) => reject(silence(error, server.host)));
       sent.end(payload);
     });
@@ -249,11 +269,11 @@ function silence(error: Error, host: string): ApiSilence {
   return new ApiSilence(`the API server at ${host}: ${why}`, { cause: error });
 }
 
-function messageIn(text: string): string {
+function statusIn(text: string): unknown {
   try {
-    return textIn(JSON.parse(text), 'message');
+    return JSON.parse(text);
   } catch {
-    return text.slice(0, 200).trim();
+    return { message: text.slice(0, 200).trim() };
   }
 }
 

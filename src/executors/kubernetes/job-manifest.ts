@@ -56,8 +56,24 @@ export interface Manifests {
   readonly secret: ((jobUid: string) => Readonly<Record<string, unknown>>) | null;
 }
 
-/** Creates the Kubernetes Job for an execution, and the Secret that its pod reads. */
-export function createManifests(config: KubernetesConfig, request: ExecutionRequest, stopGraceMs: number): Manifests {
+/** What the Pod Security level `restricted` requires. Images that run as root don't work with it. */
+const restrictedContext = {
+  runAsNonRoot: true,
+  allowPrivilegeEscalation: false,
+  capabilities: { drop: ['ALL'] },
+  seccompProfile: { type: 'RuntimeDefault' },
+};
+
+/**
+ * Creates the Kubernetes Job for an execution, and the Secret that its pod reads. With `isRestricted`, its containers
+ * meet the Pod Security level `restricted`.
+ */
+export function createManifests(
+  config: KubernetesConfig,
+  request: ExecutionRequest,
+  stopGraceMs: number,
+  isRestricted = false,
+): Manifests {
   const name = kubernetesJobName(request);
   const { variables = {}, executionId, jobName } = request;
   const hasSecrets = Object.keys(variables).length > 0;
@@ -79,21 +95,19 @@ export function createManifests(config: KubernetesConfig, request: ExecutionRequ
     ...Object.keys(variables).map((key) => ({ name: key, valueFrom: { secretKeyRef: { name, key } } })),
   ];
   const { template, timeoutSeconds } = config;
-  const withVariables = (container: PodContainer): PodContainer => ({
+  const completed = (container: PodContainer): PodContainer => ({
     ...container,
+    ...(isRestricted ? { securityContext: restrictedContext } : {}),
     env: [...environment, ...(container.env ?? [])],
   });
   const [main, ...others] = template.spec.containers;
   const pod = {
     terminationGracePeriodSeconds: Math.ceil(stopGraceMs / 1_000),
     ...template.spec,
-    containers: [...(main === undefined ? [] : [limited(main, config)]), ...others].map(withVariables),
+    containers: [...(main === undefined ? [] : [limited(main, config)]), ...others].map(completed),
     ...(template.spec.initContainers === undefined
       ? {}
-      : { initContainers: template.spec.initContainers.map(withVariables) }),
-    ...(timeoutSeconds === null
-      ? {}
-      : { activeDeadlineSeconds: Math.min(timeoutSeconds, template.spec.activeDeadlineSeconds ?? timeoutSeconds) }),
+      : { initContainers: template.spec.initContainers.map(completed) }),
     // Carillon itself repeats failed runs, so that each attempt has its own result and output.
     restartPolicy: 'Never',
   };
@@ -105,6 +119,8 @@ export function createManifests(config: KubernetesConfig, request: ExecutionRequ
       parallelism: 1,
       completions: 1,
       backoffLimit: 0,
+      // Unlike the deadline of a pod, this one includes the time in which the pod can't start.
+      ...(timeoutSeconds === null ? {} : { activeDeadlineSeconds: timeoutSeconds }),
       // Only matters if no agent is left that could delete the Job.
       ttlSecondsAfterFinished: limits.kubernetesJobTtlSeconds,
       // The pod must not start before its Secret exists.

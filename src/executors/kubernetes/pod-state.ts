@@ -1,9 +1,18 @@
+import type { StringMap } from '../../common/string-map.ts';
+
 /** The fields of a pod that Carillon reads. The API server may leave out all of them. */
 export interface Pod {
-  readonly metadata: { readonly name: string; readonly uid: string; readonly deletionTimestamp?: string };
+  readonly metadata: {
+    readonly name: string;
+    readonly uid: string;
+    readonly annotations?: StringMap;
+    readonly deletionTimestamp?: string;
+    readonly deletionGracePeriodSeconds?: number;
+  };
   readonly spec?: {
     readonly nodeName?: string;
     readonly containers?: readonly { readonly name: string }[];
+    readonly initContainers?: readonly { readonly name: string; readonly restartPolicy?: string }[];
   };
   readonly status?: {
     readonly phase?: string;
@@ -15,7 +24,7 @@ export interface Pod {
   };
 }
 
-interface Condition {
+export interface Condition {
   readonly type: string;
   readonly status: string;
   readonly reason?: string;
@@ -27,32 +36,15 @@ interface ContainerStatus {
   readonly state?: {
     readonly waiting?: { readonly reason?: string; readonly message?: string };
     readonly running?: object;
-    readonly terminated?: {
-      readonly exitCode: number;
-      readonly signal?: number;
-      readonly reason?: string;
-      readonly message?: string;
-    };
+    readonly terminated?: { readonly exitCode: number; readonly reason?: string; readonly message?: string };
   };
 }
 
-export type PodState =
-  /**
-   * The pod can't start yet. `isFault`: it probably never will, unless somebody corrects the job or the cluster. `why`
-   * is empty if this is normal, for example while the image is pulled.
-   */
-  | { readonly type: 'waiting'; readonly why: string; readonly isFault: boolean }
-  /** The main container is running, or has ended before others of the pod. */
-  | { readonly type: 'running' }
-  | {
-      readonly type: 'ended';
-      /** The exit code of the main container, or of the first one that failed. Null if none has run. */
-      readonly exitCode: number | null;
-      /** The container that failed, if it isn't the main one. */
-      readonly failed: string | null;
-      /** Why the pod or its container was ended, with Kubernetes' own words first. Empty if it ended by itself. */
-      readonly why: string;
-    };
+/** Why a run can't make progress. `isFault`: it probably never will, unless somebody corrects the job or the cluster. */
+export interface Obstacle {
+  readonly why: string;
+  readonly isFault: boolean;
+}
 
 /** These reasons don't disappear by themselves. The pod would wait forever. */
 const faults: ReadonlySet<string> = new Set([
@@ -66,48 +58,93 @@ const faults: ReadonlySet<string> = new Set([
   'RunContainerError',
 ]);
 
-/** The name of the container whose log is the output of the run: the first one. */
-export const mainContainerOf = (pod: Pod): string => pod.spec?.containers?.[0]?.name ?? '';
+const CRASH_LOOP = 'CrashLoopBackOff';
 
-export function stateOf(pod: Pod): PodState {
-  const { phase, conditions = [], initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
-  if (phase === 'Succeeded' || phase === 'Failed') return endOf(pod);
-  const main = containerStatuses.find(({ name }) => name === mainContainerOf(pod));
-  if (main?.state?.running !== undefined || main?.state?.terminated !== undefined) return { type: 'running' };
-  const unscheduled = conditions.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
-  if (unscheduled !== undefined)
-    return { type: 'waiting', why: wordsOf(unscheduled.reason, unscheduled.message), isFault: false };
-  for (const { state } of [...initContainerStatuses, ...containerStatuses]) {
-    const { reason = '', message } = state?.waiting ?? {};
-    if (faults.has(reason)) return { type: 'waiting', why: wordsOf(reason, message), isFault: true };
-  }
-  return { type: 'waiting', why: '', isFault: false };
+/**
+ * The container whose log is the output of the run. `first` is the first container of the job's template, which isn't
+ * the first one of the pod if a service mesh has inserted its proxy.
+ */
+export function mainContainerOf({ metadata, spec }: Pod, first: string): string {
+  const names = spec?.containers?.map(({ name }) => name) ?? [];
+  const candidates = [metadata.annotations?.['kubectl.kubernetes.io/default-container'] ?? '', first];
+  return candidates.find((name) => names.includes(name)) ?? names[0] ?? '';
 }
 
-function endOf(pod: Pod): PodState {
-  const { reason, message, phase, initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
-  const all = [...initContainerStatuses, ...containerStatuses];
-  const main = containerStatuses.find(({ name }) => name === mainContainerOf(pod));
-  const exitOf = (status: ContainerStatus | undefined): number | undefined => status?.state?.terminated?.exitCode;
-  // The pod may also have failed because of another container, such as one that prepares data for the main one.
-  const failed = (exitOf(main) ?? 0) === 0 ? all.find((status) => (exitOf(status) ?? 0) !== 0) : main;
-  const decisive = failed ?? main;
-  const ended = decisive?.state?.terminated;
+/** A native sidecar is restarted when it ends, and killed when the work is done. So its exit code means nothing. */
+const isSidecar = ({ spec }: Pod, container: string): boolean =>
+  spec?.initContainers?.some(({ name, restartPolicy }) => name === container && restartPolicy === 'Always') === true;
+
+const statusesOf = ({ status }: Pod): readonly ContainerStatus[] => [
+  ...(status?.initContainerStatuses ?? []),
+  ...(status?.containerStatuses ?? []),
+];
+
+/** The containers that do the work: all except sidecars. */
+const workersOf = (pod: Pod): readonly ContainerStatus[] => statusesOf(pod).filter(({ name }) => !isSidecar(pod, name));
+
+/** When a pod is terminated, the kubelet also reports containers as ended that have never started. */
+const hasStarted = ({ state }: ContainerStatus): boolean =>
+  state?.running !== undefined ||
+  (state?.terminated !== undefined && state.terminated.reason !== 'ContainerStatusUnknown');
+
+export const hasEnded = ({ status }: Pod): boolean => status?.phase === 'Succeeded' || status?.phase === 'Failed';
+
+export const isWorking = (pod: Pod): boolean => workersOf(pod).some(({ state }) => state?.running !== undefined);
+
+/** The containers that have a log, except for sidecars, and whether they have ended. */
+export const startedContainersOf = (pod: Pod): readonly { readonly name: string; readonly hasEnded: boolean }[] =>
+  workersOf(pod)
+    .filter(hasStarted)
+    .map(({ name, state }) => ({ name, hasEnded: state?.terminated !== undefined }));
+
+/** Returns what the status of a pod says about why it, or one of its containers, can't start. */
+export function obstacleOf(pod: Pod): Obstacle | null {
+  const unscheduled = pod.status?.conditions?.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
+  if (unscheduled !== undefined) return { why: wordsOf(unscheduled.reason, unscheduled.message), isFault: false };
+  const isInitialized = pod.status?.containerStatuses?.some(hasStarted) === true;
+  for (const { state } of isInitialized ? workersOf(pod) : statusesOf(pod)) {
+    const { reason = '', message } = state?.waiting ?? {};
+    // Containers that are already running may finish their work first.
+    if (faults.has(reason)) return { why: wordsOf(reason, message), isFault: !isWorking(pod) };
+    if (reason === CRASH_LOOP) return { why: wordsOf(reason, message), isFault: false };
+  }
+  return null;
+}
+
+/** What a pod adds to the result of its Job. */
+export interface PodEnd {
+  /** The exit code of the first container that failed, or else of the main one. Null if it hasn't run. */
+  readonly exitCode: number | null;
+  /** The containers that failed: init containers, then the main one, then the others. */
+  readonly failed: readonly string[];
+  /** Why the pod or its container was ended, with Kubernetes' own words first. Empty if it ended by itself. */
+  readonly why: string;
+}
+
+/** `successCodes` are the exit codes with which the container `main` hasn't failed. */
+export function endOf(pod: Pod, main: string, successCodes: ReadonlySet<number>): PodEnd {
+  const { reason, message, conditions = [], initContainerStatuses = [] } = pod.status ?? {};
+  const rankOf = (one: ContainerStatus): number =>
+    initContainerStatuses.includes(one) ? 0 : one.name === main ? 1 : 2;
+  const started = workersOf(pod).filter(hasStarted);
+  const failed = started
+    .filter(({ name, state }) => {
+      const code = state?.terminated?.exitCode;
+      return code !== undefined && (name === main ? !successCodes.has(code) : code !== 0);
+    })
+    .sort((a, b) => rankOf(a) - rankOf(b));
+  const ended = (failed[0] ?? started.find(({ name }) => name === main))?.state?.terminated;
   const ownReason = ended?.reason === 'Completed' || ended?.reason === 'Error' ? undefined : ended?.reason;
-  const disrupted = pod.status?.conditions?.find(
-    ({ type, status }) => type === 'DisruptionTarget' && status === 'True',
-  );
+  const disrupted = conditions.find(({ type, status }) => type === 'DisruptionTarget' && status === 'True');
   return {
-    type: 'ended',
     exitCode: ended?.exitCode ?? null,
-    failed: failed === undefined || failed === main ? null : failed.name,
+    failed: failed.map(({ name }) => name),
     why:
       wordsOf(reason, message) ||
       wordsOf(disrupted?.reason, disrupted?.message) ||
-      (ownReason === undefined ? '' : wordsOf(ownReason, ended?.message)) ||
-      (phase === 'Failed' && ended === undefined ? 'its pod failed without a reason' : ''),
+      (ownReason === undefined ? '' : wordsOf(ownReason, ended?.message)),
   };
 }
 
-const wordsOf = (reason = '', message = ''): string =>
+export const wordsOf = (reason = '', message = ''): string =>
   [reason, message.trim()].filter((part) => part !== '').join(': ');

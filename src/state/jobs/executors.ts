@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
 import type { ResultDetails } from '../runs/execution-result.ts';
+import type { EarlierStart, OutsideProgress } from '../runs/outside-progress.ts';
 
 /** A request to an executor to run one attempt of a job on this node. */
 export interface ExecutionRequest {
@@ -25,6 +26,8 @@ export interface ExecutionRequest {
    * Results of the runs that triggered this one. Programs get them as environment variables (`createParentVariables`).
    */
   readonly parents?: readonly ParentRun[];
+  /** Only for executions that run outside of the nodes. Undefined if this is the first start. */
+  readonly earlierStart?: EarlierStart;
   /** How many bytes at the end of the output are kept. Dkron's value is 256,000. */
   readonly outputLimitBytes: number;
 }
@@ -58,6 +61,8 @@ export interface ExecutionEvents {
    * and kill the process tree.
    */
   started?(process: ProcessIdentity | null): void;
+  /** Only for executions that run outside of the nodes. Called with each change. */
+  progress?(progress: OutsideProgress): void;
   output(chunk: Uint8Array): void;
   ended(result: ExecutionResult): void;
 }

@@ -55,6 +55,7 @@ export type EncodedChange =
       outputBytes: number,
     ]
   | readonly ['executionStopping', job: JobName, id: ExecutionId, runStamp: Digits, reason: StopReason]
+  | readonly ['executionWaiting', job: JobName, id: ExecutionId, runStamp: Digits, reason: string]
   | readonly ['executionDropped', job: JobName, id: ExecutionId]
   | readonly ['launchBegan', job: JobName, runStamp: Digits, cause: Cause, scheduledAtMs: WallMs]
   | readonly [
@@ -145,6 +146,8 @@ function encode(change: ObservedChange): EncodedChange {
       return [type, job, id, `${runStamp}`, node, attempt, outcome, `${startedAtNs}`, `${finishedAtNs}`, outputBytes];
     }
     case 'executionStopping':
+      return [change.type, change.job, change.id, `${change.runStamp}`, change.reason];
+    case 'executionWaiting':
       return [change.type, change.job, change.id, `${change.runStamp}`, change.reason];
     case 'executionDropped':
       return [change.type, change.job, change.id];

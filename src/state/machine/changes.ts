@@ -17,6 +17,7 @@ import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
 import type { Measurements } from '../runs/execution-result.ts';
+import type { EarlierStart } from '../runs/outside-progress.ts';
 import type { Cause, ExecutionRecord, ExecutionState, RunNote, StopReason, UnplacedWork } from '../runs/records.ts';
 import { isStoppedResult, type RunResult } from '../runs/run-results.ts';
 import type { LateLaunches } from '../schedules/catchup.ts';
@@ -117,6 +118,8 @@ export interface ExecutionStart {
   readonly secrets?: StartSecrets;
   /** Results of the parent runs that triggered this one. The dispatcher adds them when it sends the start message. */
   readonly parents?: readonly ParentRun[];
+  /** Only for executions that run outside of the nodes. The dispatcher adds it when it sends the start message. */
+  readonly earlierStart?: EarlierStart;
 }
 
 /**
@@ -233,6 +236,14 @@ export type Change =
       readonly runStamp: Stamp;
       readonly reason: StopReason;
     }
+  /** A running execution waits for something else than before. `reason` is empty if it no longer waits. */
+  | {
+      readonly type: 'executionWaiting';
+      readonly id: ExecutionId;
+      readonly job: JobName;
+      readonly runStamp: Stamp;
+      readonly reason: string;
+    }
   /**
    * The execution is no longer tracked, because its job was deleted. If its node reports a result later, the result is
    * acknowledged and discarded.
@@ -287,6 +298,7 @@ export const isWorkChange = (change: Change): boolean =>
   change.type === 'jobSet' ? change.how !== 'created' : !nonWorkChanges.has(change.type);
 
 const nonWorkChanges: ReadonlySet<Change['type']> = new Set([
+  'executionWaiting',
   'launchBegan',
   'launchNoted',
   'parentEnded',

@@ -292,9 +292,18 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
   else endOfNode(ledger, ended, nowNs, out);
 }
 
+/** If an execution couldn't be stopped, and has ended by itself, its own result counts. */
+function withoutProgress(running: ExecutionRecord, { outcome }: FinishItem): ExecutionRecord {
+  if (running.progress === undefined) return running;
+  const { progress, ...record } = running;
+  if (!progress.isStopRefused || outcome === 'lost') return record;
+  const { stoppedBy: _, ...others } = record;
+  return { ...others, stop: null };
+}
+
 /** Returns the record of an execution that has ended. */
 const endOf = (record: ExecutionRecord, item: FinishItem): ExecutionRecord => ({
-  ...record,
+  ...withoutProgress(record, item),
   startedAtNs: item.startedAtNs,
   finishedAtNs: item.finishedAtNs,
   outcome: item.outcome,

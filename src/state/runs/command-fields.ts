@@ -16,6 +16,7 @@ import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
 import { oldestLevel, release06Level } from '../machine/command-levels.ts';
 import { seriesSoFar } from '../reruns/records.ts';
 import { resultDetails } from './execution-result.ts';
+import { outsideProgress } from './outside-progress.ts';
 import { runInput } from './records.ts';
 
 /** If there are no targets: a suitable node that is online, but cordoned. */
@@ -99,6 +100,10 @@ export const reassignItem = record({ job, stamp: long<Stamp>(), node: text<NodeN
 export type ReassignItem = Static<typeof reassignItem>;
 export const reassignFields = record({ nowNs: wallNs, items: listOf(reassignItem) });
 export type Reassign = Static<typeof reassignFields>;
+
+const progressItem = record({ job, stamp: long<Stamp>(), node: text<NodeName>(), progress: outsideProgress });
+export type ProgressItem = Static<typeof progressItem>;
+export const progressFields = record({ items: listOf(progressItem) });
 
 export const finishItem = record({
   job,

@@ -2,12 +2,13 @@ import type { Stamp, WallMs, WallNs } from '../../common/units.ts';
 import { amount, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release05Level, release06Level } from '../machine/command-levels.ts';
+import { oldestLevel, release05Level, release06Level, release07Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyFinish } from './apply-finish.ts';
 import { applyAssign, applyLaunch, applyMissed, applyReassign, applyRun } from './apply-launch.ts';
 import { applyCancelPlannedRun, applyPlanRun, applyStartPlannedRuns } from './apply-planned-run.ts';
+import { applyProgress } from './apply-progress.ts';
 import { applyStop, applyStopRun } from './apply-stop.ts';
 import {
   assignFields,
@@ -15,6 +16,7 @@ import {
   finishFields,
   launchFields,
   missedFields,
+  progressFields,
   pruneFields,
   reassignFields,
   runFields,
@@ -74,6 +76,15 @@ export const runCommands = {
    * P2).
    */
   reassign: command({ code: 9, fields: reassignFields, purpose: 'end', isRequested: false, apply: applyReassign }),
+  /** Records what nodes have reported about executions that run outside of the nodes. */
+  noteProgress: command({
+    code: 88,
+    fields: progressFields,
+    level: release07Level,
+    purpose: 'end',
+    isRequested: false,
+    apply: applyProgress,
+  }),
   finish: command({
     code: 10,
     fields: finishFields,

@@ -23,6 +23,7 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import type { ResultDetails } from './execution-result.ts';
+import type { OutsideProgress } from './outside-progress.ts';
 
 export const runRef = record({ job: text<JobName>(), runStamp: long<Stamp>() });
 export type RunRef = Static<typeof runRef>;
@@ -160,6 +161,8 @@ export interface ExecutionRecord extends ResultDetails {
    * under this name, so that a renamed job keeps gigabytes of output without copying them.
    */
   readonly startedAs?: JobName;
+  /** Only while an execution runs outside of the nodes: what its node has reported about it. */
+  readonly progress?: OutsideProgress;
 }
 
 /** On how many nodes a run has succeeded and failed. Attempts that were retried don't count. */

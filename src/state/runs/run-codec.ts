@@ -3,6 +3,7 @@ import type { FieldReader, Plain } from '../../encoding/msgpack.ts';
 import { flag, later, oneOf, record, text, withFiller } from '../../encoding/shapes.ts';
 import { encodeFields, openFields } from '../machine/table-row.ts';
 import { resultDetails } from './execution-result.ts';
+import { outsideProgress } from './outside-progress.ts';
 import {
   causes,
   type ExecutionRecord,
@@ -13,7 +14,7 @@ import {
   type WorkWait,
 } from './records.ts';
 
-const { values, outputTimes, droppedLines, measured, ...laterDetails } = resultDetails;
+const { values, outputTimes, droppedLines, measured, pod, ...laterDetails } = resultDetails;
 
 /**
  * The last fields of an execution. They are omitted while they have their default values, so that the hash of the state
@@ -32,6 +33,8 @@ const executionTail = record({
   stoppedBy: later(text()),
   nodeCounts: later(nodeCounts),
   startedAs: later(text<JobName>()),
+  pod,
+  progress: later(outsideProgress),
   ...laterDetails,
 });
 

@@ -81,6 +81,7 @@ export function plannerInput(
     case 'executionOpened':
     case 'executionEnded':
     case 'executionStopping':
+    case 'executionWaiting':
     case 'executionDropped':
     case 'launchEnded':
     case 'parentEnded':

@@ -585,6 +585,8 @@ function changeText(change: Change): string | null {
       const [stamp = '', node = ''] = change.id.split('-');
       return `${change.job}: stop ${idText({ stamp: BigInt(stamp), node })}, ${change.reason}`;
     }
+    case 'executionWaiting':
+      return `${change.job} waits for: ${change.reason}`;
     case 'executionDropped': {
       const [stamp = '', node = ''] = change.id.split('-');
       return `${idText({ stamp: BigInt(stamp), node })} is nobody's any more`;

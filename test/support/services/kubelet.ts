@@ -20,6 +20,7 @@ interface KubeletOptions {
 const maxRecordBytes = 16_384;
 
 interface Container {
+  readonly kind: 'init' | 'sidecar' | 'regular';
   readonly spec: KubernetesObject['spec'];
   readonly log: ContainerLog;
   process: ChildProcess | null;
@@ -35,15 +36,20 @@ interface Pod {
   readonly folder: TemporaryFolder;
   /** True if the pod was requested to end, for example because it was deleted. */
   isEnding: boolean;
+  /** True if the sidecars were requested to end, because the work is done. */
+  isDone: boolean;
+  /** The latest report. Reports are sent one after the other, so that an old status doesn't replace a newer one. */
+  reported: Promise<void>;
   /** Reason and message of a pod that the node itself has ended. */
   verdict: Readonly<Record<string, string>> | null;
 }
 
 /**
  * Stands in for the kubelet of the node `node1`. It runs the containers of pods as local processes, without images and
- * isolation, and reports the same states, reasons and events as a real kubelet. It ignores init containers, probes,
- * hooks and volumes.
+ * isolation, and reports the same states, reasons and events as a real kubelet. It ignores probes and hooks.
  *
+ * - Init containers run one after the other. Sidecars are restarted, and are terminated when the other containers have ended.
+ * - A pod waits for the Secrets and ConfigMaps of its volumes, but they aren't mounted.
  * - Images whose name contains `missing` can't be pulled. All others are ready immediately. A container without a command runs `true`.
  * - If a process with a memory limit is killed with SIGKILL, its container counts as `OOMKilled`.
  */
@@ -52,7 +58,10 @@ export class Kubelet {
   readonly #pods = new Map<string, Pod>();
   readonly #server: https.Server;
   #watch: AbortController | null = null;
+  #eventCount = 0;
   #watching: Promise<void> = Promise.resolve();
+  /** Names of the pods for which the node behaves as if it were unreachable. */
+  readonly #abandoned = new Set<string>();
   /** Pods that this node has ever started, by name, with the number of started containers. */
   readonly started = new Map<string, number>();
 
@@ -65,8 +74,9 @@ export class Kubelet {
       const found = [...this.#pods.values()].find(
         ({ object: { metadata } }) => metadata.namespace === namespace && metadata.name === pod,
       );
-      const log = found?.containers.get(container)?.log;
+      const { log, startedAt } = found?.containers.get(container) ?? {};
       if (route !== 'containerLogs' || log === undefined) response.writeHead(404).end('not found');
+      else if (startedAt === '') response.writeHead(400).end(`container "${container}" is waiting to start`);
       else void log.serve(url.searchParams, response);
     });
   }
@@ -107,6 +117,17 @@ export class Kubelet {
   /** Ends a pod as if the node had too little memory for it. */
   evict(podName: string): void {
     this.#endPod(podName, 'Evicted', 'The node was low on resource: memory.');
+  }
+
+  /** From now on, neither ends this pod nor reports its status, as if the node were unreachable. */
+  abandon(podName: string): void {
+    this.#abandoned.add(podName);
+  }
+
+  /** Ends the responses that follow the logs of this pod with an error, which the kubelet writes without a time. */
+  failLogs(podName: string, message: string): void {
+    for (const { object, containers } of this.#pods.values())
+      if (object.metadata.name === podName) for (const { log } of containers.values()) log.fail(message);
   }
 
   /** Closes all connections on which the API server reads logs. */
@@ -166,13 +187,22 @@ export class Kubelet {
   }
 
   #seen(object: KubernetesObject): void {
+    if (this.#abandoned.has(object.metadata.name)) return;
     const uid = object.metadata.uid ?? '';
     const known = this.#pods.get(uid);
     if (known !== undefined) {
       known.object = object;
     } else {
       if (['Succeeded', 'Failed'].includes(object.status.phase)) return;
-      const pod: Pod = { object, containers: new Map(), folder: new TemporaryFolder(), isEnding: false, verdict: null };
+      const pod: Pod = {
+        object,
+        containers: new Map(),
+        folder: new TemporaryFolder(),
+        isEnding: false,
+        isDone: false,
+        reported: Promise.resolve(),
+        verdict: null,
+      };
       this.#pods.set(uid, pod);
       void this.#run(pod);
     }
@@ -209,14 +239,15 @@ export class Kubelet {
 
   async #run(pod: Pod): Promise<void> {
     const { spec } = pod.object;
-    for (const one of spec.containers) {
-      const state = { waiting: { reason: 'ContainerCreating' } };
+    const { initContainers = [] } = spec;
+    for (const one of [...initContainers, ...spec.containers]) {
       pod.containers.set(one.name, {
+        kind: spec.containers.includes(one) ? 'regular' : one.restartPolicy === 'Always' ? 'sidecar' : 'init',
         spec: one,
         log: new ContainerLog(),
         process: null,
         startedAt: '',
-        state,
+        state: { waiting: { reason: initContainers.length > 0 ? 'PodInitializing' : 'ContainerCreating' } },
         restarts: 0,
       });
     }
@@ -226,7 +257,33 @@ export class Kubelet {
       const end = (): void => this.#endPod(pod.object.metadata.name, 'DeadlineExceeded', message);
       setTimeout(end, spec.activeDeadlineSeconds * 1_000).unref();
     }
-    for (const container of pod.containers.values()) await this.#begin(pod, container);
+    await this.#awaitVolumes(pod);
+    await this.#continueAfter(pod, null);
+  }
+
+  /** Starts the containers after `previous`, up to an init container, whose end continues the start. */
+  async #continueAfter(pod: Pod, previous: Container | null): Promise<void> {
+    const all = [...pod.containers.values()];
+    for (const container of all.slice(previous === null ? 0 : all.indexOf(previous) + 1)) {
+      if (pod.isEnding) return;
+      await this.#begin(pod, container);
+      if (container.kind === 'init' || (container.kind === 'sidecar' && container.startedAt === '')) return;
+    }
+  }
+
+  /** A volume that can't be set up only appears in an event. The status of the pod is that of a normal start. */
+  async #awaitVolumes(pod: Pod): Promise<void> {
+    const { metadata, spec } = pod.object;
+    for (const { name, secret, configMap } of spec.volumes ?? []) {
+      const [kind, source] = secret ? ['secret', secret.secretName] : ['configmap', configMap?.name];
+      if (source === undefined || (secret ?? configMap).optional === true) continue;
+      const target = `/api/v1/namespaces/${metadata.namespace}/${kind}s/${source}`;
+      for (let tries = 0; !pod.isEnding && (await this.#request('GET', target).catch(() => null)) === null; tries++) {
+        const message = `MountVolume.SetUp failed for volume "${name}" : ${kind} "${source}" not found`;
+        if (tries === 0) await this.#event(pod, 'Warning', 'FailedMount', message);
+        await new Promise((resolve) => setTimeout(resolve, 200));
+      }
+    }
   }
 
   /** Pulls the image of a container and starts it. */
@@ -254,7 +311,7 @@ export class Kubelet {
       await this.#report(pod);
       return;
     }
-    if (pod.isEnding) return;
+    if (pod.isEnding || pod.isDone) return;
     const { command = [], args = [], workingDir } = container.spec;
     const [program = 'true', ...rest] = [...command, ...args].map((text: string) => expand(text, environment));
     const process = spawn(program, rest, {
@@ -291,37 +348,63 @@ export class Kubelet {
     container.process = null;
     container.log.end();
     container.state = { terminated: { ...end, startedAt: container.startedAt || now(), finishedAt: now() } };
-    const { restartPolicy } = pod.object.spec;
+    const { restartPolicy } = container.kind === 'sidecar' ? container.spec : pod.object.spec;
+    const isInitialized = container.kind === 'init' && end.exitCode === 0;
     const restarts = restartPolicy === 'Always' || (restartPolicy === 'OnFailure' && end.exitCode !== 0);
-    if (restarts && !pod.isEnding) {
+    if (restarts && !isInitialized && !pod.isEnding && !pod.isDone) {
       container.restarts += 1;
+      // The real kubelet restarts a container immediately once, and then with pauses of at least ten seconds.
+      if (container.kind === 'sidecar' && container.restarts > 1) {
+        const message = `back-off 10s restarting failed container=${container.spec.name}`;
+        container.state = { waiting: { reason: 'CrashLoopBackOff', message } };
+        await this.#report(pod);
+        await new Promise((resolve) => setTimeout(resolve, 10_000).unref());
+        if (pod.isEnding || pod.isDone) return;
+      }
       container.log.reopen();
       await this.#begin(pod, container);
-    } else await this.#report(pod);
+      return;
+    }
+    if (!pod.isDone && resultOf(pod) !== null) this.#endSidecars(pod);
+    await this.#report(pod);
+    if (isInitialized) await this.#continueAfter(pod, container);
+  }
+
+  #endSidecars(pod: Pod): void {
+    pod.isDone = true;
+    const send = (name: NodeJS.Signals): void => {
+      for (const { process } of pod.containers.values()) signal(process, name);
+    };
+    send('SIGTERM');
+    setTimeout(() => send('SIGKILL'), pod.object.spec.terminationGracePeriodSeconds * 1_000).unref();
+  }
+
+  #report(pod: Pod): Promise<void> {
+    pod.reported = pod.reported.then(() => this.#writeStatus(pod));
+    return pod.reported;
   }
 
   /** Writes the status of a pod. If the pod is being deleted and all its containers have ended, removes the pod. */
-  async #report(pod: Pod): Promise<void> {
+  async #writeStatus(pod: Pod): Promise<void> {
     const { metadata } = pod.object;
+    if (this.#abandoned.has(metadata.name)) return;
     const target = `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`;
     const all = [...pod.containers.values()];
-    const areOver = all.every(({ process, state }) => 'terminated' in state || (pod.isEnding && process === null));
-    const hasFailed = pod.verdict !== null || all.some(({ state }) => exitCodeOf(state) !== 0);
-    const phase = areOver
-      ? hasFailed
-        ? 'Failed'
-        : 'Succeeded'
-      : all.some(({ state }) => !('waiting' in state))
-        ? 'Running'
-        : 'Pending';
+    const regular = all.filter(({ kind }) => kind === 'regular');
+    // The final phase is only reported when no container runs, not even a sidecar.
+    const result = all.some(({ process }) => process !== null) ? null : resultOf(pod);
+    const areOver = result !== null;
+    const isInitialized = regular.some(({ state }) => !('waiting' in state));
+    const isStarted = regular.every(({ state }) => !('waiting' in state));
+    const phase = result ?? (isStarted ? 'Running' : 'Pending');
     const isReady = phase === 'Running' ? 'True' : 'False';
     const conditions = [
-      { type: 'Initialized', status: 'True' },
+      { type: 'Initialized', status: isInitialized || all.length === regular.length ? 'True' : 'False' },
       { type: 'Ready', status: isReady },
       { type: 'ContainersReady', status: isReady },
       { type: 'PodScheduled', status: 'True' },
     ];
-    const containerStatuses = all.map(({ spec, state, restarts }) => ({
+    const statusOf = ({ spec, state, restarts }: Container) => ({
       name: spec.name,
       image: spec.image,
       imageID: '',
@@ -329,8 +412,15 @@ export class Kubelet {
       state,
       ready: 'running' in state,
       started: 'running' in state,
-    }));
-    const status = { phase, conditions, containerStatuses, startTime: metadata.creationTimestamp, ...pod.verdict };
+    });
+    const status = {
+      phase,
+      conditions,
+      initContainerStatuses: all.filter(({ kind }) => kind !== 'regular').map(statusOf),
+      containerStatuses: regular.map(statusOf),
+      startTime: metadata.creationTimestamp,
+      ...pod.verdict,
+    };
     // The status of a pod must not get lost while the API server is restarting.
     for (let isStored = false; !isStored && this.#watch?.signal.aborted !== true; ) {
       try {
@@ -378,7 +468,11 @@ export class Kubelet {
   async #event(pod: Pod, type: 'Normal' | 'Warning', reason: string, message: string): Promise<void> {
     const { namespace, name, uid } = pod.object.metadata;
     await this.#request('POST', `/api/v1/namespaces/${namespace}/events`, {
-      metadata: { generateName: `${name}.`, namespace },
+      // Events are listed by name, and the kubelet names them by their time.
+      metadata: {
+        name: `${name}.${(BigInt(Date.now()) * 1_000_000n + BigInt(this.#eventCount++)).toString(16)}`,
+        namespace,
+      },
       involvedObject: { apiVersion: 'v1', kind: 'Pod', namespace, name, uid },
       type,
       reason,
@@ -408,6 +502,15 @@ const now = (): string => new Date().toISOString().replace(/\.\d+/, '');
 
 const exitCodeOf = (state: Readonly<Record<string, unknown>>): unknown =>
   (state.terminated as { readonly exitCode?: number } | undefined)?.exitCode;
+
+/** The final phase of a pod, or null if it still has work to do. Sidecars have no influence on it. */
+function resultOf({ containers, isEnding, verdict }: Pod): 'Succeeded' | 'Failed' | null {
+  const workers = [...containers.values()].filter(({ kind }) => kind !== 'sidecar');
+  const isNotInitialized = workers.some(({ kind, state }) => kind === 'init' && (exitCodeOf(state) ?? 0) !== 0);
+  const areOver = workers.every(({ process, state }) => 'terminated' in state || (isEnding && process === null));
+  if (!isNotInitialized && !areOver) return null;
+  return verdict === null && workers.every(({ state }) => exitCodeOf(state) === 0) ? 'Succeeded' : 'Failed';
+}
 
 /** Sends a signal to all processes of a container. */
 function signal(child: ChildProcess | null, name: NodeJS.Signals): void {
@@ -471,6 +574,10 @@ class ContainerLog {
     this.#changed.emit('change');
   }
 
+  fail(message: string): void {
+    this.#changed.emit('change', message);
+  }
+
   /** Called when the container is started again. Its log then only contains the output of the new process. */
   reopen(): void {
     this.#records.length = 0;
@@ -490,7 +597,10 @@ class ContainerLog {
         response.write(record.bytes);
       }
       if (this.#isOver || query.get('follow') !== 'true') break;
-      await Promise.race([once(this.#changed, 'change'), once(response, 'close')]);
+      const [error] = await Promise.race([once(this.#changed, 'change'), once(response, 'close')]);
+      if (typeof error !== 'string') continue;
+      response.write(error);
+      break;
     }
     response.end();
   }

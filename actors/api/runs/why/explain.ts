@@ -178,7 +178,8 @@ function overlapDetail({ others, times, usualMs, offline }: Situation): string {
   const [run] = others;
   if (run === undefined) return '';
   const usual = usualMs === null ? '' : `, usually ${formatDuration(usualMs)}`;
-  const isRunning = offline.has(run.node) ? 'may still be running, because the node is offline' : 'is still running';
+  const state = run.progress?.waitingFor ? `is waiting: ${run.progress.waitingFor}` : 'is still running';
+  const isRunning = offline.has(run.node) ? 'may still be running, because the node is offline' : state;
   const end = run.outcome === 'running' ? isRunning : `took ${ranFor(run)}${usual}`;
   return `The run of ${times.at(run.scheduledAtMs)} on ${run.node} ${end}`;
 }

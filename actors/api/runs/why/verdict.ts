@@ -74,7 +74,8 @@ function verdictOnRun(situation: Situation): Verdict | null {
     return { outcome: 'waiting', answer: `${state[work.reason]}: ${wait.present(situation)}`, decidedBy: wait.kind };
   }
   if (running !== undefined) {
-    const answer = `Still running on ${running.node} since ${times.at(startOf(running))}${lateText(situation)}`;
+    const waits = running.progress?.waitingFor ? `. It is waiting: ${running.progress.waitingFor}` : '';
+    const answer = `Still running on ${running.node} since ${times.at(startOf(running))}${lateText(situation)}${waits}`;
     return { outcome: 'running', answer, decidedBy: lateKind(situation) };
   }
   const ended = endOf(outcome, runs);

@@ -137,6 +137,7 @@ export function changeEvent(change: EncodedChange): EventContent {
     case 'executionOpened':
     case 'executionEnded':
     case 'executionStopping':
+    case 'executionWaiting':
     case 'executionDropped':
       return executionEvent(change);
     case 'audited':
@@ -206,7 +207,7 @@ function launchEvent(
 }
 
 function executionEvent(
-  change: Change<'executionOpened' | 'executionEnded' | 'executionStopping' | 'executionDropped'>,
+  change: Change<'executionOpened' | 'executionEnded' | 'executionStopping' | 'executionWaiting' | 'executionDropped'>,
 ): EventContent {
   const topic = 'execution';
   switch (change[0]) {
@@ -228,6 +229,10 @@ function executionEvent(
     case 'executionStopping': {
       const [, job, execution, launch, reason] = change;
       return { topic, type: 'stopping', job, details: { job, launch, execution, reason } };
+    }
+    case 'executionWaiting': {
+      const [, job, execution, launch, reason] = change;
+      return { topic, type: 'waiting', job, details: { job, launch, execution, reason } };
     }
     case 'executionDropped': {
       const [, job, execution] = change;

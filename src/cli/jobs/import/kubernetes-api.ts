@@ -34,9 +34,12 @@ export class KubernetesApi {
     work: (api: KubernetesApi) => Promise<Result>,
   ): Promise<Result> {
     const kubeconfig = config.environment.KUBECONFIG || join(config.homeDirectory ?? '/', '.kube/config');
-    const access = await readAccess({ kubeconfig, namespace: '' }, context ?? '').catch((error: Error) => {
+    const fail = (error: Error): never => {
       throw new NoKubernetesAccess(error.message);
-    });
+    };
+    const access = await readAccess({ kubeconfig, namespace: '', hasUser: true }, context ?? '').catch(fail);
+    // A login may take longer than the time limit of a request.
+    await access.credentials(null).catch(fail);
     const client = new KubernetesClient(access);
     try {
       return await work(new KubernetesApi(client));

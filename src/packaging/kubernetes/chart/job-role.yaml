@@ -16,6 +16,10 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
+  # To read the Pod Security level. In a Role, this only applies to the Role's own namespace.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
   # Without `get` and `list`, the agent can't read any secrets.
   - apiGroups: [""]
     resources: [secrets]

@@ -33,7 +33,9 @@ export interface KubernetesConfig {
   readonly namespace: string;
   /** The pod without what Carillon adds for each run. */
   readonly template: PodTemplate;
-  /** Limits for the main container, as Kubernetes writes quantities. Empty if there is no limit. */
+  /** False if the template was created from `image` and `command`. */
+  readonly hasOwnTemplate: boolean;
+  /** Limits for the first container, as Kubernetes writes quantities. Empty if there is no limit. */
   readonly memory: string;
   readonly cpus: string;
   /** Maximum run time in whole seconds. Null if there is no limit. */
@@ -71,6 +73,7 @@ function read(written: StringMap): KubernetesConfig {
     cluster,
     namespace,
     template: templateOf(written),
+    hasOwnTemplate: (written.template ?? '').trim() !== '',
     memory: memoryOf(written.mem_limit ?? ''),
     cpus: cpusOf(written.cpus ?? ''),
     timeoutSeconds: timeoutOf(written.timeout ?? ''),

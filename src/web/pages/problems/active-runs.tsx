@@ -62,19 +62,29 @@ export function RunningDuringOutage() {
         Jobs with limited concurrency are stopped after {duration(leaseMs)} without a leader. The others continue.
       </p>
       <ul className="running-list">
-        {running.map(({ id, job_name: job, started_at: startedAt, usual_ms: usualMs = null }) => {
-          const ranMs = Math.max(1_000, nowMs - Date.parse(startedAt));
-          return (
-            <li key={id} data-row>
-              <State state="running" iconOnly />
-              <Link className="one-line" href={runPath(job, id)}>
-                {job}
-              </Link>
-              <span className="number quiet">{roughly(Math.floor(ranMs / 1_000) * 1_000)}</span>
-              {usualMs === null ? <span /> : <UsualTime share={ranMs / Math.max(usualMs, 1)} />}
-            </li>
-          );
-        })}
+        {running.map(
+          ({ id, job_name: job, started_at: startedAt, usual_ms: usualMs = null, waiting_for: waitingFor }) => {
+            const ranMs = Math.max(1_000, nowMs - Date.parse(startedAt));
+            return (
+              <li key={id} data-row>
+                <State state="running" iconOnly />
+                <Link className="one-line" href={runPath(job, id)}>
+                  {job}
+                </Link>
+                <span className="number quiet">{roughly(Math.floor(ranMs / 1_000) * 1_000)}</span>
+                {waitingFor !== undefined ? (
+                  <span className="one-line quiet" title={waitingFor}>
+                    {waitingFor}
+                  </span>
+                ) : usualMs === null ? (
+                  <span />
+                ) : (
+                  <UsualTime share={ranMs / Math.max(usualMs, 1)} />
+                )}
+              </li>
+            );
+          },
+        )}
       </ul>
       {total > running.length && (
         <Link className="link" href="/runs?result=running">

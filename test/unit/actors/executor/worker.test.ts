@@ -782,6 +782,24 @@ describe('an execution outside of the nodes', () => {
     expect(typesOf(begin(new Bench({}, outside), { stop: 'request' }))).toEqual(['send', 'begin', 'halt']);
   });
 
+  it('its progress is sent immediately, and again to a new leader', () => {
+    const bench = new Bench({}, outside);
+    begin(bench);
+    const progress = { isCreated: true, waitingFor: 'Unschedulable', isStopRefused: false };
+    bench.step({ type: 'progress', id: idOf(1), progress });
+    const renewal = { event: { type: 'leaseRenewal', outside: [{ id: idOf(1), progress }] } };
+    bench.tick();
+    bench.step({ type: 'attach', term: term(4) });
+    expect(bench.renewals.slice(1)).toMatchObject([renewal, renewal]);
+  });
+
+  it.each([true, false])('keeps its success after a stop only if the stop was refused: %s', (isStopRefused) => {
+    const bench = new Bench({}, outside);
+    begin(bench, { stop: 'request' });
+    bench.step({ type: 'progress', id: idOf(1), progress: { isCreated: true, waitingFor: '', isStopRefused } });
+    expect(bench.end(1).at(-1)).toMatchObject({ event: { type: 'executionFinished', success: isStopRefused } });
+  });
+
   it('its traces are only removed when its result is committed', () => {
     const bench = new Bench({}, outside);
     begin(bench);

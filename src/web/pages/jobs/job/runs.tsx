@@ -98,8 +98,8 @@ export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }:
                   {run.memory_bytes !== undefined && memory(run.memory_bytes)}
                 </td>
               )}
-              <td className="only-wide quiet" title={run.last_line ?? startedBy(run)}>
-                {startedBy(run)}
+              <td className="only-wide quiet" title={run.waiting_for ?? run.last_line ?? startedBy(run)}>
+                {run.waiting_for === undefined ? startedBy(run) : `Waiting: ${run.waiting_for}`}
               </td>
               <td className="only-wide number">
                 {(run.state === 'running' || run.next_attempt !== undefined) && (

@@ -82,7 +82,9 @@ function RunningRow({ run }: { readonly run: RecentExecution }) {
       <td className="quiet only-desk one-line">{owner}</td>
       <td>{timeOfDay(at)}</td>
       <td className="quiet only-desk">{roughly(Math.floor(ranMs / 1_000) * 1_000)}</td>
-      <td className="one-line why">{usualMs === null ? '' : progressWords(ranMs / Math.max(usualMs, 1))}</td>
+      <td className="one-line why" title={run.waiting_for}>
+        {run.waiting_for ?? (usualMs === null ? '' : progressWords(ranMs / Math.max(usualMs, 1)))}
+      </td>
       <td className="only-wide number">
         {run.stop === undefined && (
           <ActionButton needs="runner" job={job} className="row-button link" onClick={() => askToStop(run)}>

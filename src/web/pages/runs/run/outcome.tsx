@@ -36,8 +36,11 @@ export function RunEnd({ run, runs }: Props) {
   );
 }
 
-function Progress({ run: { started_at: started, usual_ms: usualMs = null } }: Pick<Props, 'run'>) {
+function Progress({
+  run: { started_at: started, usual_ms: usualMs = null, waiting_for: waitingFor },
+}: Pick<Props, 'run'>) {
   const nowMs = useNow(1_000);
+  if (waitingFor !== undefined) return `Waiting: ${waitingFor}`;
   const seconds = Math.floor(Math.max(0, nowMs - Date.parse(started)) / 1_000);
   return `Running for ${duration(seconds * 1_000)}${usualMs === null ? '' : `, usually ${roughly(usualMs)}`}`;
 }

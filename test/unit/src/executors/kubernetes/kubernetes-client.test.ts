@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterEach, expect, it, vi } from 'vitest';
 import { KubernetesClient } from '../../../../../src/executors/kubernetes/client.ts';
-import { LogPosition } from '../../../../../src/executors/kubernetes/pod-log.ts';
+import { JobRequests } from '../../../../../src/executors/kubernetes/job-requests.ts';
 
 const path = '/api/v1/namespaces/default/pods';
 let server: Server | null = null;
@@ -28,11 +30,12 @@ async function serve(...responses: readonly ((response: ServerResponse, request:
     authority: null,
     skipsVerification: false,
     serverName: null,
-    certificate: null,
+    proxy: null,
+    headers: {},
     namespace: 'default',
-    token: (isExpired) => {
-      tokens.push(isExpired);
-      return Promise.resolve(isExpired ? 'new' : 'old');
+    credentials: (rejected) => {
+      tokens.push(rejected !== null);
+      return Promise.resolve({ token: rejected === null ? 'old' : 'new', certificate: null });
     },
   });
   return { client, requests, tokens };
@@ -99,25 +102,40 @@ it('reads a list in pages, and again if a watch no longer has all changes', asyn
   ]);
 });
 
-it('finds the new part of a log, wherever its connection breaks', () => {
-  const lines = ['1 a\n', '1 b b\n', '2 \n', '2 c\n', '2 c\n', '3 d\n'];
-  const written = Buffer.from(lines.join(''));
-  for (let cut = 0; cut <= written.length; cut += 1) {
-    for (let size = 1; size < 5; size += 1) {
-      const position = new LogPosition();
-      const read: Uint8Array[] = [];
-      const readFrom = (from: number, to: number): void => {
-        const take = position.reader();
-        for (let at = from; at < to; at += size) read.push(...take(written.subarray(at, Math.min(at + size, to))));
-      };
-      readFrom(0, cut);
-      // The API server repeats all lines since the time of the latest one.
-      const since = position.since;
-      readFrom(
-        since === null ? 0 : written.indexOf(since === '1' ? '1 a' : `\n${since} `) + (since === '1' ? 0 : 1),
-        written.length,
-      );
-      expect(Buffer.concat(read).toString()).toBe('a\nb b\n\nc\nc\nd\n');
-    }
-  }
+it('repeats a creation that conflicts with an update of the quota, but not one of an object that exists', async () => {
+  const conflict = answer(409, { reason: 'Conflict', message: 'the object has been modified' });
+  const { client, requests } = await serve(
+    conflict,
+    answer(201, 1),
+    conflict,
+    answer(201, 2),
+    answer(409, { reason: 'AlreadyExists' }),
+    conflict,
+  );
+  const { signal } = new AbortController();
+  const job = new JobRequests(client, 'default', 'backup', signal);
+  expect(await job.create({}, () => undefined)).toBe(1);
+  await job.createSecret({}, () => undefined);
+  expect(await job.create({}, () => undefined)).toBeNull();
+  // This conflict is about the version in the request, so it would be the same each time.
+  await expect(client.call({ method: 'PATCH', path }, signal)).rejects.toThrow('modified');
+  expect(requests).toHaveLength(6);
+});
+
+it.each(['request', 'watch'])('repeats a %s that gets no response, even after a garbage collection', async (kind) => {
+  setFlagsFromString('--expose-gc');
+  const silence = (): void => {
+    runInNewContext('gc')();
+    vi.advanceTimersByTime(500_000);
+    vi.useRealTimers();
+  };
+  const { signal } = new AbortController();
+  const added = { type: 'ADDED', object: pod('a', '1') };
+  const { client } = await serve(
+    ...(kind === 'watch' ? [list('1', []), silence, events(added)] : [silence, answer(200, added)]),
+  );
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const received =
+    kind === 'watch' ? (await client.watch(path, {}, signal).next()).value : await client.call({ path }, signal);
+  expect(received).toEqual(added);
 });

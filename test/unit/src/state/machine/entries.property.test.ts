@@ -294,6 +294,7 @@ describe('log entries', () => {
       import: 13,
       stop: 14,
       stopRun: 82,
+      noteProgress: 88,
       backfill: 24,
       stopBackfill: 25,
       startRerun: 37,

@@ -1,0 +1,28 @@
+import { nodeOf } from '../../../src/common/units.ts';
+import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
+import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { ProgressItem } from '../../../src/state/runs/command-fields.ts';
+import {
+  isSameProgress,
+  mergeProgress,
+  noProgress,
+  type OutsideProgress,
+} from '../../../src/state/runs/outside-progress.ts';
+import type { OpenExecution, StoredRuns } from './types.ts';
+
+const storedProgress = (stored: StoredRuns, start: ExecutionStart): OutsideProgress =>
+  stored.executionsOfRun(start).find(({ stamp, node }) => stamp === start.stamp && node === nodeOf(start.id))
+    ?.progress ?? noProgress;
+
+/** Returns the item that records the reported progress of an execution, unless the state already contains it. */
+export function changedProgress(stored: StoredRuns, start: ExecutionStart, progress: OutsideProgress): ProgressItem[] {
+  const known = storedProgress(stored, start);
+  if (isSameProgress(known, mergeProgress(known, progress))) return [];
+  return [{ job: start.job, stamp: start.stamp, node: nodeOf(start.id), progress }];
+}
+
+/** Returns the start message of an execution. Its node must not create a Kubernetes Job again that somebody has deleted. */
+export function withEarlierStart(stored: StoredRuns, { start, isPossiblySent }: OpenExecution): ExecutionStart {
+  if (!isPossiblySent || !runsOutsideNodes(start)) return start;
+  return { ...start, earlierStart: storedProgress(stored, start).isCreated ? 'certain' : 'possible' };
+}
