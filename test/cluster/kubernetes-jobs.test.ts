@@ -59,7 +59,7 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
     const executor = open();
     const large = start(executor, { image: 'busybox', mem_limit: '9gb' });
     const missing = start(executor, { image: 'registry.example.com/missing:1' });
-    expect((await resultOf(missing)).error).toMatch(/^ImagePullBackOff: Back-off pulling image/);
+    expect((await resultOf(missing)).error).toMatch(/^(?:ErrImagePull|ImagePullBackOff): .*missing:1/);
     await waitUntil(() => large.output.includes('Insufficient memory'), { what: 'the reason is shown' });
     expect(large.output).toMatch(
       /^\[carillon: waiting: Unschedulable: 0\/1 nodes are available: 1 Insufficient memory/,

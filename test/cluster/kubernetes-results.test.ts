@@ -31,6 +31,8 @@ const work = shell('main', 'echo work');
 const endless = { image: 'busybox', command: 'echo work; exec sleep 600' };
 const polite = { image: 'busybox', command: 'trap "exit 0" TERM; echo work; sleep 600 & wait' };
 const never = 3_600_000;
+/** The kubelet alternates between these reasons. */
+const imageError = /^(?:ErrImagePull|ImagePullBackOff): /;
 
 describe.concurrent('the result of a Kubernetes job', { ...needs(...kubernetesPrograms), timeout: 120_000 }, () => {
   let cluster: KubernetesCluster;
@@ -169,14 +171,14 @@ describe.concurrent('the result of a Kubernetes job', { ...needs(...kubernetesPr
       act: async (run) => cluster.request('DELETE', await podPath(run), { gracePeriodSeconds: 0 }),
       error: /its pod was deleted$/,
     },
-    'has a missing image': { config: { image: 'missing' }, error: /^ImagePullBackOff: / },
+    'has a missing image': { config: { image: 'missing' }, error: imageError },
     'has a sidecar with a missing image': {
       config: pod({ initContainers: [{ ...sidecar('true'), image: 'missing' }], containers: [work] }),
-      error: /^ImagePullBackOff: /,
+      error: imageError,
     },
     'has a second container with a missing image': {
       config: pod({ containers: [work, { name: 'upload', image: 'missing' }] }),
-      error: /^ImagePullBackOff: /,
+      error: imageError,
     },
     'has a variable from a missing Secret': {
       config: pod({ containers: [{ ...work, envFrom: [{ secretRef: { name: 'none' } }] }] }),
