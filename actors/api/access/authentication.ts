@@ -5,12 +5,12 @@ import { hasExpired } from '../../../src/state/access/access.ts';
 import type { AccessToken, LoginSession, Role, TokenRule } from '../../../src/state/access/records.ts';
 import { grantsOf, hasRole, type Permissions, selectGrant } from '../../../src/state/access/sessions.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
-import { loginLimits } from './limits.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { Clock } from '../server/clock.ts';
 import type { Exchange, HttpRequest, RequestHeaders } from '../server/http.ts';
 import { failure, type Result } from '../server/outcomes.ts';
 import { decodePercent } from '../server/query.ts';
+import { loginLimits } from './limits.ts';
 
 export const limits = {
   /** Number of invalid tokens that one address may send before its next requests are rejected (429). */

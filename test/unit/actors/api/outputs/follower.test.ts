@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import {
+  type FollowedPart,
+  limits,
+  OutputFollower,
+  type StoredOutput,
+} from '../../../../../actors/api/outputs/followers.ts';
 import type { AnswerStream } from '../../../../../actors/api/server/http.ts';
-import { type FollowedPart, OutputFollower, type StoredOutput, limits } from '../../../../../actors/api/outputs/followers.ts';
 import { OutputClock, unpackMarks } from '../../../../../src/state/outputs/outputs.ts';
 
 /** A client that only reads when the test calls `read`. */
