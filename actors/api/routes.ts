@@ -10,6 +10,7 @@ import { crontabRoutes } from './crontabs/routes.ts';
 import { bulkChangeRoutes } from './jobs/bulk-changes.ts';
 import { jobActionRoutes } from './jobs/job-actions.ts';
 import { jobChangeRoutes } from './jobs/job-changes.ts';
+import { jobFileSchemaRoutes } from './jobs/job-file-schema.ts';
 import { jobNameRoutes } from './jobs/job-names.ts';
 import { jobRoutes } from './jobs/jobs.ts';
 import { latestJobChangeRoutes } from './jobs/latest-job-changes.ts';
@@ -99,6 +100,7 @@ export const routes: readonly Route[] = [
   ...runRoutes,
   ...jobChangeRoutes,
   ...jobNameRoutes,
+  ...jobFileSchemaRoutes,
   ...jobActionRoutes,
   ...latestJobChangeRoutes,
   ...whyRoutes,

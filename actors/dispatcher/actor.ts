@@ -20,6 +20,7 @@ import {
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import { SecretKeys } from '../../src/security/secret-keys.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
@@ -31,6 +32,7 @@ import { deletedJob, executionStart } from '../../src/state/runs/apply-launch.ts
 import { fillRunDates } from '../../src/state/runs/fill-run-dates.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from '../../src/state/runs/launch-rules.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
+import { resolvePlaceholders } from '../../src/state/runs/run-placeholders.ts';
 import { lateLaunches } from '../../src/state/schedules/catchup.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import { type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
@@ -566,7 +568,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   }
 
   #sendStart({ node, start: given, ...command }: Extract<Effect, { type: 'start' }>): void {
-    const start = this.#secrets.attachSecrets(withFirstName(this.#withRunDates(this.#withParents(given))));
+    const start = this.#withValues(this.#withParents(given));
     this.#context.send(this.#executor(node), { ...command, start });
     this.#watch.executionSent(start.id);
   }
@@ -576,11 +578,16 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     return parents.length === 0 ? start : { ...start, parents };
   }
 
-  /** Replaces the dates in the parameters of the run. */
-  #withRunDates(start: ExecutionStart): ExecutionStart {
-    const { job, params, scheduledAtMs } = start;
-    if (params === undefined || this.#rules === null) return start;
-    return { ...start, params: fillRunDates(params, this.#rules, this.#reader.job(job), scheduledAtMs) };
+  /** Adds the values for all placeholders. If one of them is missing, the node fails the execution with the reason. */
+  #withValues(given: ExecutionStart): ExecutionStart {
+    const { job, scheduledAtMs } = given;
+    const { start, problem } = resolvePlaceholders(given, {
+      variable: (name) => (isJobName(name) ? this.#reader.get('variables', name)?.value : undefined),
+      fillDates: (texts) =>
+        this.#rules === null ? texts : fillRunDates(texts, this.#rules, this.#reader.job(job), scheduledAtMs),
+    });
+    const named = withFirstName(start);
+    return problem === null ? this.#secrets.attachSecrets(named) : { ...named, secrets: { values: {}, problem } };
   }
 
   /**

@@ -1,5 +1,4 @@
 import { assert, assertNever } from '../../src/common/assert.ts';
-import type { StringMap } from '../../src/common/string-map.ts';
 import {
   type Epoch,
   type ExecutionId,
@@ -21,10 +20,11 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../src/state/jobs/executors.ts';
-import { fillPlaceholders, type PlaceholderKind, type PlaceholderLookup } from '../../src/state/jobs/params.ts';
+import { fillEnvironment, fillPlaceholders, findPlaceholders, hasPlaceholders } from '../../src/state/jobs/params.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
+import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
 import { type AppendFiles, isStoreDamage, StoreFull, type StorePort } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { AttachRefusal, LeaderClaim, RefusedAttach } from './core/leader-fence.ts';
@@ -455,32 +455,25 @@ class ExecutorActor implements Actor<ExecutorCommand> {
 }
 
 /**
- * Replaces the placeholders in the job's settings by parameters, secrets and the values that earlier jobs have
- * returned. Shell jobs get all of these as environment variables instead.
+ * Replaces the placeholders in the job's settings. For shell jobs, they are only replaced in `env`, because these jobs
+ * get parameters, secrets and the values of earlier jobs as environment variables.
  */
 function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'variables'> {
-  const { executor, envSecrets, params, secrets, parents = [] } = start;
-  const config = start.executorConfig ?? {};
-  const values = secrets?.values ?? {};
-  const left = parents.flatMap((parent) => Object.entries(parent.values));
-  const isFilled = executor !== 'shell' && (params !== undefined || secrets !== undefined || left.length > 0);
-  if (!isFilled && envSecrets === undefined) return { config };
-  const variables = Object.entries(envSecrets ?? {}).map(([name, secret]) => [name, ownValue(values, secret) ?? '']);
-  const known: Readonly<Record<PlaceholderKind, StringMap>> = {
-    param: params ?? {},
-    secret: values,
-    value: Object.fromEntries(left),
-    run: { scheduled_at: new Date(start.scheduledAtMs).toISOString() },
-  };
-  const lookup: PlaceholderLookup = (kind, name) => ownValue(known[kind], name);
+  const { executor, envSecrets } = start;
+  const given = start.executorConfig ?? {};
+  const isFilled = findPlaceholders(given).some(({ key }) => hasPlaceholders(executor, key));
+  if (!isFilled && envSecrets === undefined) return { config: given };
+  const lookup = placeholderLookupOf(start);
+  const config = executor === 'shell' ? given : fillPlaceholders(given, lookup, executor);
+  const own = given.env !== undefined && hasPlaceholders(executor, 'env') ? fillEnvironment(given.env, lookup) : null;
+  const variables = [
+    ...Object.entries(own?.variables ?? {}),
+    ...Object.entries(envSecrets ?? {}).map(([name, secret]) => [name, lookup('secret', secret) ?? '']),
+  ];
   return {
-    config: isFilled ? fillPlaceholders(config, lookup, executor) : config,
+    config: own === null ? config : { ...config, env: own.env },
     ...(variables.length === 0 ? {} : { variables: Object.fromEntries(variables) }),
   };
-}
-
-function ownValue(values: StringMap, name: string): string | undefined {
-  return Object.hasOwn(values, name) ? values[name] : undefined;
 }
 
 /**

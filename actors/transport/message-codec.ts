@@ -247,6 +247,7 @@ const startFields = struct<Omit<ExecutionStart, 'startedAs'>>({
     ),
   ),
   limited: optional(flag),
+  clusterValues: optional(stringMap),
 });
 
 const WITH_PARAMS = ' with params';

@@ -27,6 +27,23 @@ export function translateSchedule(written: string): Translation | null {
   return isZoned ? translated : { ...translated, schedule: `${prefix.trim()} ${translated.schedule}` };
 }
 
+/**
+ * Converts the cron expressions with five fields in a schedule to six fields that are due when cron would run them.
+ * Expressions for which there are no such fields stay the same, so they are rejected.
+ */
+export function withSecondsField(schedule: string): string {
+  const parts = schedule.split(';').map((part) => {
+    const words = splitAtBlanks(part.trim());
+    const from = /^(?:CRON_)?TZ=/.test(words[0] ?? '') ? 1 : 0;
+    const to = words.includes('every') ? words.indexOf('every') : words.length;
+    const fields = words.slice(from, to);
+    if (fields.length !== 5 || !/^[\d*H~]/.test(fields[0] ?? '') || fields.includes('?')) return part;
+    const translated = sixFields(fields);
+    return translated.ok ? [...words.slice(0, from), translated.schedule, ...words.slice(to)].join(' ') : part;
+  });
+  return parts.join(';');
+}
+
 function translateUnzoned(text: string): Translation | null {
   const [, kind = '', content = ''] = /^(cron|rate|at)\s*\(\s*(.*?)\s*\)$/i.exec(text) ?? [];
   if (kind !== '') return translateAws(kind.toLowerCase(), content);

@@ -486,7 +486,8 @@ export function findWarnings(
   const calendarDays = (name: string): StringMap | undefined => state.get('calendars', name)?.days;
   const hasSecret = (name: string): boolean => isJobName(name) && state.get('secrets', name) !== undefined;
   const hasWebhook = (name: string): boolean => state.get('webhooks', name) !== undefined;
-  const known = { nodes, hasSize, calendarDays, hasSecret, hasWebhook, hasMailServer };
+  const hasVariable = (name: string): boolean => isJobName(name) && state.get('variables', name) !== undefined;
+  const known = { nodes, hasSize, calendarDays, hasSecret, hasVariable, hasWebhook, hasMailServer };
   return [
     ...unknownKeyWarnings(unknownKeys, job.executor),
     ...jobWarnings(job, { rules, nowMs: nowMs(), untagged: () => untaggedRule(services), ...known }),

@@ -1,15 +1,29 @@
+import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { resolvePath } from '../../config/file.ts';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { fileFormat, formatKey, sectionKeys, sections } from '../../state/jobs/definition/file-format.ts';
+import { jobFileSchemaText } from '../../state/jobs/definition/file-schema.ts';
 import { HIDDEN } from '../../state/secrets/job-secrets.ts';
 import { objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { jobsInText } from './apply/job-files.ts';
-import { jobYaml } from './apply/job-yaml.ts';
+import type { Setting } from './apply/file-settings.ts';
+import { contentOfText } from './apply/job-files.ts';
+import { jobYaml, yamlOf } from './apply/job-yaml.ts';
+import { storedSettings, withoutSecrets } from './apply/settings-plan.ts';
+
+/** No job can have these names, because they contain dots. `apply` ignores files whose names begin with a dot. */
+const settingsFile = 'cluster.settings.yaml';
+const schemaFile = '.carillon.schema.json';
+/** Makes editors that use the YAML language server complete and check the file. */
+const schemaLine = `# yaml-language-server: $schema=${schemaFile}\n`;
+
+/** Longest file name that common file systems allow. */
+const maxFileNameBytes = 255;
 
 interface ExportOptions extends ApiOptions {
   readonly owner?: string;
@@ -20,7 +34,7 @@ interface ExportOptions extends ApiOptions {
 export function addExportCommand(jobs: Command, host: CliHost): void {
   const command = jobs
     .command('export <folder>')
-    .description('Write all jobs into a folder, one file per job, as accepted by jobs apply')
+    .description('Write all jobs and the settings that they share into a folder, as accepted by jobs apply')
     .usage('<folder> [options]')
     .option('--owner <name>', 'Only jobs of this owner', nonEmpty('--owner'))
     .option('--jobs <prefix>', 'Only jobs whose names begin with this text', nonEmpty('--jobs'))
@@ -41,25 +55,35 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
     const wanted = all.filter(
       (job) => textOf(job, 'name').startsWith(prefix) && (owner === undefined || textOf(job, 'owner') === owner),
     );
+    const isWhole = owner === undefined && prefix === '';
+    const settings = isWhole ? await storedSettings(client, sectionKeys) : [];
     writing(folder, () => mkdirSync(directory, { recursive: true }));
-    const files = wanted.map((job) => ({ job, ...fileOf(directory, job) }));
+    const ofSettings = settingsFileOf(directory, secrets ? settings : settings.map((one) => withoutSecrets(one)));
+    const hasSettings = settings.length > 0 || (isWhole && ofSettings.before !== null);
+    if (hasSettings && ofSettings.isForeign)
+      throw new CliError(`${visible(ofSettings.file)} contains more than settings, so it isn't overwritten`);
+    const files = wanted.map((job) => fileOf(directory, job));
     const foreign = files.filter(({ isForeign }) => isForeign).map(({ file }) => visible(file));
     if (foreign.length > 0)
       throw new CliError(
         `${foreign.join(', ')}: the file doesn't define the job with its name, so it isn't overwritten`,
       );
-    const changed = files.filter(({ before, text }) => before !== text);
-    for (const { file, text, before } of changed) {
+    const changed = files.filter(isChanged);
+    const schema = join(directory, schemaFile);
+    writing(schema, () => writeFileSync(schema, jobFileSchemaText()));
+    for (const { file, text, before } of hasSettings && isChanged(ofSettings) ? [...changed, ofSettings] : changed) {
       writing(file, () => {
         // An export with passwords must not be readable by other users. `mode` has no effect on a file that already exists.
         if (secrets && before !== null) chmodSync(file, 0o600);
         writeFileSync(file, text, { mode: secrets ? 0o600 : 0o666 });
       });
     }
-    const names = new Set(all.map((job) => `${textOf(job, 'name')}.yaml`));
+    const names = new Set([settingsFile, ...all.map((job) => fileNameOf(textOf(job, 'name')))]);
     const left = readdirSync(directory).filter((name) => /^[^.].*\.yaml$/.test(name) && !names.has(name));
     if (json) host.output.out(`${JSON.stringify({ jobs: files.length, changed: changed.length, left })}\n`);
     else host.output.out(`Exported ${files.length} jobs to ${visible(folder)}, ${changed.length} of them changed\n`);
+    if (!json && settings.length > 0)
+      host.output.out(`Exported ${settings.length} shared settings to ${settingsFile}\n`);
     if (left.length > 0)
       host.output.error(`These files belong to no job: ${left.slice(0, 20).map(visible).join(', ')}\n`);
   });
@@ -73,12 +97,44 @@ interface JobFile {
   readonly isForeign: boolean;
 }
 
+const isChanged = ({ before, text }: JobFile): boolean => before !== text;
+
+/** Names that are too long for a file are cut off, and get a hash that keeps them apart. */
+function fileNameOf(job: string): string {
+  const whole = `${job}.yaml`;
+  if (Buffer.byteLength(whole) <= maxFileNameBytes) return whole;
+  // A letter has at most four bytes.
+  return `${[...job].slice(0, 50).join('')}.${createHash('sha256').update(job).digest('hex').slice(0, 16)}.yaml`;
+}
+
 function fileOf(directory: string, job: JsonObject): JobFile {
   const name = textOf(job, 'name');
-  const file = join(directory, `${name}.yaml`);
-  const text = jobYaml(job);
+  return compared(
+    join(directory, fileNameOf(name)),
+    jobYaml(job),
+    ({ jobs, sections: found }) => jobs.length === 1 && jobs[0]?.name === name && found.length === 0,
+  );
+}
+
+function settingsFileOf(directory: string, settings: readonly Setting[]): JobFile {
+  const filled = sectionKeys.flatMap((key) => {
+    const { only } = sections[key];
+    const entries = settings
+      .filter(({ section }) => section === key)
+      .map(({ name, values }) => [name, only === undefined ? values : values[only]]);
+    return entries.length === 0 ? [] : [[key, Object.fromEntries(entries)]];
+  });
+  const yaml = yamlOf({ [formatKey]: fileFormat, ...Object.fromEntries(filled) });
+  return compared(join(directory, settingsFile), yaml, ({ jobs, warnings }) => jobs.length + warnings.length === 0);
+}
+
+type IsOwn = (content: ReturnType<typeof contentOfText>) => boolean;
+
+/** `isOwn`: whether an existing file contains an earlier version of the same thing, and nothing else. */
+function compared(file: string, yaml: string, isOwn: IsOwn): JobFile {
+  const text = schemaLine + yaml;
   const before = readIfExists(file);
-  return { file, text, before, isForeign: before !== null && before !== text && !definesJob(before, name) };
+  return { file, text, before, isForeign: before !== null && before !== text && !holds(before, isOwn) };
 }
 
 function readIfExists(file: string): string | null {
@@ -99,10 +155,9 @@ function writing(path: string, write: () => void): void {
   }
 }
 
-function definesJob(text: string, name: string): boolean {
+function holds(text: string, isOwn: IsOwn): boolean {
   try {
-    const jobs = jobsInText(text, false);
-    return jobs.length === 1 && jobs[0]?.name === name;
+    return isOwn(contentOfText(text, false));
   } catch {
     return false;
   }

@@ -20,10 +20,12 @@ import { tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
 import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
 import { untaggedRules } from '../../state/settings/records.ts';
+import { findUsedVariables } from '../../state/variables/variables.ts';
 import type { Answer, AnyExecution, Listed } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, objectsOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
 import { shownReason, stopText } from '../runs/execution-requests.ts';
+import type { Setting } from './apply/file-settings.ts';
 
 const NOTE_CHARACTERS = 80;
 
@@ -81,11 +83,21 @@ const maxWarnings = 20;
 /** Serf's status for a member that is alive. */
 const alive = 1;
 
-/** Returns a warning for each setting in these jobs that has no effect, or probably not the intended one. */
-export async function warningsOf(client: ApiClient, jobs: readonly JsonObject[], host: CliHost): Promise<string> {
+/**
+ * Returns a warning for each setting in these jobs that has no effect, or probably not the intended one. `planned`:
+ * variables, pools and the like that will be stored together with the jobs.
+ */
+export async function warningsOf(
+  client: ApiClient,
+  jobs: readonly JsonObject[],
+  host: CliHost,
+  planned: readonly Setting[] = [],
+): Promise<string> {
+  const orPlanned = (wanted: Setting['section'], has: Has | undefined): Has | undefined =>
+    has && ((name) => has(name) || planned.some((one) => one.section === wanted && one.name === name));
   const read = readJobs(jobs);
   const all = read.map(({ job }) => job);
-  const calendars = all.some((job) => job.calendars !== null) ? await knownCalendars(client) : null;
+  const calendars = all.some((job) => job.calendars !== null) ? await knownCalendars(client, planned) : null;
   // If the server's calendars can't be read, the jobs are checked as if they used none. Otherwise, the calendars would
   // seem to be empty, which would cause wrong warnings.
   const submitted = calendars === null ? all.map((job) => ({ ...job, calendars: null })) : all;
@@ -102,9 +114,17 @@ export async function warningsOf(client: ApiClient, jobs: readonly JsonObject[],
     }),
     nowMs: wallMs(host.clock.nowMs()),
     nodes,
-    hasSize: submitted.some(({ pool }) => pool !== null) ? await sizedPools(client) : undefined,
+    hasSize: submitted.some(({ pool }) => pool !== null) ? orPlanned('pools', await sizedPools(client)) : undefined,
+    hasVariable: submitted.some((job) => findUsedVariables(job).length > 0)
+      ? orPlanned('vars', await knownNames(client, 'vars'))
+      : undefined,
+    hasWebhook: submitted.some(({ notify }) => notify?.to.some((one) => one.includes('webhook:')))
+      ? orPlanned('webhooks', await knownWebhooks(client))
+      : undefined,
     calendarDays: (name: string) => calendars?.get(name),
-    hasSecret: submitted.some((job) => findReferencedSecrets(job).length > 0) ? await knownSecrets(client) : undefined,
+    hasSecret: submitted.some((job) => findReferencedSecrets(job).length > 0)
+      ? await knownNames(client, 'secrets')
+      : undefined,
   };
   const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
   return aboutMail + warningLines(read, submitted, context);
@@ -206,10 +226,18 @@ async function sizedPools(client: ApiClient): Promise<Has | undefined> {
 }
 
 /** Returns the days of each calendar by its name. Null if the server doesn't support calendars. */
-async function knownCalendars(client: ApiClient): Promise<ReadonlyMap<string, StringMap> | null> {
+async function knownCalendars(
+  client: ApiClient,
+  planned: readonly Setting[],
+): Promise<ReadonlyMap<string, StringMap> | null> {
   const answer = await client.send({ method: 'GET', path: 'v1/calendars', about: 'calendars' });
   if (answer.status !== 200) return null;
-  return new Map(objectsIn(answer).map((calendar) => [textOf(calendar, 'name'), labelledDaysOf(calendar)]));
+  return new Map([
+    ...objectsIn(answer).map((calendar) => [textOf(calendar, 'name'), labelledDaysOf(calendar)] as const),
+    ...planned
+      .filter(({ section }) => section === 'calendars')
+      .map(({ name, values }) => [name, labelledDaysOf(values)] as const),
+  ]);
 }
 
 /** Returns the days of a calendar from the API, as a map from date to label. */
@@ -218,15 +246,23 @@ export function labelledDaysOf({ days }: { readonly days?: unknown }): StringMap
   return Object.fromEntries(entries.map(([date, label]) => [date, typeof label === 'string' ? label : '']));
 }
 
+/** Returns a function that checks whether a named webhook exists. Undefined if the server doesn't support them. */
+async function knownWebhooks(client: ApiClient): Promise<Has | undefined> {
+  const answer = await client.send({ method: 'GET', path: 'v1/recipients', about: 'recipients' });
+  if (answer.status !== 200) return undefined;
+  const recipients: unknown = JSON.parse(answer.text);
+  return (name) => Array.isArray(recipients) && recipients.includes(`webhook:${name}`);
+}
+
 /**
- * Returns a function that checks whether a secret exists. Undefined if the server doesn't support secrets. Secrets that
- * the token can't list, because it is limited to some jobs, are assumed to exist.
+ * Returns a function that checks whether a secret or variable exists. Undefined if the server doesn't support them. Those
+ * that the token can't list, because it is limited to some jobs, are assumed to exist.
  */
-async function knownSecrets(client: ApiClient): Promise<Has | undefined> {
-  const answer = await client.send({ method: 'GET', path: 'v1/secrets', about: 'secrets' });
+async function knownNames(client: ApiClient, list: 'secrets' | 'vars'): Promise<Has | undefined> {
+  const answer = await client.send({ method: 'GET', path: `v1/${list}`, about: list });
   const caller = await client.send({ method: 'GET', path: 'v1/whoami', about: 'caller' });
   if (answer.status !== 200 || caller.status !== 200) return undefined;
-  const names = new Set(objectsIn(answer).map((secret) => textOf(secret, 'name')));
+  const names = new Set(objectsIn(answer).map((entry) => textOf(entry, 'name')));
   const prefix = textOf(objectIn(caller), 'jobs');
   return (name) => names.has(name) || !name.startsWith(prefix);
 }

@@ -32,6 +32,7 @@ import { addExportCommand } from './export.ts';
 import { addImportCommand } from './import/command.ts';
 import { jobNotes, warningsOf } from './job-notes.ts';
 import { addRenameCommand } from './rename.ts';
+import { addSchemaCommand } from './schema.ts';
 
 /**
  * Formats a job as a file for `jobs apply`: the settings as YAML, preceded by comments with the values that the server
@@ -88,6 +89,7 @@ export function addJobsCommand(program: Command, host: CliHost): void {
   addCheckCommand(jobs, host);
   addDiffCommand(jobs, host);
   addExportCommand(jobs, host);
+  addSchemaCommand(jobs, host);
   addImportCommand(jobs, host);
   addApiOptions(
     jobs

@@ -154,6 +154,10 @@ const ofClients = ['timeout', 'debug'];
 export const resolveConfigKey = (executor: string, key: string): string =>
   clientKinds.some((kind) => kind === executor) ? key.replace(/\.file$/, '') : key;
 
+/** Whether the `timeout` of this executor is a number of seconds, instead of a duration such as `90s`. */
+export const hasTimeoutInSeconds = (executor: string): boolean =>
+  executor === 'http' || clientKinds.some((kind) => kind === executor);
+
 /** The `executor_config` keys that each executor accepts. */
 export const configKeys: ReadonlyMap<string, readonly string[]> = new Map([
   ['shell', ['command', 'shell', 'env', 'cwd', 'payload', 'timeout', 'mem_limit', 'success_codes', 'su']],

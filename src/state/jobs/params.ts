@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { RunInput } from '../runs/records.ts';
 import { runDateError } from '../runs/run-dates.ts';
+import { executorsWithEnvironment } from './executors.ts';
 import type { JobParameter } from './records.ts';
 
 const limits = {
@@ -74,10 +75,10 @@ export const createParamVariables = (values: StringMap): readonly (readonly [nam
   Object.entries(values).map(([name, value]) => [getParamVariableName(name), value]);
 
 /**
- * Kinds of placeholders in settings, such as `${param.day}`, `${secret.token}`, `${value.rows}` and
- * `${run.scheduled_at}`.
+ * Kinds of placeholders in settings, such as `${param.day}`, `${secret.token}`, `${value.rows}`, `${var.region}` and
+ * `${run.date-1d}`.
  */
-export type PlaceholderKind = 'param' | 'secret' | 'value' | 'run';
+export type PlaceholderKind = 'param' | 'secret' | 'value' | 'var' | 'run';
 
 /** Returns the value for a placeholder. If there is none, returns undefined, and the placeholder is left unchanged. */
 export type PlaceholderLookup = (kind: PlaceholderKind, name: string) => string | undefined;
@@ -90,8 +91,54 @@ const unfilledKeys: ReadonlySet<string> = new Set(['command', 'entrypoint', 'env
 const isUnfilled = (executor: string, key: string): boolean =>
   unfilledKeys.has(key) || (executor === 'kubernetes' && key === 'template');
 
-const placeholder = /\$\{(param|secret|value|run)\.([\w-]+)\}/g;
-const stringOrPlaceholder = /"(?:[^"\\]|\\.)*"|\$\{(?:param|secret|value|run)\.[\w-]+\}/g;
+const placeholder = /\$\{(param|secret|value|var|run)\.([\w-]+|(?<=run\.)[^${}"]+)\}/g;
+const stringOrPlaceholder = new RegExp(`${/"(?:[^"\\]|\\.)*"/.source}|${placeholder.source}`, 'g');
+
+export interface Placeholder {
+  /** The setting that contains the placeholder. */
+  readonly key: string;
+  /** The placeholder as it is written. */
+  readonly text: string;
+  readonly kind: PlaceholderKind;
+  readonly name: string;
+}
+
+/** Returns all placeholders in the settings, even those that aren't replaced. */
+export const findPlaceholders = (settings: StringMap): readonly Placeholder[] =>
+  Object.entries(settings).flatMap(([key, value]) =>
+    value.includes('${')
+      ? [...value.matchAll(placeholder)].map(([text, kind, name = '']) => ({
+          key,
+          text,
+          kind: kind as PlaceholderKind,
+          name,
+        }))
+      : [],
+  );
+
+/** Whether `fillPlaceholders` or `fillEnvironment` reads the placeholders in this setting. Otherwise they are just text. */
+export const hasPlaceholders = (executor: string, key: string): boolean =>
+  key === 'env' ? executorsWithEnvironment.includes(executor) : executor !== 'shell' && !isUnfilled(executor, key);
+
+/**
+ * Takes the variables whose values contain placeholders out of the setting `env`, and replaces the placeholders. They
+ * are returned separately, so that a comma in a value can't begin another variable.
+ */
+export function fillEnvironment(
+  env: string,
+  lookup: PlaceholderLookup,
+): { readonly env: string; readonly variables: StringMap } {
+  const rest: string[] = [];
+  const variables: [string, string][] = [];
+  for (const entry of env.split(',')) {
+    const equals = entry.indexOf('=');
+    const value = entry.slice(equals + 1);
+    const filled = fillText('env', value, (kind, name) => (kind === 'secret' ? undefined : lookup(kind, name)));
+    if (equals > 0 && filled !== value) variables.push([entry.slice(0, equals), filled]);
+    else rest.push(entry);
+  }
+  return { env: rest.join(','), variables: Object.fromEntries(variables) };
+}
 
 /**
  * Replaces the placeholders in the settings of an executor or processor. This is done in a single pass, so placeholders
@@ -125,8 +172,10 @@ function fillText(key: string, text: string, lookup: PlaceholderLookup): string 
  */
 function escapeInUrl(value: string, at: number): string | null {
   if (at === 0) return value;
-  return /^\.{1,2}$/.test(value) ? null : encodeURIComponent(value.replace(/\p{Surrogate}/gu, '\ufffd'));
+  return isDotSegment(value) ? null : encodeURIComponent(value.replace(/\p{Surrogate}/gu, '\ufffd'));
 }
+
+export const isDotSegment = (value: string): boolean => value === '.' || value === '..';
 
 /** Returns numbers, booleans and null unchanged, and anything else as a JSON string. */
 const jsonValue = (value: string): string =>
@@ -146,26 +195,8 @@ function isJson(text: string): boolean {
   }
 }
 
-/**
- * Returns the first placeholder of this kind in a setting in which placeholders aren't replaced. Null if there is none.
- */
-export function findUnfilledPlaceholder(
-  { executor, executorConfig }: { readonly executor: string; readonly executorConfig: StringMap | null },
-  wanted: PlaceholderKind,
-): { readonly key: string; readonly name: string } | null {
-  for (const [key, text] of Object.entries(executorConfig ?? {})) {
-    if (executor !== 'shell' && !isUnfilled(executor, key)) continue;
-    for (const [, kind, name = ''] of text.matchAll(placeholder)) if (kind === wanted) return { key, name };
-  }
-  return null;
-}
-
 /** Returns the names of all placeholders of this kind that `fillPlaceholders` would replace. */
 export function findPlaceholderNames(settings: StringMap, wanted: PlaceholderKind, executor = ''): readonly string[] {
-  const names = new Set<string>();
-  for (const [key, text] of Object.entries(settings)) {
-    if (isUnfilled(executor, key) || !text.includes('${')) continue;
-    for (const [, kind, name = ''] of text.matchAll(placeholder)) if (kind === wanted) names.add(name);
-  }
-  return [...names];
+  const found = findPlaceholders(settings).filter(({ key, kind }) => kind === wanted && !isUnfilled(executor, key));
+  return [...new Set(found.map(({ name }) => name))];
 }

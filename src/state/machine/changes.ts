@@ -117,6 +117,11 @@ export interface ExecutionStart {
   readonly secrets?: StartSecrets;
   /** Results of the parent runs that triggered this one. The dispatcher adds them when it sends the start message. */
   readonly parents?: readonly ParentRun[];
+  /**
+   * The variables and dates in the settings of the executor, with keys such as `var.region` and `run.date-1d`. The
+   * dispatcher adds them when it sends the start message.
+   */
+  readonly clusterValues?: StringMap;
 }
 
 /**
@@ -124,7 +129,7 @@ export interface ExecutionStart {
  */
 export interface StartSecrets {
   readonly values: StringMap;
-  /** Why the job can't start, if a secret isn't available. Empty if all secrets are available. */
+  /** Why the job can't start, if a secret or the value of another placeholder isn't available. Otherwise empty. */
   readonly problem: string;
 }
 

@@ -42,8 +42,8 @@ import {
 } from '../runs/records.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
-import { withGivenVariables, withVariables } from '../variables/variables.ts';
-import { release05Level, release06Level } from './command-levels.ts';
+import { findVariables, missingVariableReason, withGivenVariables, withVariables } from '../variables/variables.ts';
+import { release05Level, release06Level, release07Level } from './command-levels.ts';
 import type { CommandResult } from './command-results.ts';
 import { stateMachineLimits } from './limits.ts';
 import { Overlay, type OverlayChanges, type OverlayTable, type RecordChange, type TableReader } from './overlay.ts';
@@ -180,7 +180,7 @@ export class Ledger {
     this.pools = new PoolLedger(overlay);
     this.calendars = new CalendarLedger(overlay);
     this.reruns = new RerunLedger(overlay);
-    this.secrets = new SecretLedger(overlay);
+    this.secrets = new SecretLedger(overlay, () => this.hasRules(release07Level));
     this.pauses = new PauseLedger(overlay);
     this.access = new AccessLedger(overlay);
     this.changes = new JobChangeLedger(overlay);
@@ -278,6 +278,16 @@ export class Ledger {
   withVariables(job: JobRecord): JobRecord {
     if (job.params === null || !this.hasRules(release06Level)) return job;
     return withVariables(job, (name) => this.overlay.table('variables').get(name));
+  }
+
+  /**
+   * Returns why these parameters have no default values, if one of their variables doesn't exist. Otherwise null.
+   * Servers of release 0.6 store a reason that doesn't name the variable.
+   */
+  describeMissingVariable(params: JobRecord['params']): string | null {
+    if (params === null || !this.hasRules(release07Level)) return null;
+    const missing = findVariables({ params }).find((name) => this.overlay.table('variables').get(name) === undefined);
+    return missing === undefined ? null : missingVariableReason(missing);
   }
 
   /** Replaces variables in the parameters that a user has given for a run. */

@@ -165,7 +165,7 @@ export function startByRules(ledger: Ledger, given: Omit<NewRun, 'input'>, out: 
   const stored = ledger.job(given.job);
   if (stored === undefined) return { type: 'refused', reason: `there is no job ${given.job}` };
   const job = ledger.withVariables(stored);
-  const obstacle = findRunObstacle(job, wallMsOf(given.nowNs));
+  const obstacle = findRunObstacle(job, wallMsOf(given.nowNs), ledger.describeMissingVariable(stored.params));
   if (obstacle !== null) return { type: 'refused', reason: obstacle };
   const admission = admitRun(ledger, given, out);
   if ('reason' in admission) return { type: 'refused', reason: admission.reason };

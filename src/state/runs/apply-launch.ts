@@ -103,7 +103,9 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const absent = item.absentNodes ?? [];
   const hasNode = targets.length + absent.length > 0 || item.awaitsNode === true;
   const filled = ledger.withVariables(job);
-  const reason = findRunObstacle(filled, scheduledAtMs) ?? (hasNode ? null : noTargets(name));
+  const reason =
+    findRunObstacle(filled, scheduledAtMs, ledger.describeMissingVariable(job.params)) ??
+    (hasNode ? null : noTargets(name));
   if (reason !== null) {
     recordSkippedRun(ledger, name, scheduledAtMs, reason, out);
     return;
@@ -382,7 +384,8 @@ export type CheckedRun =
   | { readonly ok: false; readonly refusal: Refused };
 
 /** The job to run. Without the other functions, variables in parameters are not replaced. */
-export type RunReads = Pick<Ledger, 'job'> & Partial<Pick<Ledger, 'withVariables' | 'fillParams'>>;
+export type RunReads = Pick<Ledger, 'job'> &
+  Partial<Pick<Ledger, 'withVariables' | 'fillParams' | 'describeMissingVariable'>>;
 
 /** Checks whether a job can be run manually with this input, and adds the default parameters. */
 export function checkRun(ledger: RunReads, name: JobName, given: RunInput | undefined): CheckedRun {
@@ -392,8 +395,15 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
     return { ok: false, refusal: refused('job_disabled', `job ${name} is disabled: enable it first`) };
   const params = given?.params ?? {};
   const { params: declared } = ledger.withVariables?.(job) ?? job;
-  const resolved = resolveParams(declared ?? [], ledger.fillParams?.(params) ?? params);
-  if (!resolved.ok) return { ok: false, refusal: refused('run_invalid', resolved.message) };
+  const values = ledger.fillParams?.(params) ?? params;
+  const resolved = resolveParams(declared ?? [], values);
+  if (!resolved.ok) {
+    const defaults = (job.params ?? []).filter((param) => !Object.hasOwn(values, param.name));
+    return {
+      ok: false,
+      refusal: refused('run_invalid', ledger.describeMissingVariable?.(defaults) ?? resolved.message),
+    };
+  }
   const isGiven = job.params !== null || given !== undefined;
   return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };
 }

@@ -3,7 +3,7 @@ import { type WallMs, wallMs } from '../../common/units.ts';
 import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { TimedDefinition } from '../jobs/job-changes.ts';
-import { type Zone, zoneOfJob } from '../schedules/local-time.ts';
+import { isDueInDefaultZone, type Zone, zoneOfJob } from '../schedules/local-time.ts';
 import {
   type bases,
   conversions,
@@ -70,7 +70,8 @@ export function fillRunDates(
   dueMs: WallMs,
 ): StringMap {
   if (!hasRunDates(values)) return values;
-  const zone = zoneOfJob(rules, job);
+  // In the time zone of the job, a run of `@monthly` could be due on the last day of the previous month.
+  const zone = zoneOfJob(rules, isDueInDefaultZone(job?.schedule ?? '') ? undefined : job);
   const fill = (all: string, inner: string): string => {
     const [, base, offsets = '', layout = '%Y-%m-%d'] = valid.exec(inner) ?? [];
     if (runDateError(all) !== null) return all;

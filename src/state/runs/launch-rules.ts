@@ -23,8 +23,8 @@ export const rolledBackReason = 'may have run: the cluster came back from an old
 
 export const replacedReason = 'a newer launch takes its place (replace)';
 
-/** Returns why a due job isn't run now, or null if it is. */
-export function findRunObstacle(job: JobRecord, scheduledAtMs: WallMs): string | null {
+/** Returns why a due job isn't run now, or null if it is. `missingVariable`: the result of `describeMissingVariable`. */
+export function findRunObstacle(job: JobRecord, scheduledAtMs: WallMs, missingVariable: string | null): string | null {
   const at = instantOfMs(scheduledAtMs);
   if (job.quarantine !== null) return `job is quarantined: ${job.quarantine}`;
   if (job.disabled) return disabledReason;
@@ -33,7 +33,7 @@ export function findRunObstacle(job: JobRecord, scheduledAtMs: WallMs): string |
   if (job.expiresAt !== null && compareInstants(at, job.expiresAt) > 0) return expiredReason;
   if (job.concurrency === 'forbid' && job.openRuns > 0) return overlapReason;
   const needed = job.params === null ? null : unattendedError(job.params);
-  if (needed !== null) return needed;
+  if (needed !== null) return missingVariable ?? needed;
   return hasTooManyRuns(job) ? tooManyRuns : null;
 }
 

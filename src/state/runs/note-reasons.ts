@@ -1,5 +1,6 @@
 import type { JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
 import type { SchedulePause } from '../pauses/records.ts';
+import { isMissingVariableReason } from '../variables/variables.ts';
 import type { RunNote } from './records.ts';
 
 /** Dkron's message if no node matches the job's tags. */
@@ -52,7 +53,8 @@ const obstacles = [
 ];
 
 /** Whether a run was skipped although it should have taken place. */
-export const isObstacle = (reason: string): boolean => obstacles.some((obstacle) => obstacle.test(reason));
+export const isObstacle = (reason: string): boolean =>
+  isMissingVariableReason(reason) || obstacles.some((obstacle) => obstacle.test(reason));
 
 /**
  * The first words of the stored reason if a manual run, or the run after a pause, could not start. The time in such a

@@ -58,6 +58,39 @@ export function runDateError(text: string): string | null {
   return null;
 }
 
+/** The letters for parts of a date in Java, .NET and Moment.js, with the conversions that replace them. */
+const foreignLetters: Readonly<Record<string, string>> = {
+  yyyy: '%Y',
+  YYYY: '%Y',
+  yy: '%y',
+  YY: '%y',
+  MM: '%m',
+  dd: '%d',
+  DD: '%d',
+  HH: '%H',
+  mm: '%M',
+  ss: '%S',
+};
+const foreignPart = new RegExp(Object.keys(foreignLetters).join('|'), 'g');
+const foreignWord = new RegExp(`(?<![%A-Za-z])(?:${foreignPart.source}|T(?=HH))+(?![A-Za-z])`, 'g');
+
+/**
+ * Returns why the format of a date in this text would be printed instead of the date, as with `yyyyMMdd`. Null if there
+ * is no such format. `runDateError` accepts these formats, because stored jobs and backups may contain them.
+ */
+export function dateFormatError(text: string): string | null {
+  for (const [all, inner = ''] of text.matchAll(found)) {
+    const [, base, offsets, layout] = valid.exec(inner) ?? [];
+    if (layout === undefined) continue;
+    const meant = layout.replace(foreignWord, (word) =>
+      word.replace(foreignPart, (part) => foreignLetters[part] ?? part),
+    );
+    if (meant !== layout || !layout.includes('%'))
+      return `${all} needs a format of strftime: did you mean \${run.${base}${offsets}:${meant === layout ? '%Y%m%d' : meant}}?`;
+  }
+  return null;
+}
+
 /** The dates of Airflow, with the contents of the placeholders that replace them. */
 const macros: Readonly<Record<string, string>> = {
   ds: 'run.date',

@@ -30,6 +30,13 @@ export function zoneOfJob(
 }
 
 /**
+ * Whether the schedule only consists of abbreviations such as `@monthly` that are due at midnight. As in Dkron, this is
+ * midnight in the default time zone, even if the job has a time zone.
+ */
+export const isDueInDefaultZone = (schedule: string): boolean =>
+  schedule.split(';').every((part) => /^@(?:yearly|annually|monthly|weekly|daily|midnight)\b/.test(part.trim()));
+
+/**
  * Converts a local time to Unix time. If daylight saving time skips the local time, returns the moment at which the
  * clock changes.
  */

@@ -4,7 +4,7 @@ import { findPlaceholderNames } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { JobReferenceIndex, type Overlay, type OverlayTable } from '../machine/overlay.ts';
 import { secretKeysTag } from '../nodes/targets.ts';
-import { findVariables, variableKey } from '../variables/variables.ts';
+import { findUsedVariables, findVariables, variableKey } from '../variables/variables.ts';
 import type { SecretRecord } from './records.ts';
 
 export const hasSecretKey = (tags: StringMap, id: string): boolean =>
@@ -22,17 +22,15 @@ export function findReferencedSecrets({ envSecrets, executor, executorConfig }: 
   return [...new Set([...Object.values(envSecrets ?? {}), ...inSettings])];
 }
 
-const findReferences = (job: JobRecord): readonly string[] => [
-  ...findReferencedSecrets(job),
-  ...findVariables(job).map(variableKey),
-];
-
 /** Stores the secrets, and an index of the jobs that use each secret and each variable. */
 export class SecretLedger {
   readonly #secrets: OverlayTable<SecretRecord>;
   readonly #users: JobReferenceIndex;
+  readonly #hasVariablesInSettings: () => boolean;
 
-  constructor(overlay: Overlay) {
+  /** `hasVariablesInSettings`: false while servers of release 0.6, which only index those in parameters, may be running. */
+  constructor(overlay: Overlay, hasVariablesInSettings: () => boolean) {
+    this.#hasVariablesInSettings = hasVariablesInSettings;
     this.#secrets = overlay.table('secrets');
     this.#users = new JobReferenceIndex(overlay, 'secretUsers');
   }
@@ -68,7 +66,12 @@ export class SecretLedger {
         before?.executor === after?.executor)
     )
       return;
-    const [named, names] = [before, after].map((user) => (user === undefined ? [] : findReferences(user)));
+    const [named, names] = [before, after].map((user) => (user === undefined ? [] : this.#findReferences(user)));
     this.#users.changed(job.name, named ?? [], names ?? []);
+  }
+
+  #findReferences(job: JobRecord): readonly string[] {
+    const variables = this.#hasVariablesInSettings() ? findUsedVariables(job) : findVariables(job);
+    return [...findReferencedSecrets(job), ...variables.map(variableKey)];
   }
 }

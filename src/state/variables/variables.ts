@@ -1,4 +1,5 @@
 import type { StringMap } from '../../common/string-map.ts';
+import { findPlaceholders, hasPlaceholders } from '../jobs/params.ts';
 import type { JobParameter, JobRecord } from '../jobs/records.ts';
 import type { Variable } from './records.ts';
 
@@ -11,11 +12,22 @@ export const findVariables = ({ params }: Pick<JobRecord, 'params'>): readonly s
   ),
 ];
 
+/** Returns the names of the variables that a job uses, in its parameters or in the settings of its executor. */
+export function findUsedVariables(job: Pick<JobRecord, 'params' | 'executor' | 'executorConfig'>): readonly string[] {
+  const inSettings = findPlaceholders(job.executorConfig ?? {}).filter(
+    ({ kind, key }) => kind === 'var' && hasPlaceholders(job.executor, key),
+  );
+  return [...new Set([...findVariables(job), ...inSettings.map(({ name }) => name)])];
+}
+
 /**
  * Variables and secrets share the index that lists the jobs that use them. This key can't be the name of a secret,
  * because it contains a dot.
  */
 export const variableKey = (name: string): string => `var.${name}`;
+
+export const missingVariableReason = (name: string): string => `the variable ${name} does not exist`;
+export const isMissingVariableReason = (reason: string): boolean => /^the variable \S+ does not exist$/.test(reason);
 
 type Lookup = (name: string) => Pick<Variable, 'value'> | undefined;
 

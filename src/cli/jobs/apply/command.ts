@@ -3,6 +3,7 @@ import { textOf } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
+import { renamedFromKey } from '../../../state/jobs/definition/file-format.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
 import {
   type ApiAnswer,
@@ -22,8 +23,18 @@ import { Progress, painter } from '../../show/table.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { refuseFormerNames } from '../rename.ts';
 import { type JobFiles, readJobs, standardInput } from './job-files.ts';
-import { countsOf, makePlan, type Plan, type PlannedWrite, planJson, planText, type Rehearsals } from './plan.ts';
+import {
+  countsOf,
+  makePlan,
+  type Plan,
+  type PlannedWrite,
+  planJson,
+  planText,
+  type Rehearsals,
+  type SettingStep,
+} from './plan.ts';
 import { rehearsePlan } from './rehearsals.ts';
+import { planSettings, storedSettings } from './settings-plan.ts';
 
 interface DiffOptions extends ApiOptions {
   readonly file?: string;
@@ -94,7 +105,8 @@ async function checkFiles(path: string | undefined, options: CheckOptions, host:
   // Parents that aren't in the files may exist on the server.
   const others = [...new Set(jobs.flatMap(parentsIn))].filter((name) => !names.has(name));
   makePlan({ files, stored: others.map((name) => ({ name })), prune: null, rules: plainRules() });
-  report(warningsWithoutServer(jobs, host), options, host);
+  planSettings({ filed: files.settings, stored: [], prunes: false });
+  report(files.warnings + warningsWithoutServer(jobs, host), options, host);
   if (others.length > 0) host.output.error(`Note: these parent jobs must exist on the server: ${listed(others)}\n`);
   host.output.out(
     `${countOf(
@@ -131,7 +143,7 @@ function addPlanOptions(command: Command): Command {
     .option(...strictTexts)
     .option(
       '--prune',
-      'Also delete jobs that are missing from the files. If all files are imported crontabs, this only deletes jobs of these crontabs',
+      'Also delete jobs that are missing from the files, and entries that are missing from their sections such as vars. If all files are imported crontabs, this only deletes jobs of these crontabs',
     )
     .option(
       '--selector <key=value>',
@@ -156,21 +168,30 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
     const answer = await storedJobs(client, !dryRun);
     const stored = objectsIn(answer);
     const { files, maybeOutdated } = withStoredIds(read, stored);
-    const plan = makePlan({
+    const settings = planSettings({
+      filed: read.settings,
+      stored: await storedSettings(client, read.sections),
+      prunes: prune === true && selector === undefined,
+    });
+    const ofJobs = makePlan({
       files,
       stored,
-      prune: prune ? (selector ?? new Map()) : null,
+      // Files that only contain settings say nothing about jobs.
+      prune: prune && files.jobs.length + files.scopes.length > 0 ? (selector ?? new Map()) : null,
       rules: plainRules(),
     });
+    const plan = { ...ofJobs, settings: settings.steps, unchanged: ofJobs.unchanged + settings.unchanged };
     await refuseFormerNames(plan, client);
     const rehearsals = await rehearsePlan(plan, client);
     showPlan(plan, rehearsals, yes ? { ...options, yes } : options, host);
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
+    noteReplaced(plan, host);
     const unsupported = new UnsupportedJobs();
     const jobs = files.jobs.map(({ job }) => job);
     for (const job of jobs) unsupported.addJson(job);
-    report(unsupported.notes + (await warningsOf(client, jobs, host)), options, host);
+    const warnings = await warningsOf(client, jobs, host, read.settings);
+    report(read.warnings + settings.notes + unsupported.notes + warnings, options, host);
     if (!dryRun && options.yes !== true) warnOfRunCounts(rehearsals, host);
     if (dryRun || !(yes || (await isConfirmed(plan, host)))) {
       if (json) host.output.out(`${planJson(plan, rehearsals, false, [])}\n`);
@@ -272,6 +293,16 @@ function noteOutdated(names: readonly string[], host: CliHost): void {
   );
 }
 
+/** If one job is deleted and one is created, the job has probably been renamed in its file. */
+function noteReplaced({ prunes, writes }: Plan, host: CliHost): void {
+  const [former, ...otherDeleted] = prunes.flat();
+  const [created, ...otherCreated] = writes.flat().filter(({ changes }) => changes === null);
+  if (former === undefined || created === undefined || otherDeleted.length + otherCreated.length > 0) return;
+  host.output.error(
+    `Note: if ${visible(created.name)} is the new name of ${visible(former)}, add "${renamedFromKey}: ${visible(former)}" to the job, so that it keeps its history\n`,
+  );
+}
+
 function showPlan(
   plan: Plan,
   rehearsals: Rehearsals,
@@ -323,18 +354,26 @@ const failAtSignal = (signal: AbortSignal, progress: Progress): Promise<never> =
 
 function failOnRefused(plan: Plan, refused: readonly Refused[]): void {
   if (refused.length === 0) return;
-  const problems = refused.slice(0, maxRefusals).map(({ name, message }) => `job ${name}: ${message}`);
+  const settings = new Set(plan.settings.map(({ name }) => name));
+  const problems = refused
+    .slice(0, maxRefusals)
+    .map(({ name, message }) => `${settings.has(name) ? '' : 'job '}${name}: ${message}`);
   const more = refused.length - problems.length;
   if (more > 0) problems.push(`and ${more} more`);
-  const isAboutWrites = refused.some(({ name }) => !plan.prunes.flat().includes(name));
-  if (plan.prunes.length > 0 && isAboutWrites)
+  const deleted = new Set([...plan.prunes.flat(), ...plan.settings.filter(isDeletion).map(({ name }) => name)]);
+  const isAboutWrites = refused.some(({ name }) => !deleted.has(name));
+  if (isAboutWrites && refused.some(({ name }) => settings.has(name)))
+    problems.push('no jobs were changed, because they may need these settings');
+  else if (plan.prunes.length > 0 && isAboutWrites)
     problems.push(
       'no jobs were deleted, because some changes were rejected. Correct the errors above, and repeat the command',
     );
   throw new CliError(problems, exitCodes.refused);
 }
 
-/** A job that the server has rejected. */
+const isDeletion = ({ body }: SettingStep): boolean => body === null;
+
+/** A job or setting that the server has rejected. */
 interface Refused {
   readonly name: string;
   readonly message: string;
@@ -347,8 +386,26 @@ interface Refused {
  */
 async function executePlan(plan: Plan, client: ApiClient, progress: Progress): Promise<readonly Refused[]> {
   const refused = new Map<string, string>();
+  const result = (): readonly Refused[] => [...refused].map(([name, message]) => ({ name, message }));
+  const changeSettings = async (steps: readonly SettingStep[]): Promise<void> => {
+    for (const step of steps) {
+      const message = await changeSetting(step, client, progress);
+      if (message !== null) refused.set(step.name, message);
+      progress.advance();
+    }
+  };
+  await changeSettings(plan.settings.filter((step) => !isDeletion(step)));
+  if (refused.size > 0) return result();
+  const written = new Set(plan.writes.flat().map(({ name }) => name));
+  for (const [name, former] of plan.formerNames) {
+    const message = await renameJob(former, name, client, progress);
+    if (message !== null) refused.set(name, message);
+    if (!written.has(name)) progress.advance();
+  }
   for (const wave of plan.writes) {
     await eachAtOnce(wave, async (write) => {
+      // If the rename has failed, writing the job would create a second one.
+      if (refused.has(write.name)) return;
       const parent = write.parents.find((name) => refused.has(name));
       const message =
         parent === undefined ? await writeJob(write, client, progress) : `its parent ${parent} was rejected`;
@@ -365,8 +422,25 @@ async function executePlan(plan: Plan, client: ApiClient, progress: Progress): P
       });
     }
   }
-  return [...refused].map(([name, message]) => ({ name, message }));
+  // Summaries are deleted before the webhooks that they may use.
+  if (refused.size === 0) await changeSettings(plan.settings.filter(isDeletion).reverse());
+  return result();
 }
+
+const changeSetting = (
+  { name, path, body }: SettingStep,
+  client: ApiClient,
+  progress: Progress,
+): Promise<string | null> =>
+  change(progress, () =>
+    client.send(body === null ? { method: 'DELETE', path, about: name } : { method: 'PUT', path, body, about: name }),
+  );
+
+const renameJob = (former: string, name: string, client: ApiClient, progress: Progress): Promise<string | null> =>
+  change(progress, () => {
+    const path = `v1/jobs/${encodeURIComponent(former)}/rename`;
+    return client.send({ method: 'POST', path, body: JSON.stringify({ name }), about: `job ${former}` });
+  });
 
 /** Creates or updates a job. Returns the error message if the server rejects it, and otherwise null. */
 async function writeJob({ name, body }: PlannedWrite, client: ApiClient, progress: Progress): Promise<string | null> {

@@ -1,7 +1,11 @@
 import { stringify } from 'yaml';
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
+import { renamedFromKey } from '../../../state/jobs/definition/file-format.ts';
 import { findNearest } from '../../../state/jobs/definition/job-warnings.ts';
+import { withUsualForms } from '../../../state/jobs/definition/usual-forms.ts';
+import { configKeys, resolveConfigKey } from '../../../state/jobs/executors.ts';
 import { namedFields } from '../../../state/jobs/job-fields.ts';
+import { withShortKeyDefaults } from './short-keys.ts';
 
 /** Names that keys of Carillon have in other tools. They are compared in lower case, without `-` and `_`. */
 const renames: Readonly<Record<string, string>> = {
@@ -27,6 +31,9 @@ const renames: Readonly<Record<string, string>> = {
   title: 'displayname',
   labels: 'metadata',
   dagid: 'name',
+  renamedfrom: renamedFromKey,
+  formername: renamedFromKey,
+  previousname: renamedFromKey,
 };
 
 /** What a key of another tool means: the settings that replace it. Null if the value makes no sense for the key. */
@@ -135,11 +142,12 @@ export interface OwnKeys {
   readonly job: JsonObject;
   /** What is wrong with the keys. Empty if all of them are known. */
   readonly problems: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /**
  * Rewrites keys that people know from other tools, such as `command`, `env` or `depends_on`, and keys of Carillon in a
- * different spelling, such as `parentJob`.
+ * different spelling, such as `parentJob`. Settings of the executor are moved into `executor_config`.
  */
 export function withOwnKeys(given: JsonObject): OwnKeys {
   const problems: string[] = [];
@@ -157,14 +165,30 @@ export function withOwnKeys(given: JsonObject): OwnKeys {
     const name = ownName(key);
     if (name !== undefined) add(key, { [name]: value });
   }
-  for (const [key, value] of Object.entries(given)) {
-    if (ownName(key) !== undefined) continue;
+  const long = job.get('executor_config');
+  const others = Object.entries(given).filter(([key]) => ownName(key) === undefined);
+  const isInferred = others.length > 0 && !job.has('executor');
+  const undecided: [string, unknown][] = [];
+  for (const [key, value] of others) {
     const members = Object.hasOwn(meanings, plain(key)) ? meanings[plain(key)]?.(value) : undefined;
     if (members !== undefined && members !== null) add(key, members);
-    else problems.push(describeUnknownKey(key));
+    else undecided.push([key, value]);
   }
-  const isForeign = Object.keys(given).some((key) => ownName(key) === undefined);
-  return { job: isForeign ? withExecutor(Object.fromEntries(job)) : Object.fromEntries(job), problems };
+  if (isInferred) add('executor', executorFor(job.get('executor_config')));
+  for (const [key, value] of undecided) {
+    const name = settingName(String(job.get('executor')), key);
+    if (name !== undefined) add(key, { executor_config: { [name]: value } });
+    else problems.push(describeUnknownKey(key, String(job.get('executor'))));
+  }
+  const isShort = (name: string): boolean => !isJsonObject(long) || !Object.hasOwn(long, name);
+  return { ...withShortKeyDefaults(withUsualForms(Object.fromEntries(job)), isShort, isInferred), problems };
+}
+
+/** Returns the name that a key has in `executor_config`. Undefined if the executor has no such setting. */
+function settingName(executor: string, key: string): string | undefined {
+  const base = resolveConfigKey(executor, key);
+  const name = configKeys.get(executor)?.find((known) => plain(known) === plain(base));
+  return name === undefined ? undefined : name + key.slice(base.length);
 }
 
 /** For example `executor_config.command`. */
@@ -173,10 +197,10 @@ const pathOf = (members: JsonObject): string =>
     .map(([key, value]) => (isJsonObject(value) ? `${key}.${Object.keys(value).join(', ')}` : key))
     .join(', ');
 
-function describeUnknownKey(key: string): string {
+function describeUnknownKey(key: string, executor: string): string {
   const example = Object.hasOwn(examples, plain(key)) ? examples[plain(key)] : undefined;
   if (example === undefined) {
-    const nearest = findNearest(key, [...knownKeys.values()]);
+    const nearest = findNearest(key, [...knownKeys.values(), ...(configKeys.get(executor) ?? [])]);
     const advice = nearest === undefined ? 'docs/api/jobs.md lists all keys of a job' : `did you mean ${nearest}?`;
     return `unknown key ${JSON.stringify(key)}: ${advice}`;
   }
@@ -185,10 +209,9 @@ function describeUnknownKey(key: string): string {
 }
 
 /** If the job doesn't name its executor, the settings show which one is meant. */
-function withExecutor(job: JsonObject): JsonObject {
-  const { executor, executor_config: settings } = job;
-  if (executor !== undefined || !isJsonObject(settings)) return job;
-  if ('image' in settings) return { ...job, executor: 'container' };
-  if ('url' in settings) return { ...job, executor: 'http', executor_config: { method: 'GET', ...settings } };
-  return 'command' in settings ? { ...job, executor: 'shell' } : job;
+function executorFor(settings: unknown): JsonObject {
+  if (!isJsonObject(settings)) return {};
+  if ('image' in settings) return { executor: 'container' };
+  if ('url' in settings) return { executor: 'http' };
+  return 'command' in settings ? { executor: 'shell' } : {};
 }

@@ -1,14 +1,23 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { isMap, isScalar, isSeq } from 'yaml';
+import { isMap, isNode, isScalar, isSeq, visit } from 'yaml';
 import { textOf } from '../../../encoding/input-text.ts';
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { describeJsonError } from '../../../encoding/json-reader.ts';
+import { visible } from '../../../encoding/visible-text.ts';
 import { type ReadAs, YamlFault, YamlText } from '../../../encoding/yaml.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
-import { withUsualForms } from '../../../state/jobs/definition/usual-forms.ts';
+import type { SectionKey } from '../../../state/jobs/definition/file-format.ts';
+import {
+  fileFormat,
+  formatKey,
+  isSectionKey,
+  renamedFromKey,
+  sectionKeys,
+} from '../../../state/jobs/definition/file-format.ts';
 import { type FieldType, keyOf, namedFields } from '../../../state/jobs/job-fields.ts';
 import { CliError, type CliHost } from '../../program/types.ts';
+import { type FiledSetting, readSection, type Setting } from './file-settings.ts';
 import { ownName, withOwnKeys } from './foreign-keys.ts';
 import { isImportedWith, originOf, readScope, type Scope } from './scopes.ts';
 
@@ -26,23 +35,79 @@ class JobFileError extends Error {
 /** Maximum nesting depth of the values in a job. Valid jobs don't come close to it. */
 const maxDepth = 32;
 
+/** A key next to `jobs`. */
+interface OuterKey {
+  readonly key: string;
+  readonly read: () => unknown;
+  readonly hasAnchor: boolean;
+}
+
+/** A JSON value or a YAML document. */
+interface FileDocument {
+  readonly jobs: readonly unknown[];
+  readonly outer: readonly OuterKey[];
+}
+
+interface FileContent {
+  readonly jobs: readonly JsonObject[];
+  readonly settings: readonly Setting[];
+  /** The sections that the text contains, even if they are empty. */
+  readonly sections: readonly SectionKey[];
+  readonly warnings: readonly string[];
+}
+
 /**
- * Returns all jobs in a text. The text is a single JSON value, or any number of YAML documents. Each of these contains
- * a job, a list of jobs, or `{jobs: […]}`. `isJson`: null if the format is unknown and must be detected.
+ * Reads a text that is a single JSON value, or any number of YAML documents. Each of these contains a job, a list of
+ * jobs, or `{jobs: […]}`. `isJson`: null if the format is unknown and must be detected.
  */
-export function jobsInText(text: string, isJson: boolean | null): readonly JsonObject[] {
-  const values = (isJson ?? canBeJson(text)) ? jsonJobs(text) : yamlJobs(text);
-  if (values.length === 1 && !isJsonObject(values[0])) refuseCrontab(text);
+export function contentOfText(text: string, isJson: boolean | null): FileContent {
   const problems: string[] = [];
+  const warnings: string[] = [];
+  const documents = (isJson ?? canBeJson(text)) ? jsonDocuments(text) : yamlDocuments(text);
+  const values = documents.flatMap(({ jobs }) => jobs);
+  if (values.length === 1 && !isJsonObject(values[0])) refuseCrontab(text);
   const jobs = values.map((value, index) => {
     if (!isJsonObject(value)) problems.push(`entry ${index + 1} is not a job: expected a map of keys and values`);
     else if (!isWithin(value, maxDepth)) problems.push(`entry ${index + 1} is nested too deeply for a job`);
-    else return withKnownKeys(value, problems);
+    else return withKnownKeys(value, problems, warnings);
     return {};
   });
+  const used = documents.flatMap(({ outer }) => usedSections(outer, problems, warnings));
+  const settings = used.flatMap(({ key, value }) => readSection(key, value, problems));
   if (problems.length > 0) throw new JobFileError(...problems);
-  return jobs;
+  return { jobs, settings, sections: used.map(({ key }) => key), warnings };
 }
+
+export const jobsInText = (text: string, isJson: boolean | null): readonly JsonObject[] =>
+  contentOfText(text, isJson).jobs;
+
+/** Returns the sections that a document sets up, and warns about all other keys that have no purpose. */
+function usedSections(
+  outer: readonly OuterKey[],
+  problems: string[],
+  warnings: string[],
+): readonly { readonly key: SectionKey; readonly value: unknown }[] {
+  const format = outer.find(({ key }) => key === formatKey)?.read();
+  const isMarked = format === fileFormat;
+  if (!isMarked && typeof format === 'string' && format.startsWith('carillon'))
+    problems.push(`this release can't read the ${formatKey} ${JSON.stringify(format)}: expected ${fileFormat}`);
+  return outer.flatMap(({ key, read, hasAnchor }) => {
+    if (isMarked && isSectionKey(key)) return [{ key, value: read() }];
+    if (hasAnchor || key === '$schema' || key.startsWith('x-') || (isMarked && key === formatKey)) return [];
+    warnings.push(
+      isSectionKey(key)
+        ? `"${key}" is ignored. To apply it, add this line to the file: ${formatKey}: ${fileFormat}`
+        : `${JSON.stringify(key)} is ignored: next to "jobs", a file can only have YAML anchors and ${sectionKeys.join(', ')}`,
+    );
+    return [];
+  });
+}
+
+/** Whether a map with these keys contains jobs and sections, instead of being a job itself. */
+const isOuterMap = (keys: readonly string[], hasJobList: boolean): boolean =>
+  !keys.includes('name') && (hasJobList || keys.includes(formatKey) || (keys.length > 0 && keys.every(isSectionKey)));
+
+const notAList = '"jobs" must be a list of jobs';
 
 function isWithin(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return true;
@@ -58,24 +123,55 @@ function canBeJson(text: string): boolean {
   }
 }
 
-function jsonJobs(text: string): readonly unknown[] {
+function jsonDocuments(text: string): readonly FileDocument[] {
   const fault = describeJsonError(text);
   if (fault !== null) throw new JobFileError(fault);
   const value: unknown = JSON.parse(text);
-  if (Array.isArray(value)) return value;
-  return isJsonObject(value) && Array.isArray(value.jobs) && !('name' in value) ? value.jobs : [value];
+  if (Array.isArray(value)) return [{ jobs: value, outer: [] }];
+  if (!isJsonObject(value)) return [{ jobs: [value], outer: [] }];
+  // The schema for editors may be stored among the files that it describes.
+  if (typeof value.$schema === 'string' && value.$schema.includes('//json-schema.org/')) return [];
+  if (!isOuterMap(Object.keys(value), Array.isArray(value.jobs))) return [{ jobs: [value], outer: [] }];
+  const { jobs = [], ...others } = value;
+  if (!Array.isArray(jobs)) throw new JobFileError(notAList);
+  return [{ jobs, outer: Object.entries(others).map(([key, one]) => ({ key, read: () => one, hasAnchor: false })) }];
 }
 
-function yamlJobs(text: string): readonly unknown[] {
+function yamlDocuments(text: string): readonly FileDocument[] {
+  const yaml = reading(text, () => new YamlText(text));
+  return yaml.documents.map(({ contents }) => {
+    const { nodes, pairs } = partsOf(contents);
+    return {
+      jobs: reading(text, () => nodes.map((node) => jobIn(yaml, node))),
+      outer: pairs.map(({ key, value }) => ({
+        key: String(key),
+        read: () => reading(text, () => yaml.read(value, 'text')),
+        hasAnchor: reading(text, () => containsAnchor(value)),
+      })),
+    };
+  });
+}
+
+/** Runs `read`, and converts errors in the YAML text. */
+function reading<Value>(text: string, read: () => Value): Value {
   try {
-    const yaml = new YamlText(text);
-    return yaml.documents.flatMap(({ contents }) => nodesOf(contents).map((node) => jobIn(yaml, node)));
+    return read();
   } catch (error) {
     if (error instanceof RangeError) throw new JobFileError('is nested too deeply');
     if (!(error instanceof YamlFault)) throw error;
     refuseCrontab(text);
     throw new JobFileError(`line ${error.line}: ${error.message}`);
   }
+}
+
+function containsAnchor(value: unknown): boolean {
+  let isFound = false;
+  visit(isNode(value) ? value : null, {
+    Value: (_, node) => {
+      isFound ||= node.anchor !== undefined;
+    },
+  });
+  return isFound;
 }
 
 /** Throws an error with advice if the text is a crontab, because users often try to apply one directly. */
@@ -85,13 +181,22 @@ function refuseCrontab(text: string): void {
   throw new JobFileError("is a crontab. Convert it with 'carillon jobs import', and apply the result");
 }
 
-/** Returns the nodes of a document that describe jobs. Empty if the document is empty. */
-function nodesOf(contents: unknown): readonly unknown[] {
-  if (contents === null || (isScalar(contents) && contents.value === null)) return [];
-  if (isSeq(contents)) return contents.items;
-  const list = isMap(contents) && !contents.has('name') ? contents.get('jobs', true) : undefined;
-  return isSeq(list) ? list.items : [contents];
+/** Returns the nodes of a document that describe jobs, and the keys and values next to `jobs`. */
+function partsOf(contents: unknown): {
+  readonly nodes: readonly unknown[];
+  readonly pairs: readonly { readonly key: unknown; readonly value: unknown }[];
+} {
+  if (isEmpty(contents)) return { nodes: [], pairs: [] };
+  if (!isMap(contents)) return { nodes: isSeq(contents) ? contents.items : [contents], pairs: [] };
+  const list = contents.get('jobs', true);
+  const keys = contents.items.map(({ key }) => String(key));
+  if (!isOuterMap(keys, isSeq(list))) return { nodes: [contents], pairs: [] };
+  if (!isSeq(list) && !isEmpty(list)) throw new JobFileError(notAList);
+  return { nodes: isSeq(list) ? list.items : [], pairs: contents.items.filter(({ key }) => String(key) !== 'jobs') };
 }
+
+const isEmpty = (node: unknown): boolean =>
+  node === null || node === undefined || (isScalar(node) && node.value === null);
 
 const jobIn = (yaml: YamlText, node: unknown): unknown => (isMap(yaml.resolve(node)) ? yaml.read(node, job) : null);
 
@@ -129,14 +234,18 @@ const fields = new Map(namedFields.map(({ key, type }) => [key, readAs(type)]));
 const job: ReadAs = { member: (key) => fields.get(ownName(key) ?? '') ?? 'text' };
 
 /** Unknown keys, which the API ignores, are added to `problems`. */
-function withKnownKeys(given: JsonObject, problems: string[]): JsonObject {
+function withKnownKeys({ $schema: _, ...given }: JsonObject, problems: string[], warnings: string[]): JsonObject {
   const scope = readScope(given);
   if (typeof scope === 'string') problems.push(scope);
   if (scope !== null) return given;
-  const { job, problems: own } = withOwnKeys(given);
-  const about = typeof job.name === 'string' ? `job ${JSON.stringify(job.name)}: ` : '';
-  problems.push(...own.map((problem) => about + problem));
-  return withUsualForms(job);
+  const own = withOwnKeys(given);
+  const { name, [renamedFromKey]: former = null } = own.job;
+  const about = typeof name === 'string' ? `job ${JSON.stringify(name)}: ` : '';
+  if (former !== null && typeof former !== 'string')
+    problems.push(`${about}${renamedFromKey} must be the name of a job`);
+  problems.push(...own.problems.map((problem) => about + problem));
+  warnings.push(...own.warnings.map((warning) => about + warning));
+  return own.job;
 }
 
 /** A job from a file, and where it was found. */
@@ -150,6 +259,8 @@ export interface FiledJob {
    * changed the name in the file to create another job.
    */
   readonly origin?: string;
+  /** The name that the job had before, according to the file. */
+  readonly renamedFrom?: string;
 }
 
 /**
@@ -194,48 +305,67 @@ export const fileBytes = 256 << 20;
 export const standardInput = '-';
 const inputName = 'standard input';
 
-/** Reads all jobs of `--file`. Throws a `CliError` with all problems. */
-export async function readJobs(path: string, host: Pick<CliHost, 'config' | 'input'>): Promise<JobFiles> {
-  return withoutScopes(
-    path === standardInput ? await jobsOfInput(host.input) : jobsOfFiles(path, host.config.workingDirectory),
-  );
+/** Everything in the files that `--file` refers to. */
+export interface FileContents extends JobFiles {
+  readonly settings: readonly FiledSetting[];
+  /** The sections that the files contain, even if they are empty. */
+  readonly sections: ReadonlySet<SectionKey>;
+  /** A line for each key or word that has no effect. */
+  readonly warnings: string;
 }
 
-async function jobsOfInput(input: CliHost['input']): Promise<readonly FiledJob[]> {
+/** Reads all files of `--file`. Throws a `CliError` with all problems. */
+export async function readJobs(path: string, host: Pick<CliHost, 'config' | 'input'>): Promise<FileContents> {
+  const isPiped = path === standardInput;
+  const files = isPiped ? [await contentOfInput(host.input)] : contentOfFiles(path, host.config.workingDirectory);
+  const jobs = files.flatMap(({ file, jobs: all }) => all.map((job) => filedJob(file, job)));
+  const sections = new Set(files.flatMap((one) => one.sections));
+  const warnings = files.flatMap(({ file, warnings: all }) => all.map((warning) => visible(`${file}: ${warning}`)));
+  if (jobs.length === 0 && sections.size === 0) {
+    const empty = isPiped
+      ? `${inputName} contains no jobs: expected jobs in YAML or JSON`
+      : `${path} contains no jobs: expected a .yaml, .yml or .json file with jobs, or a folder with such files`;
+    throw new CliError([...warnings, empty]);
+  }
+  return {
+    ...withoutScopes(jobs),
+    settings: files.flatMap(({ file, settings }) => settings.map((setting) => ({ ...setting, file }))),
+    sections,
+    warnings: warnings.map((warning) => `Warning: ${warning}\n`).join(''),
+  };
+}
+
+const filedJob = (file: string, { [renamedFromKey]: renamedFrom, ...job }: JsonObject): FiledJob =>
+  typeof renamedFrom === 'string' ? { file, job, renamedFrom } : { file, job };
+
+type FiledContent = FileContent & { readonly file: string };
+
+async function contentOfInput(input: CliHost['input']): Promise<FiledContent> {
   const bytes = await input.readAll(fileBytes);
   if (bytes === null) throw new CliError(`${inputName} is larger than ${fileBytes} bytes`);
   try {
-    const jobs = jobsInText(decoded(bytes), null).map((job) => ({ file: inputName, job }));
-    if (jobs.length > 0) return jobs;
+    return { ...contentOfText(decoded(bytes), null), file: inputName };
   } catch (error) {
     throw new CliError(problemsOf(error).map((problem) => `${inputName}: ${problem}`));
   }
-  throw new CliError(`${inputName} contains no jobs: expected jobs in YAML or JSON`);
 }
 
 /**
- * Reads all jobs of a file, or of a folder and its subfolders, in the order of their paths. Files that start with a
- * dot, or don't end with `.yaml`, `.yml` or `.json`, are ignored.
+ * Reads a file, or the files of a folder and its subfolders, in the order of their paths. Files that start with a dot,
+ * or don't end with `.yaml`, `.yml` or `.json`, are ignored.
  */
-function jobsOfFiles(path: string, workingDirectory: string): readonly FiledJob[] {
+function contentOfFiles(path: string, workingDirectory: string): readonly FiledContent[] {
   const problems: string[] = [];
-  const jobs: FiledJob[] = [];
+  const contents: FiledContent[] = [];
   for (const file of filesUnder(path, workingDirectory)) {
     try {
-      for (const job of jobsInText(readBounded(resolve(workingDirectory, file)), /\.json$/i.test(file))) {
-        jobs.push({ file, job });
-      }
+      contents.push({ ...contentOfText(readBounded(resolve(workingDirectory, file)), /\.json$/i.test(file)), file });
     } catch (error) {
       problems.push(...problemsOf(error).map((problem) => `${file}: ${problem}`));
     }
   }
   if (problems.length > 0) throw new CliError(problems);
-  if (jobs.length === 0) {
-    throw new CliError(
-      `${path} contains no jobs: expected a .yaml, .yml or .json file with jobs, or a folder with such files`,
-    );
-  }
-  return jobs;
+  return contents;
 }
 
 function filesUnder(path: string, workingDirectory: string): readonly string[] {

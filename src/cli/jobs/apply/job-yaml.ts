@@ -1,9 +1,26 @@
-import { stringify } from 'yaml';
+import { Document, visit } from 'yaml';
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { isComputedKey } from './plan.ts';
 
 /** Formats the settings of a job as YAML. The result only changes if the job is changed. */
-export const jobYaml = (job: JsonObject): string => escaped(stringify(definedPart(job), { lineWidth: 0 }));
+export const jobYaml = (job: JsonObject): string => yamlOf(definedPart(job));
+
+/** Formats a value so that `apply` reads exactly the same value. */
+export function yamlOf(value: JsonObject): string {
+  const document = new Document(value, { aliasDuplicateObjects: false });
+  visit(document, {
+    Scalar: (_, node) => {
+      if (typeof node.value === 'string' && needsQuotes.test(node.value)) node.type = 'QUOTE_DOUBLE';
+    },
+  });
+  return escaped(document.toString({ lineWidth: 0, doubleQuotedMinMultiLineLength: Number.POSITIVE_INFINITY }));
+}
+
+/**
+ * Texts that the YAML library would write in a form with another meaning: `<<` as a key merges maps, blocks lose lines
+ * that only consist of spaces, and a byte order mark is removed.
+ */
+const needsQuotes = /^<<$|^\s*\n|\n[ \t]+(?:\n|$)|\ufeff/;
 
 /**
  * Escapes C1 control characters, which some terminals interpret. The YAML library doesn't escape them. But it puts

@@ -13,6 +13,7 @@ import { CliError, exitCodes } from '../../program/types.ts';
 import { lineDifferences } from '../../show/line-differences.ts';
 import type { Paint } from '../../show/table.ts';
 import type { FiledJob, JobFiles } from './job-files.ts';
+import { planRenames } from './renames.ts';
 import {
   crontabsMissingInFiles,
   importKeys,
@@ -82,7 +83,22 @@ export interface PlannedWrite {
   readonly body: string;
 }
 
+/** A variable, pool, calendar, webhook or summary that will be created, changed or deleted. */
+export interface SettingStep {
+  /** For example `pool database`. */
+  readonly name: string;
+  readonly path: string;
+  /** Null if it is created or deleted. */
+  readonly changes: readonly Change[] | null;
+  /** Body of the request. Null if it is deleted. */
+  readonly body: string | null;
+}
+
 export interface Plan {
+  /** Settings are written before the jobs that may use them, and deleted after these jobs. */
+  readonly settings: readonly SettingStep[];
+  /** The former names of the jobs that are renamed before any job is written, by their new names. */
+  readonly formerNames: ReadonlyMap<string, string>;
   /**
    * The jobs to write, in groups that are sent one after the other. The parents of a job are in an earlier group than
    * the job.
@@ -135,7 +151,9 @@ interface PlanInput {
 const maxProblems = 20;
 
 /** Plans the changes that make the jobs on the server match the files. Throws a `CliError` if this is impossible. */
-export function makePlan({ files, stored, prune, rules }: PlanInput): Plan {
+export function makePlan({ files, stored: current, prune, rules }: PlanInput): Plan {
+  const { formerNames, stored, problems: renameProblems } = planRenames(files.jobs, current);
+  failOn(renameProblems);
   const { scopes } = files;
   const missing = missingInFiles(files, stored, prune);
   const replaceable = new Set(prune === null ? [] : missing);
@@ -168,10 +186,13 @@ export function makePlan({ files, stored, prune, rules }: PlanInput): Plan {
   problems.push(...parentProblems(wanted, parents, depths, new Set(pruned)));
   failOn(problems);
   const depthsBefore = depthsOf(new Map(pruned.map((name) => [name, parentsIn(present.get(name) ?? {})])));
+  const written = new Set(writes.map(({ name }) => name));
   return {
+    settings: [],
+    formerNames,
     writes: inWaves(writes, ({ name }) => depths.get(name) ?? 0),
     prunes: inWaves(pruned, (name) => -(depthsBefore.get(name) ?? 0)),
-    unchanged: wanted.size - writes.length,
+    unchanged: [...wanted.keys()].filter((name) => !written.has(name) && !formerNames.has(name)).length,
     unselected: [...wanted.values()].filter(({ job }) => !isSelected(job, prune ?? new Map())).length,
     missingInFiles: prune === null && scopes.length > 0 ? unlisted : [],
     otherCrontabs: crontabsMissingInFiles(stored, (job) => wanted.has(textOf(job, 'name')), scopes),
@@ -436,31 +457,48 @@ interface PlanCounts {
   readonly pruned: number;
 }
 
-export function countsOf(plan: Plan): PlanCounts {
-  const writes = plan.writes.flat();
-  const created = writes.filter(({ changes }) => changes === null).length;
+type Step = Pick<PlannedWrite, 'name' | 'changes'>;
+
+/** Returns what the plan creates, changes and deletes. A rename counts as a change of the key `name`. */
+function stepsOf({ settings, formerNames, writes, prunes }: Plan): {
+  readonly created: readonly Step[];
+  readonly changed: readonly Step[];
+  readonly pruned: readonly string[];
+} {
+  const jobs = new Map(writes.flat().map(({ name, changes }) => [name, changes]));
+  for (const [name, former] of formerNames) {
+    const rename = { key: 'name', before: JSON.stringify(former), after: JSON.stringify(name) };
+    jobs.set(name, [rename, ...(jobs.get(name) ?? [])]);
+  }
+  const all = [
+    ...settings.filter(({ body }) => body !== null),
+    ...[...jobs].map(([name, changes]) => ({ name, changes })),
+  ];
   return {
-    created,
-    changed: writes.length - created,
-    unchanged: plan.unchanged,
-    pruned: plan.prunes.reduce((count, wave) => count + wave.length, 0),
+    created: all.filter(({ changes }) => changes === null),
+    changed: all.filter(({ changes }) => changes !== null),
+    pruned: [...prunes.flat(), ...settings.filter(({ body }) => body === null).map(({ name }) => name)],
   };
 }
 
+export function countsOf(plan: Plan): PlanCounts {
+  const { created, changed, pruned } = stepsOf(plan);
+  return { created: created.length, changed: changed.length, unchanged: plan.unchanged, pruned: pruned.length };
+}
+
 /**
- * Describes the plan with one line per job: `-` for deleted, `~` for changed (with the keys), `+` for created.
+ * Describes the plan with one line per job or setting: `-` for deleted, `~` for changed (with the keys), `+` for created.
  * Deletions come first. `maxLines`: null for no limit.
  */
 export function planText(plan: Plan, rehearsals: Rehearsals, maxLines: number | null, paint: Paint): string {
-  const writes = plan.writes.flat();
-  const writeLines = (write: PlannedWrite): readonly string[] => [
+  const { created, changed, pruned } = stepsOf(plan);
+  const writeLines = (write: Step): readonly string[] => [
     ...changeLines(write, paint),
     ...(rehearsals.get(write.name)?.effects ?? []).map((effect) => `    ${visible(effect)}`),
   ];
   const lines = [
-    ...plan.prunes.flat().map((name) => paint('red', `- ${visible(name)}`)),
-    ...writes.filter(({ changes }) => changes !== null).flatMap(writeLines),
-    ...writes.filter(({ changes }) => changes === null).flatMap(writeLines),
+    ...pruned.map((name) => paint('red', `- ${visible(name)}`)),
+    ...[...changed, ...created].flatMap(writeLines),
   ];
   const shown = maxLines === null ? lines : lines.slice(0, maxLines);
   const more = lines.length - shown.length;
@@ -471,7 +509,7 @@ export function planText(plan: Plan, rehearsals: Rehearsals, maxLines: number | 
 const countsText = ({ created, changed, unchanged, pruned }: PlanCounts): string =>
   `${created} to create, ${changed} to change, ${pruned} to delete, ${unchanged} unchanged`;
 
-function changeLines({ name, changes }: PlannedWrite, paint: Paint): readonly string[] {
+function changeLines({ name, changes }: Step, paint: Paint): readonly string[] {
   if (changes === null) return [paint('green', `+ ${visible(name)}`)];
   return [paint('yellow', `~ ${visible(name)}`), ...changes.flatMap((change) => changeText(change).split('\n'))];
 }
@@ -513,14 +551,12 @@ export function planJson(
   applied: boolean,
   refused: readonly { readonly name: string; readonly message: string }[],
 ): string {
-  const writes = plan.writes.flat();
+  const { created, changed, pruned } = stepsOf(plan);
   return JSON.stringify({
     applied,
-    created: writes.filter(({ changes }) => changes === null).map(({ name }) => name),
-    changed: writes.flatMap(({ name, changes }) =>
-      changes === null ? [] : [{ name, changes, effects: rehearsals.get(name)?.effects ?? [] }],
-    ),
-    pruned: plan.prunes.flat(),
+    created: created.map(({ name }) => name),
+    changed: changed.map(({ name, changes }) => ({ name, changes, effects: rehearsals.get(name)?.effects ?? [] })),
+    pruned,
     unchanged: plan.unchanged,
     refused,
   });

@@ -20,7 +20,9 @@ const isRehearsed = ({ changes }: PlannedWrite): boolean =>
  */
 export async function rehearsePlan(plan: Plan, client: ApiClient): Promise<Rehearsals> {
   const rehearsals = new Map<string, Rehearsal>();
-  for (const { name, body } of plan.writes.flat().filter(isRehearsed).slice(0, maxRehearsals)) {
+  // The server doesn't know the new names of renamed jobs yet, so it would describe them as new jobs.
+  const writes = plan.writes.flat().filter((write) => isRehearsed(write) && !plan.formerNames.has(write.name));
+  for (const { name, body } of writes.slice(0, maxRehearsals)) {
     const answer = await client.send({ method: 'POST', path: 'v1/rehearsals', body, about: `job ${name}` });
     if (answer.status !== 200) break;
     const { effects, needs_confirmation: needsConfirmation } = objectIn(answer);

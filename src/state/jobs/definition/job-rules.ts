@@ -149,6 +149,8 @@ export function nameError(name: string): string | null {
 
 function scheduleError(job: JobDraft, rules: JobRules, wording: Wording): string | null {
   if (job.schedule === '' && (job.parentJob !== '' || job.after !== null)) return null;
+  if (job.schedule.trim() === '' && wording === 'plain' && job.parentJob === '' && job.after === null)
+    return 'the job has no schedule. To run it only on request, set "schedule": "@manually"';
   const error = rules.scheduleError(job, wording);
   return error === null ? null : `can't parse job schedule: ${error}`;
 }

@@ -3,18 +3,28 @@ import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { parseGoBool, parseGoInteger } from '../../../encoding/go-text.ts';
 import { calendarEndWarning } from '../../../schedule/calendars.ts';
+import { descriptors } from '../../../schedule/parse.ts';
+import { durationMsOf } from '../../../schedule/spelled-durations.ts';
 import { describeCaseMismatch, kubernetesProblem, matchesTags, neededTags, parseTags } from '../../nodes/targets.ts';
+import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
-import { findDateMacro } from '../../runs/run-dates.ts';
+import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
-import { configKeys, neededKeys, resolveConfigKey, runsOutsideNodes } from '../executors.ts';
-import { namedFields } from '../job-fields.ts';
-import { findPlaceholderNames, findUnfilledPlaceholder, getParamVariableName } from '../params.ts';
+import { configKeys, hasTimeoutInSeconds, neededKeys, resolveConfigKey, runsOutsideNodes } from '../executors.ts';
+import { keyOf, namedFields } from '../job-fields.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules } from './job-rules.ts';
+import { placeholderWarnings } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
-import { detectShellOperators, findExpansion, isUnknownShell, shellWordsOf, splitCommand } from './shell-config.ts';
+import {
+  detectShellOperators,
+  findExpansion,
+  isUnknownShell,
+  shellWordsOf,
+  splitCommand,
+  withoutQuotedText,
+} from './shell-config.ts';
 
 type CheckedJob = Pick<
   SubmittedJob,
@@ -50,6 +60,7 @@ export interface WarningContext {
    */
   readonly calendarDays?: ((name: string) => StringMap | undefined) | undefined;
   readonly hasSecret?: ((name: string) => boolean) | undefined;
+  readonly hasVariable?: ((name: string) => boolean) | undefined;
   readonly hasWebhook?: ((name: string) => boolean) | undefined;
   /** Returns where jobs without tags run. Undefined if not known. */
   readonly untagged?: (() => UntaggedRule) | undefined;
@@ -60,17 +71,27 @@ export interface WarningContext {
 /** Warns about settings that are accepted, as in Dkron, but have no effect or an unexpected one. */
 export function jobWarnings(
   job: CheckedJob,
-  { rules, nowMs, nodes, hasSize, calendarDays, hasSecret, hasWebhook, untagged, hasMailServer }: WarningContext,
+  {
+    rules,
+    nowMs,
+    nodes,
+    hasSize,
+    calendarDays,
+    hasSecret,
+    hasVariable,
+    hasWebhook,
+    untagged,
+    hasMailServer,
+  }: WarningContext,
 ): readonly string[] {
   return [
-    ...secretWarnings(job),
+    ...placeholderWarnings(job, hasVariable),
     ...executorWarnings(job),
-    ...paramWarnings(job),
-    ...macroWarnings(job),
     ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : []),
     ...(nodes === null ? [] : tagWarnings(neededTags(job), nodes)),
     ...(nodes === null || untagged === undefined ? [] : untaggedWarnings(neededTags(job), nodes, untagged)),
     ...recipientWarnings(job),
+    ...(job.notify === null ? [] : unheardWarnings(job.notify)),
     ...usageWarnings(job),
     ...(hasWebhook === undefined ? [] : webhookWarnings(job, hasWebhook)),
     ...(hasMailServer === false ? mailWarnings(job) : []),
@@ -122,6 +143,35 @@ const usageWarnings = ({ executor, notify }: CheckedJob): readonly string[] =>
   executor === 'shell' || (notify?.memoryOver ?? notify?.cpuOver ?? null) === null
     ? []
     : ['notify.memory_over and notify.cpu_over are ignored, because only shell jobs are measured'];
+
+/** The key in `notify` that turns on each alarm. */
+const alarmKeys = {
+  slow: 'slowAfter',
+  overdue: 'overdueAfter',
+  deadline: 'doneBy',
+  memory: 'memoryOver',
+  cpu: 'cpuOver',
+  fast: 'fasterThan',
+} as const satisfies Record<(typeof alarmEvents)[number], keyof NotifyPolicy>;
+
+/** Warns about events that have no recipient, and about recipients of alarms that are off. */
+function* unheardWarnings(notify: NotifyPolicy): Generator<string> {
+  const prefixes = notify.to.map(readRecipient).flatMap((read) => (read.ok ? [read.event] : []));
+  const isUnheard = (event: ReportedEvent): boolean =>
+    prefixes.length > 0 && prefixes.every((prefix) => prefix !== null && prefix !== event);
+  const unheard = (what: string, event: string): string =>
+    `${what} notifies nobody, because each recipient in notify.to is limited to another event: add a recipient that begins with "${event}:"`;
+  for (const event of alarmEvents) {
+    const key = `notify.${keyOf(alarmKeys[event])}`;
+    const isOn = (notify[alarmKeys[event]] ?? null) !== null;
+    if (isOn && isUnheard(event)) yield unheard(key, event);
+    if (!isOn && prefixes.includes(event))
+      yield `the recipient that begins with "${event}:" is never notified: set ${key}`;
+  }
+  // A job that only reports its start or success to a monitor still has the default of `notify.on`.
+  const chosen = notify.on.join() === 'failure' ? [] : notify.on;
+  for (const event of chosen.filter(isUnheard)) yield unheard(`${event} in notify.on`, event);
+}
 
 type NotifiedPeople = Pick<CheckedJob, 'ownerEmail' | 'notify'>;
 
@@ -189,58 +239,8 @@ function executorWarnings({ executor, executorConfig }: CheckedJob): readonly st
       : []),
     ...(executor === 'shell' || executor === 'container' ? commandWarnings(config) : []),
     ...(executor === 'http' ? requestWarnings(config) : []),
+    ...(hasTimeoutInSeconds(executor) ? timeoutWarnings(executor, config) : []),
   ];
-}
-
-/**
- * Warns about parameters and placeholders that don't match. Without `params`, texts such as `${param.x}` are not
- * placeholders.
- */
-function paramWarnings(job: CheckedJob): readonly string[] {
-  const { params, executor, executorConfig } = job;
-  if (params === null) return [];
-  const config = executorConfig ?? {};
-  const unfilled = findUnfilledPlaceholder(job, 'param');
-  const names = params.map(({ name }) => name);
-  const unknown =
-    executor === 'shell' ? [] : findPlaceholderNames(config, 'param', executor).filter((name) => !names.includes(name));
-  return [
-    ...(unfilled === null
-      ? []
-      : [
-          `\${param.${unfilled.name}} is not replaced in executor_config.${unfilled.key}: use the environment variable $${getParamVariableName(unfilled.name)} instead`,
-        ]),
-    ...unknown.map(
-      (name) =>
-        `\${param.${name}} is not replaced, because params does not declare it. Declared parameters: ${names.join(', ')}`,
-    ),
-  ];
-}
-
-/** Warns about dates in the form of Airflow, which are not replaced. */
-function macroWarnings({ params, executorConfig }: CheckedJob): readonly string[] {
-  const texts = [...Object.values(executorConfig ?? {}), ...(params ?? []).map((param) => param.default ?? '')];
-  return texts.flatMap((text) => {
-    const found = findDateMacro(text);
-    return found === null
-      ? []
-      : [
-          `${found.macro} is not replaced: add {"name": "day", "default": ${JSON.stringify(found.meant)}} to params, and use $PARAM_DAY in the command`,
-        ];
-  });
-}
-
-function* secretWarnings(job: CheckedJob): Generator<string> {
-  const unfilled = findUnfilledPlaceholder(job, 'secret');
-  if (unfilled !== null)
-    yield `\${secret.${unfilled.name}} is not replaced in executor_config.${unfilled.key}: add the secret to env_secrets, and use its environment variable instead`;
-  const { processors, notify } = job;
-  const others = { ...processors, notify: { to: (notify?.to ?? []).join(' ') } };
-  for (const [place, settings] of Object.entries(others)) {
-    const [name] = findPlaceholderNames(settings, 'secret');
-    if (name !== undefined)
-      yield `\${secret.${name}} is not replaced in the settings of ${place}: secrets can only be used in executor_config and env_secrets`;
-  }
 }
 
 function suggestKey(key: string, known: readonly string[]): string {
@@ -280,6 +280,12 @@ function* commandWarnings(config: StringMap): Generator<string> {
   if (shellWordsOf(config) === null) {
     if (signs.test(command)) yield* splitWarnings(command);
     if (shell === '') yield* expansionWarnings(command);
+  } else if (
+    withoutQuotedText(command)
+      .split(/\s+/)
+      .some((word) => word.includes('?') && /[^&]&[\w-]+=/.test(word))
+  ) {
+    yield 'the & in the URL makes the shell run the command in the background, so every run succeeds: put quotes around the URL';
   }
   const cut = env.split(',').filter((entry) => entry.trim() !== '' && !entry.includes('='));
   if (cut.length > 0) {
@@ -311,8 +317,8 @@ function* expansionWarnings(command: string): Generator<string> {
 
 /** Warns about values that the http executor ignores, or that make every run fail. */
 function* requestWarnings(config: StringMap): Generator<string> {
-  const { url = '', headers = '', expectCode = '', timeout = '', tlsNoVerifyPeer = '' } = config;
-  if (url !== '' && !/^https?:\/\/[^/]/i.test(url)) {
+  const { url = '', headers = '', expectCode = '', tlsNoVerifyPeer = '' } = config;
+  if (url !== '' && !url.startsWith('${') && !/^https?:\/\/[^/]/i.test(url)) {
     yield `executor_config.url must start with http:// or https:// and a host; otherwise every run will fail`;
   }
   if (!isHeaderList(headers)) {
@@ -325,12 +331,16 @@ function* requestWarnings(config: StringMap): Generator<string> {
   } else if (!codes.every((code) => /^(?:[1-9]\d\d|[1-5]xx)$/i.test(code.trim()))) {
     yield `executor_config.expectCode must be a list of statuses such as 200,204 or 2xx, but is ${JSON.stringify(expectCode)}. Responses that match no entry count as failures`;
   }
-  if (timeout !== '' && !parseGoInteger(timeout).ok) {
-    yield 'executor_config.timeout is ignored, because it must be a number of seconds, such as 30';
-  }
   if (tlsNoVerifyPeer !== '' && !parseGoBool(tlsNoVerifyPeer).ok) {
     yield 'executor_config.tlsNoVerifyPeer is ignored, because it must be true or false';
   }
+}
+
+function* timeoutWarnings(executor: string, { timeout = '' }: StringMap): Generator<string> {
+  if (timeout === '' || timeout.includes('${') || parseGoInteger(timeout).ok) return;
+  const seconds = Math.ceil((durationMsOf(timeout) ?? 30_000) / 1_000);
+  const effect = executor === 'http' ? 'is ignored' : 'makes every run fail';
+  yield `executor_config.timeout ${effect}, because it must be a number of seconds, such as ${seconds}`;
 }
 
 function isHeaderList(text: string): boolean {
@@ -350,6 +360,10 @@ function* scheduleWarnings(job: CheckedJob, rules: JobRules, nowMs: WallMs): Gen
   const [firstDueMs] = rules.dueTimes(job, nowMs, startMs);
   if (firstDueMs === undefined && rules.scheduleError(job) === null)
     yield `the schedule ${JSON.stringify(schedule)} has no future run times, so the job will not run`;
+  if (isDueInDefaultZone(schedule) && job.timezone !== '' && job.timezone !== rules.defaultTimezone()) {
+    const meant = schedule.replace(/@\w+/g, (name) => descriptors.get(name) ?? name);
+    yield `${schedule} is due at midnight in the default time zone of the cluster, not in ${job.timezone}: did you mean ${JSON.stringify(meant)}?`;
+  }
   if (schedule.startsWith('@')) return;
   const isValid = (meant: string): boolean => rules.scheduleError({ ...job, schedule: meant }) === null;
   yield* findScheduleMistakes(schedule, { isValid, today: Math.floor(nowMs / 1000 / SECONDS_PER_DAY) });

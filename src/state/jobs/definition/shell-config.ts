@@ -191,6 +191,8 @@ export const isUnknownShell = (shell: string): boolean =>
 
 const quotedText = /\\.|'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`/gs;
 
+export const withoutQuotedText = (command: string): string => command.replace(quotedText, ' ');
+
 /**
  * Returns which unquoted operators the command contains. `shell`: operators such as `|`, `;`, `<`, `>` or `&&`, which
  * require a shell. `background`: a single `&`, which is usually part of a URL (`curl host/?a=1&b=2`). This doesn't
@@ -200,7 +202,7 @@ const quotedText = /\\.|'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`/gs;
 export function detectShellOperators(command: string): 'none' | 'shell' | 'background' {
   const split = splitCommand(command);
   if (!split.ok || split.words.length === 0 || split.rest === '') return 'none';
-  const bare = split.rest.replace(quotedText, ' ').replace(/&&|[<>]&|&>|\|&/g, ' ');
+  const bare = withoutQuotedText(split.rest).replace(/&&|[<>]&|&>|\|&/g, ' ');
   return bare.includes('&') ? 'background' : 'shell';
 }
 
@@ -222,7 +224,7 @@ export function hasShellSyntax(command: string): boolean {
  */
 function isScript(command: string): boolean {
   if (command.trim().includes('\n')) return true;
-  const bare = command.replace(quotedText, ' ');
+  const bare = withoutQuotedText(command);
   return /[()]/.test(bare) && !/["'`]/.test(bare);
 }
 

@@ -1,4 +1,5 @@
 import { isJsonObject } from '../../../encoding/json-object.ts';
+import { withSecondsField } from '../../../schedule/foreign-schedules.ts';
 import { goDurationOf } from '../../../schedule/spelled-durations.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
 
@@ -7,7 +8,7 @@ type Values = Readonly<Record<string, unknown>>;
 const fieldsByKey = new Map(namedFields.map((field) => [field.key, field]));
 
 /** For keys with an object, the inner key that a single value means, as in `after: extract`. */
-const mainParts: Readonly<Record<string, string>> = {
+export const mainParts: Readonly<Record<string, string>> = {
   after: 'jobs',
   catchup: 'policy',
   retry: 'interval',
@@ -23,7 +24,7 @@ export function withUsualForms(job: Values): Values {
   const entries = Object.entries(job).map(([key, value]): [string, unknown] => {
     const type = fieldsByKey.get(key)?.type;
     if (type === undefined || value === null) return [key, value];
-    if (key === 'schedule' && typeof value === 'string') return [key, withGoInterval(value)];
+    if (key === 'schedule' && typeof value === 'string') return [key, withSecondsField(withGoInterval(value))];
     if (key === 'executor_config' && isJsonObject(value)) return [key, configOf(value)];
     return [key, usualForm(type, value, key)];
   });
@@ -152,6 +153,9 @@ function commandOf(words: readonly unknown[]): string | null {
   if (!texts.every((text) => typeof text === 'string')) return null;
   return texts.map((text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`)).join(' ');
 }
+
+/** Whether this setting of an executor can also be written as a list or a map. */
+export const hasCollectionForm = (setting: string): boolean => Object.hasOwn(writers, setting);
 
 const configOf = (config: Values): Values =>
   mapValues(config, (value, key) => {

@@ -1,5 +1,6 @@
 import type { SchedulePause } from '../../pauses/records.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
+import { isMissingVariableReason } from '../../variables/variables.ts';
 import {
   disabledReason,
   expiredReason,
@@ -77,6 +78,7 @@ export function explainSkip(stored: string): SkipText {
     };
   if (reason.startsWith('job is quarantined'))
     return { text: 'the job was disabled because of an error', kind: 'disabled' };
+  if (isMissingVariableReason(reason)) return { text: reason, kind: 'definition' };
   const param = /^(\S+) is required and has no default/.exec(reason);
   if (param !== null) return { text: `the parameter ${param[1]} is required and has no default`, kind: 'definition' };
   if (reason.startsWith(`${runLimits.queuedExecutionsPerJob} executions`))

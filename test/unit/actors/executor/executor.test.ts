@@ -287,7 +287,7 @@ describe('an execution', () => {
     );
   });
 
-  it('an execution gets its parameters, and placeholders stay unchanged if its job has no parameters', () => {
+  it('an execution gets its parameters, and its due time even if its job has no parameters', () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
@@ -299,8 +299,19 @@ describe('an execution', () => {
     const outputs = run.events().flatMap((event) => (event.type === 'executionFinished' ? [event.output] : []));
     expect(outputs.map((bytes) => Buffer.from(bytes).toString())).toEqual([
       '${param.day} of 1970-01-01T00:00:00.000Z, ${param.other}',
-      output,
+      '${param.day} of 1970-01-01T00:00:00.000Z, ${param.other}',
     ]);
+  });
+
+  it('an execution gets the variables and dates that the leader has sent', () => {
+    const run = new Machine().run();
+    run.attach();
+    const start = startOf(1, run.epoch, { output: '${var.region} ${run.date-1d:%Y%m%d} ${HOME}' });
+    const clusterValues = { 'var.region': 'eu', 'run.date-1d:%Y%m%d': '20261224' };
+    run.harness.deliver({ type: 'start', term: term(3), start: { ...start, clusterValues } });
+    run.advance(0);
+    const end = run.events().at(-1);
+    expect(end?.type === 'executionFinished' && Buffer.from(end.output).toString()).toBe('eu 20261224 ${HOME}');
   });
 
   it('an execution gets the values that its parent jobs returned', () => {

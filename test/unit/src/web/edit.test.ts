@@ -181,6 +181,9 @@ describe('the job form', () => {
 
   it.each([
     ['30 4 * * *', '0 30 4 * * *'],
+    ['0 2 * * 5-7', '0 0 2 * * 5-6,0'],
+    ['TZ=Europe/Berlin 0 2 * * 7', 'TZ=Europe/Berlin 0 0 2 * * 0'],
+    ['0 2 */2 * 1', '0 2 */2 * 1'],
     ['0 30 4 * * *', '0 30 4 * * *'],
     ['@every 5m', '@every 5m'],
   ])('completes the schedule %s', (typed, schedule) => {

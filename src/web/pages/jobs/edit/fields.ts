@@ -583,6 +583,15 @@ export function writeRows(kind: 'environment' | 'headers', rows: readonly Row[])
   return JSON.stringify(filled.map((row) => row.join(': ')));
 }
 
-/** If a schedule has only five fields, adds a 0 for the seconds. */
-export const completeCron = (text: string): string =>
-  /^[^@\s]\S*(?:\s+\S+){4}$/.test(text.trim()) ? `0 ${text.trim()}` : text;
+/** Converts a cron expression with the five fields of a crontab to six fields. */
+export function completeCron(text: string): string {
+  const [, zone = '', rest = ''] = /^((?:CRON_)?TZ=\S*\s+)?(.*)$/s.exec(text.trim()) ?? [];
+  const [minute = '', hour, day = '', month, weekday, ...more] = rest.split(/\s+/);
+  if (weekday === undefined || more.length > 0 || minute.startsWith('@')) return text;
+  // If a day field starts with a star, cron requires both day fields to match, which six fields can't express.
+  const days = [day, weekday];
+  if (days.some((field) => field.startsWith('*')) && !days.includes('*')) return text;
+  // In a crontab, Sunday can also be 7.
+  const weekdays = weekday.split(',').map((item) => item.replace(/^7$/, '0').replace(/^([0-6])-7$/, '$1-6,0'));
+  return `${zone}0 ${minute} ${hour} ${day} ${month} ${weekdays.join(',')}`;
+}

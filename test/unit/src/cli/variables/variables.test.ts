@@ -36,11 +36,11 @@ it('a job does not run while one of its variables is missing', async () => {
   const { state } = api.harness;
   api.create(upload);
   state.launch('upload', 10_000);
-  expect(state.run('upload')).toMatchObject({ type: 'refused', message: 'the parameter region is required' });
+  expect(state.run('upload')).toMatchObject({ type: 'refused', message: 'the variable region does not exist' });
   // The form for a run contains the default value as it is defined.
   expect(state.run('upload', ['n0'], { params: { region: 'in ${var.region}' } })).toMatchObject({ type: 'refused' });
   expect(state.reader.notes(state.job('upload').name)).toMatchObject([
-    { reason: expect.stringMatching(/^region is required/) },
+    { reason: 'the variable region does not exist' },
   ]);
   await run('vars set region eu');
   state.run('upload', ['n0'], { params: { region: 'in ${var.region}' } });
@@ -52,4 +52,10 @@ it('a renamed job still uses its variables', async () => {
   api.create(upload);
   await run('jobs rename upload copy');
   expect((await run('vars delete region')).error).toContain('job copy uses the variable region');
+});
+
+it('a variable in the settings of an executor counts as used', async () => {
+  await run('vars set region eu');
+  api.create({ name: 'call', executor: 'http', executor_config: { url: 'http://a.example/${var.region}' } });
+  expect((await run('vars delete region')).error).toContain('job call uses the variable region');
 });

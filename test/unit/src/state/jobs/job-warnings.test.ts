@@ -50,13 +50,12 @@ describe('job warnings', () => {
     const inVariable = { image: 'a', command: 'env', env: 'DAY=${param.day},PW=${secret.db}' };
     expect(warned({ executor: 'container', executor_config: inVariable, params })).toEqual([
       '${secret.db} is not replaced in executor_config.env: add the secret to env_secrets, and use its environment variable instead',
-      `\${param.day} is not replaced in executor_config.env: ${asVariable}`,
     ]);
     const inProcessor = { processors: { webhook: { url: 'http://a/', headers: '["X-Key: ${secret.db}"]' } } };
     expect(warned(inProcessor)).toEqual([
       '${secret.db} is not replaced in the settings of webhook: secrets can only be used in executor_config and env_secrets',
     ]);
-    expect(warned(command)).toEqual([]);
+    expect(warned(command)).toEqual(warned({ ...command, params }));
     const template = '{"spec":{"containers":[{"name":"main","image":"a","args":["${param.dya}"]}]}}';
     expect(warned({ executor: 'kubernetes', executor_config: { template }, params })).toEqual([
       '${param.dya} is not replaced in executor_config.template: use the environment variable $PARAM_DYA instead',
@@ -64,7 +63,7 @@ describe('job warnings', () => {
     const config = { url: 'http://x/${param.day}/${param.dya}', method: 'GET', expectCode: '2xx' };
     const call = { executor: 'http', executor_config: config, params };
     expect(warned(call)).toEqual([
-      '${param.dya} is not replaced, because params does not declare it. Declared parameters: day',
+      '${param.dya} is not declared, so every run will fail: add {"name": "dya", "default": "VALUE"} to params',
     ]);
   });
 

@@ -145,7 +145,7 @@ describe('limits of the state', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
     const full = { ...harness.job('job1'), openRuns: runLimits.openRunsPerJob };
-    expect(findRunObstacle(full, T0)).toBe('16384 launches of the job have not ended: it takes no more');
+    expect(findRunObstacle(full, T0, null)).toBe('16384 launches of the job have not ended: it takes no more');
     expect(hasTooManyRuns({ ...full, openRuns: runLimits.openRunsPerJob - 1 })).toBe(false);
   });
 

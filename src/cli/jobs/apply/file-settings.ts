@@ -1,0 +1,93 @@
+import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
+import { InvalidValue, readJson, type Schema } from '../../../encoding/json-schema.ts';
+import { dayOfDate } from '../../../schedule/calendars.ts';
+import { type SectionKey, sections } from '../../../state/jobs/definition/file-format.ts';
+import { isJobName } from '../../../state/jobs/definition/job-rules.ts';
+import { isWebhookName, readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
+
+/** A variable, pool, calendar, webhook or summary. */
+export interface Setting {
+  readonly section: SectionKey;
+  readonly name: string;
+  /** The body of the request that stores it. Optional values that are empty are left out. */
+  readonly values: JsonObject;
+}
+
+export interface FiledSetting extends Setting {
+  readonly file: string;
+}
+
+/** For example `pool database`. */
+export const titleOf = ({ section, name }: Pick<Setting, 'section' | 'name'>): string =>
+  `${sections[section].noun} ${name}`;
+
+/** Reads the entries of a section such as `pools`. Invalid entries are added to `problems`. */
+export function readSection(section: SectionKey, given: unknown, problems: string[]): readonly Setting[] {
+  if (given === null) return [];
+  if (!isJsonObject(given)) {
+    problems.push(`"${section}" must be a map with an entry for each ${sections[section].noun}, by name`);
+    return [];
+  }
+  return Object.entries(given).flatMap(([name, entry]) => {
+    try {
+      return [readEntry(section, name, entry)];
+    } catch (error) {
+      if (!(error instanceof InvalidValue)) throw error;
+      problems.push(`${titleOf({ section, name: JSON.stringify(name) })}: ${error.message}`);
+      return [];
+    }
+  });
+}
+
+function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
+  const { settings, only } = sections[section];
+  if (!(section === 'webhooks' || section === 'summaries' ? isWebhookName(name) : isJobName(name)))
+    throw new InvalidValue('name', 'the name must consist of lower-case letters, digits, - and _');
+  // The keys of a calendar's map are dates, unless it has the key `days`.
+  const isLong = isJsonObject(entry) && (section !== 'calendars' || 'days' in entry);
+  if (only === undefined && !isLong) throw new InvalidValue('', 'expected a map of keys and values');
+  const written = isLong ? entry : { [only ?? '']: entry };
+  const typed = Object.entries(written).map(([key, value]) => [key, asType(value, settings.properties?.[key])]);
+  const setting = settingOf(section, name, readJson(settings, Object.fromEntries(typed)));
+  checkValues(setting.values);
+  return setting;
+}
+
+/** YAML is read as text, so that a variable such as `1.10` stays the same. This converts values to their types. */
+function asType(value: unknown, schema: Schema = {}): unknown {
+  if (schema.type === 'integer') return typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value;
+  if (typeof value === 'number' || typeof value === 'boolean') return String(value);
+  if (schema.type === 'string') return value;
+  if (typeof value === 'string') return [value];
+  return isJsonObject(value) ? Object.fromEntries(Object.entries(value).map(([key, one]) => [key, one ?? ''])) : value;
+}
+
+/** Finds errors that don't depend on the cluster, so that they are reported before anything is changed. */
+function checkValues({ days, to, at, since }: JsonObject): void {
+  const date = Object.keys(isJsonObject(days) ? days : {}).find((one) => dayOfDate(one) === null);
+  if (date !== undefined) throw new InvalidValue('days', `${JSON.stringify(date)} is not a date such as 2026-12-25`);
+  for (const [key, time] of Object.entries({ at, since })) {
+    if (typeof time === 'string' && !/^(?:[01]\d|2[0-3]):[0-5]\d$/.test(time))
+      throw new InvalidValue(key, `${key} must be a time of day such as 07:30`);
+  }
+  for (const read of (Array.isArray(to) ? to : []).map((recipient) => readRecipient(String(recipient))))
+    if (!read.ok) throw new InvalidValue('to', read.problem);
+}
+
+/** Converts an entry of a file, or of a list of the API, to a form in which equal settings have the same JSON. */
+export function settingOf(section: SectionKey, name: string, given: JsonObject): Setting {
+  const { properties = {}, required = [] } = sections[section].settings;
+  const values = Object.keys(properties).flatMap((key): [string, unknown][] => {
+    const value = given[key] ?? '';
+    if (key === 'days') return [[key, sortedDays(value)]];
+    if (key === 'to' && Array.isArray(value)) return [[key, value.map((one) => withRecipientKind(String(one)))]];
+    const isEmpty = value === '' || (Array.isArray(value) && value.length === 0);
+    return isEmpty && !required.includes(key) ? [] : [[key, value]];
+  });
+  return { section, name, values: Object.fromEntries(values) };
+}
+
+function sortedDays(days: unknown): JsonObject {
+  const entries = Array.isArray(days) ? days.map((date) => [String(date), ''] as const) : Object.entries(days ?? {});
+  return Object.fromEntries([...entries].sort(([a], [b]) => (a < b ? -1 : 1)));
+}

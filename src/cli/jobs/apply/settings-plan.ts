@@ -1,0 +1,151 @@
+import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { visible } from '../../../encoding/visible-text.ts';
+import { hideWebhookSecrets } from '../../../notifications/named-webhooks.ts';
+import { webhookRecipes } from '../../../notifications/webhook-recipes.ts';
+import { type SectionKey, sectionKeys } from '../../../state/jobs/definition/file-format.ts';
+import { HIDDEN, hideRecipient } from '../../../state/secrets/job-secrets.ts';
+import { type ApiClient, objectsIn } from '../../client/api-client.ts';
+import { CliError, exitCodes } from '../../program/types.ts';
+import { type FiledSetting, type Setting, settingOf, titleOf } from './file-settings.ts';
+import type { Change, SettingStep } from './plan.ts';
+
+/** Requests the stored entries of these sections. */
+export async function storedSettings(client: ApiClient, wanted: Iterable<SectionKey>): Promise<readonly Setting[]> {
+  const stored: Setting[] = [];
+  for (const section of wanted) {
+    const path: string = `v1/${section}`;
+    const entries: readonly JsonObject[] = objectsIn(await client.ask({ method: 'GET', path, about: section }));
+    // Pools without a size are only listed because a job names them.
+    for (const entry of entries) if (entry.size !== null) stored.push(settingOf(section, textOf(entry, 'name'), entry));
+  }
+  return stored;
+}
+
+const recipeTexts = new Set(webhookRecipes.flatMap(({ url, headers, body }) => [url, body, ...headers]));
+
+/** Whether a template of a webhook takes its secret from the stored secrets, or is known to contain none. */
+const isPublic = (text: string): boolean =>
+  text.includes('${secret.') || recipeTexts.has(text) || /^content-type:/i.test(text);
+
+const textsIn = (list: unknown): readonly string[] => (Array.isArray(list) ? list.map(String) : []);
+
+/**
+ * Replaces everything that can contain a password by `***`. `isShown`: which templates of a webhook are kept. By default,
+ * these are the ones that can be stored in git.
+ */
+export function withoutSecrets(setting: Setting, isShown = isPublic): Setting {
+  const { section, name, values } = setting;
+  if (section === 'summaries')
+    return settingOf(section, name, { ...values, to: textsIn(values.to).map(hideRecipient) });
+  if (section !== 'webhooks') return setting;
+  const [url, headers, body] = [textOf(values, 'url'), textsIn(values.headers), textOf(values, 'body')];
+  const hidden = hideWebhookSecrets({ name, url, headers, body, accepted: '' });
+  return settingOf(section, name, {
+    ...values,
+    url: isShown(url) ? url : hidden.url,
+    headers: headers.map((header, at) => (isShown(header) ? header : hidden.headers[at])),
+    body: isShown(body) ? body : hidden.body,
+  });
+}
+
+/** Replaces each value that an export has hidden by the stored one. Null if there is no such value. */
+function withStoredSecrets(wanted: Setting, stored: Setting | undefined): Setting | null {
+  if (wanted.section !== 'webhooks' && wanted.section !== 'summaries') return wanted;
+  const allHidden = (setting: Setting): JsonObject => withoutSecrets(setting, () => false).values;
+  const [ownHidden, storedHidden] = [allHidden(wanted), stored === undefined ? {} : allHidden(stored)];
+  let isComplete = true;
+  const values = Object.entries(wanted.values).map(([key, value]) => {
+    const [hidden, known] = [[storedHidden[key]].flat(), [stored?.values[key]].flat()];
+    const restored = [value].flat().map((text, index) => {
+      if (!String(text).includes(HIDDEN) || text !== [ownHidden[key]].flat()[index]) return text;
+      const at = hidden.indexOf(text);
+      isComplete &&= at >= 0;
+      // Several recipients can look the same when they are hidden, so each stored one is only used once.
+      hidden[at] = null;
+      return known[at];
+    });
+    return [key, Array.isArray(value) ? restored : restored[0]];
+  });
+  return isComplete ? { ...wanted, values: Object.fromEntries(values) } : null;
+}
+
+interface SettingsInput {
+  readonly filed: readonly FiledSetting[];
+  /** The stored entries of all sections that the files contain. */
+  readonly stored: readonly Setting[];
+  /** Whether stored entries that aren't in the files are deleted. */
+  readonly prunes: boolean;
+}
+
+export interface SettingsPlan {
+  readonly steps: readonly SettingStep[];
+  readonly unchanged: number;
+  /** A line for each entry that couldn't be compared completely. */
+  readonly notes: string;
+}
+
+const bySection = (a: Setting, b: Setting): number => sectionKeys.indexOf(a.section) - sectionKeys.indexOf(b.section);
+
+const isSame = (a: Setting, b: Setting): boolean => JSON.stringify(a.values) === JSON.stringify(b.values);
+
+/** Plans the changes that make the settings match the files. Throws a `CliError` if this is impossible. */
+export function planSettings({ filed, stored, prunes }: SettingsInput): SettingsPlan {
+  const present = new Map(stored.map((setting) => [titleOf(setting), setting]));
+  const files = new Map<string, string>();
+  const problems: string[] = [];
+  const steps: SettingStep[] = [];
+  let notes = '';
+  // Webhooks are written before the summaries that may use them.
+  for (const given of filed.toSorted(bySection)) {
+    const [title, { file }] = [titleOf(given), given];
+    const before = present.get(title);
+    const after = withStoredSecrets(given, before);
+    if (files.has(title)) problems.push(`${file}: ${title} is also defined in ${files.get(title)}`);
+    else if (after === null)
+      problems.push(`${file}: ${title}: replace ${HIDDEN} by the real value, which isn't stored`);
+    else if (before === undefined) steps.push(stepOf(after, null, after.values));
+    else if (!isSame(before, after)) {
+      const looksSame = isSame(
+        before,
+        withoutSecrets(after, () => false),
+      );
+      if (!looksSame) steps.push(stepOf(after, changesOf(before, after), after.values));
+      else
+        notes += `Note: ${visible(title)} counts as unchanged, because only admins can compare its URLs and templates\n`;
+    }
+    files.set(title, file);
+  }
+  if (problems.length > 0) throw new CliError(problems, exitCodes.refused);
+  const pruned = prunes ? stored.toSorted(bySection).filter((setting) => !files.has(titleOf(setting))) : [];
+  return {
+    steps: [...steps, ...pruned.map((setting) => stepOf(setting, null, null))],
+    unchanged: filed.length - steps.length,
+    notes,
+  };
+}
+
+const stepOf = (setting: Setting, changes: readonly Change[] | null, values: JsonObject | null): SettingStep => ({
+  name: titleOf(setting),
+  path: `v1/${setting.section}/${encodeURIComponent(setting.name)}`,
+  changes,
+  body: values === null ? null : JSON.stringify(values),
+});
+
+/** Returns the values as JSON, by path. Each day of a calendar is a separate value. */
+const flattened = ({ values }: Setting): ReadonlyMap<string, string> =>
+  new Map(
+    Object.entries(values).flatMap(([key, value]): [string, string][] =>
+      isJsonObject(value)
+        ? Object.entries(value).map(([inner, one]) => [`${key}.${inner}`, JSON.stringify(one)])
+        : [[key, JSON.stringify(value)]],
+    ),
+  );
+
+function changesOf(stored: Setting, wanted: Setting): readonly Change[] {
+  const [before, after] = [flattened(stored), flattened(wanted)];
+  const [shownBefore, shownAfter] = [flattened(withoutSecrets(stored)), flattened(withoutSecrets(wanted))];
+  return [...new Set([...before.keys(), ...after.keys()])]
+    .filter((key) => before.get(key) !== after.get(key))
+    .sort()
+    .map((key) => ({ key, before: shownBefore.get(key) ?? null, after: shownAfter.get(key) ?? null }));
+}

@@ -1,0 +1,73 @@
+import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { durationMsOf } from '../../../schedule/spelled-durations.ts';
+import {
+  detectShellOperators,
+  findExpansion,
+  hasShellSyntax,
+  splitCommand,
+  withoutQuotedText,
+} from '../../../state/jobs/definition/shell-config.ts';
+import { hasTimeoutInSeconds } from '../../../state/jobs/executors.ts';
+
+interface Completed {
+  readonly job: JsonObject;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Settings that stand next to the name of a job, such as `command` or `url`, aren't Dkron's, so they don't have Dkron's
+ * defaults. This adds the settings that give them their expected meaning. `isShort`: whether a setting was written in
+ * this way. `isInferred`: whether the job doesn't name its executor.
+ */
+export function withShortKeyDefaults(
+  job: JsonObject,
+  isShort: (setting: string) => boolean,
+  isInferred: boolean,
+): Completed {
+  const { executor_config: given } = job;
+  if (!isJsonObject(given)) return { job, warnings: [] };
+  const executor = textOf(job, 'executor');
+  const has = (setting: string): boolean => setting in given && isShort(setting);
+  const settings: Record<string, unknown> = { ...given };
+  const warnings: string[] = [];
+  if (executor === 'http' && (has('url') || isInferred)) settings.method ??= 'GET';
+  if (executor === 'http' && has('url')) settings.expectCode ??= '2xx';
+  if (hasTimeoutInSeconds(executor) && has('timeout')) {
+    const seconds = (durationMsOf(textOf(given, 'timeout')) ?? Number.NaN) / 1_000;
+    if (Number.isInteger(seconds)) settings.timeout = String(seconds);
+  }
+  const isProgram = executor === 'shell' || (executor === 'container' && !('entrypoint' in given));
+  const command = textOf(given, 'command');
+  if (isProgram && has('command') && textOf(given, 'shell') === '' && !hasShellSyntax(command)) {
+    if (failsWithoutShell(command, executor)) settings.shell = 'true';
+    else warnings.push(...literalWarnings(command));
+  }
+  return { job: { ...job, executor_config: settings }, warnings };
+}
+
+/** Matches commands that begin with an assignment, or with a command that only exists within a shell. */
+const shellStart =
+  /^\s*(?:[A-Za-z_]\w*=|(?:[.:!]|cd|command|eval|exec|exit|export|set|source|trap|type|ulimit|umask|unset|wait)(?:\s|$))/;
+
+/**
+ * Whether the command can't do what it says without a shell. All other commands are stored without `shell`, so that
+ * their files still match the jobs that were created from them. The command of a container may consist of arguments for
+ * its entrypoint, so its first word means nothing.
+ */
+const failsWithoutShell = (command: string, executor: string): boolean =>
+  !splitCommand(command).ok ||
+  detectShellOperators(command) !== 'none' ||
+  findExpansion(command) !== null ||
+  (executor === 'shell' && shellStart.test(command));
+
+/** Warns about words that may be meant for a shell or for the program, such as `a?.tmp`, `[ab].tmp` or `#`. */
+function literalWarnings(command: string): readonly string[] {
+  const word = withoutQuotedText(command)
+    .split(/\s+/)
+    .find((one) => one.startsWith('#') || (/\?|\[.*\]/.test(one.slice(0, 1_000)) && !/:\/\/|=/.test(one)));
+  return word === undefined
+    ? []
+    : [
+        `${JSON.stringify(word.slice(0, 60))} is passed to the program as it is. To let a shell interpret it, set "shell": "true"; if this is intended, set "shell": "false"`,
+      ];
+}

@@ -1,0 +1,103 @@
+import { dateFormatError, findDateMacro } from '../../runs/run-dates.ts';
+import { runPlaceholderError } from '../../runs/run-placeholders.ts';
+import { findUsedVariables, missingVariableReason } from '../../variables/variables.ts';
+import { executorsWithEnvironment } from '../executors.ts';
+import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placeholder } from '../params.ts';
+import type { SubmittedJob } from '../records.ts';
+
+type CheckedJob = Pick<SubmittedJob, 'executor' | 'executorConfig' | 'params' | 'processors' | 'notify' | 'parentJob'>;
+
+/** Warns about placeholders that aren't replaced. `hasVariable`: undefined if the variables aren't known. */
+export function placeholderWarnings(job: CheckedJob, hasVariable?: (name: string) => boolean): readonly string[] {
+  const missing = hasVariable === undefined ? [] : findUsedVariables(job).filter((name) => !hasVariable(name));
+  const all = [
+    ...findPlaceholders(job.executorConfig ?? {}).flatMap((placeholder) => settingWarning(placeholder, job) ?? []),
+    ...defaultWarnings(job),
+    ...otherPlaceWarnings(job),
+    ...foreignFormWarnings(job),
+    ...missing.map(
+      (name) => `${missingVariableReason(name)}, so the job can't run. To create it: carillon vars set ${name} VALUE`,
+    ),
+  ];
+  return [...new Set(all)];
+}
+
+function settingWarning(placeholder: Placeholder, { executor, params, parentJob }: CheckedJob): string | null {
+  const { key, text, kind, name } = placeholder;
+  if (!hasPlaceholders(executor, key) || (key === 'env' && kind === 'secret'))
+    return `${text} is not replaced in executor_config.${key}: ${adviceFor(placeholder, executor)}`;
+  if (kind === 'run') return runPlaceholderError(placeholder);
+  if (kind === 'value' && parentJob === '')
+    return `${text} has no value, so every run will fail: values come from the jobs in "after", and this job has none`;
+  const isUndeclared = kind === 'param' && !(params ?? []).some((param) => param.name === name);
+  return isUndeclared
+    ? `${text} is not declared, so every run will fail: add ${paramEntry(name, 'VALUE')} to params`
+    : null;
+}
+
+const paramName = (name: string): string =>
+  name
+    .toLowerCase()
+    .replaceAll('-', '_')
+    .replace(/^(?![a-z])/, 'p');
+const paramEntry = (name: string, value: string): string =>
+  `{"name": "${paramName(name)}", "default": ${JSON.stringify(value)}}`;
+
+/** Says how a program gets a value whose placeholder isn't replaced. */
+function adviceFor(placeholder: Placeholder, executor: string): string {
+  const { key, text, kind, name } = placeholder;
+  if (!executorsWithEnvironment.includes(executor) || !['command', 'entrypoint', 'env', 'template'].includes(key))
+    return 'write the value itself';
+  if (kind === 'secret') return 'add the secret to env_secrets, and use its environment variable instead';
+  if (kind === 'param') return `use the environment variable $${getParamVariableName(name)} instead`;
+  if (kind === 'value') return `use the environment variable $VALUE_${name.toUpperCase()} instead`;
+  if (kind === 'run' && name === 'scheduled_at') return 'use the environment variable $CARILLON_SCHEDULED_AT instead';
+  const error = kind === 'run' ? runPlaceholderError(placeholder) : null;
+  const param = kind === 'run' ? 'day' : paramName(name);
+  return error ?? `add ${paramEntry(param, text)} to params, and use $${getParamVariableName(param)} instead`;
+}
+
+function* defaultWarnings({ params }: CheckedJob): Generator<string> {
+  for (const { name, default: value } of params ?? []) {
+    const error = dateFormatError(value ?? '');
+    if (error !== null) yield error;
+    for (const { kind, text } of findPlaceholders({ [name]: value ?? '' })) {
+      if (kind !== 'var' && kind !== 'run')
+        yield `${text} is not replaced in the default of the parameter ${name}: only variables and dates can be used there`;
+    }
+  }
+}
+
+function* otherPlaceWarnings({ processors, notify }: CheckedJob): Generator<string> {
+  const places = { ...processors, notify: { to: (notify?.to ?? []).join(' ') } };
+  for (const [place, settings] of Object.entries(places)) {
+    for (const { kind, text } of findPlaceholders(settings)) {
+      const where =
+        kind === 'secret'
+          ? 'secrets can only be used in executor_config and env_secrets'
+          : 'placeholders can only be used in executor_config';
+      yield `${text} is not replaced in the settings of ${place}: ${where}`;
+    }
+  }
+}
+
+/** Placeholders as in GitHub Actions, or with a plural: `${{ secrets.token }}` and `${vars.region}`. */
+const pluralForm = /\$\{\{? *(param|secret|value|var)s\.([\w-]+) *\}\}?/g;
+
+/** Warns about the placeholders of other tools. */
+function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob): Generator<string> {
+  const defaults = (params ?? []).map((param) => ['', param.default ?? ''] as const);
+  for (const [key, value] of [...Object.entries(executorConfig ?? {}), ...defaults]) {
+    const isRead = key === '' || hasPlaceholders(executor, key);
+    const date = findDateMacro(value);
+    if (date !== null) {
+      yield isRead
+        ? `${date.macro} is not replaced: did you mean ${date.meant}?`
+        : `${date.macro} is not replaced: add ${paramEntry('day', date.meant)} to params, and use $PARAM_DAY in the command`;
+    }
+    for (const [text, kind, name] of isRead ? value.matchAll(pluralForm) : []) {
+      const written = text.startsWith('${{') ? text : text.replace(/\}\}$/, '}');
+      yield `${written} is not replaced: did you mean \${${kind}.${name}}?`;
+    }
+  }
+}

@@ -1,0 +1,149 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { stringify } from 'yaml';
+import { wallMs } from '../../../../../src/common/units.ts';
+import { contentOfText } from '../../../../../src/cli/jobs/apply/job-files.ts';
+import { planWrite } from '../../../../../src/cli/jobs/apply/plan.ts';
+import { decodeJob, submittedJob } from '../../../../../src/state/jobs/definition/job-json.ts';
+import { jobWarnings, type WarningContext } from '../../../../../src/state/jobs/definition/job-warnings.ts';
+import { testRules } from '../../../../support/api/api-harness.ts';
+
+type Keys = Readonly<Record<string, unknown>>;
+type Cluster = Partial<WarningContext>;
+
+/** Returns the warnings about a file with one job. Throws if the file is invalid. */
+function warningsOf(keys: Keys, cluster: Cluster = {}): readonly string[] {
+  const { outer = {}, ...own } = keys;
+  const file = Object.assign({ jobs: [{ name: 'a', schedule: '@hourly', ...own }] }, outer);
+  const { jobs: [job = {}], warnings } = contentOfText(stringify(file), false);
+  const write = planWrite('a', '', job, undefined, testRules);
+  const decoded = decodeJob(Buffer.from(JSON.stringify(job)));
+  if (typeof write === 'string' || !decoded.ok) throw new Error(String(write));
+  const context = { rules: testRules, nowMs: wallMs(Date.UTC(2026, 10, 21)), nodes: null, ...cluster };
+  return [...warnings, ...jobWarnings(submittedJob(decoded.value), context)];
+}
+
+/** Returns the part of a warning that the first group matches. */
+const part = (warning: string, pattern: RegExp): string => pattern.exec(warning)?.[1] ?? 'no advice';
+const meant = (warning: string): string => part(warning, /did you mean (.*?)\?(?: |$)/);
+/** Adds the setting that the warning tells the user to set. */
+const set = (warning: string): Keys => JSON.parse(`{${part(warning, /set ("\w+": "[^"]*")/)}}`);
+const schedule = (warning: string): Keys => ({ schedule: JSON.parse(part(warning, /(?:mean|use|write) ("[^"]*")/)) });
+const param = (warning: string): Keys => ({ params: [JSON.parse(part(warning, /add (\{.*\}) to params/))] });
+const variable = (warning: string): Keys => ({ command: `echo ${part(warning, /use .*?(\$[A-Z_]+)/)}` });
+const paramAndVariable = (warning: string): Keys => ({ ...param(warning), ...variable(warning) });
+const recipient = (notify: Keys) => (warning: string) => ({
+  notify: { ...notify, to: [`${part(warning, /begins with "(.*)"/)}mail:ann@example.com`] },
+});
+
+const date = { command: 'date' };
+const call = { url: 'http://a.example/' };
+const long = (executor: string, settings: Keys): Keys => ({ executor, executor_config: settings });
+const onFailure = { to: ['failure:mail:ann@example.com'] };
+
+/** A file, and the keys that a user changes who follows its warning. */
+const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
+  [long('shell', { command: 'rm -f *.tmp' }), set],
+  [long('shell', { command: 'get a?b=1&c=2' }), set],
+  [long('shell', { command: "echo it's" }), set],
+  [{ command: 'rm -f a?.tmp' }, set],
+  [{ command: 'curl http://a/?b=1&c=2' }, () => ({ command: "curl 'http://a/?b=1&c=2'" })],
+  [{ ...date, shell: 'yes' }, (warning) => ({ shell: part(warning, /use "(\w+)"/) })],
+  [{ ...date, env: 'A=1,2' }, () => ({ env: undefined, command: 'A=1,2 date' })],
+  [{ executor_config: date }, set],
+  [long('shell', { ...date, timeuot: '1s', cwd: '/' }), () => long('shell', date)],
+  [long('shell', { ...date, timout: '1s' }), (warning) => long('shell', { ...date, [meant(warning)]: '1s' })],
+  [{ executor: 'shell' }, () => date],
+  [{ executor: 'kubernetes' }, () => ({ image: 'alpine' })],
+  [long('http', { ...call, method: 'GET' }), set],
+  [{ url: 'a.example' }, () => call],
+  [{ ...call, headers: 'Accept: text/plain' }, (warning) => ({ headers: JSON.parse(meant(warning)) })],
+  [{ ...call, expectCode: 'ok' }, (warning) => ({ expectCode: part(warning, /such as (\S+)/) })],
+  [{ ...call, timeout: '1500ms' }, (warning) => ({ timeout: Number(part(warning, /such as (\d+)/)) })],
+  [{ ...call, tlsNoVerifyPeer: 'maybe' }, () => ({ tlsNoVerifyPeer: true })],
+  [{ command: 'echo ${param.day}', params: ['day'] }, variable],
+  [{ command: 'echo ${value.id}' }, variable],
+  [{ command: 'echo ${run.scheduled_at}' }, variable],
+  [{ command: 'echo ${var.my-region}' }, paramAndVariable],
+  [{ command: 'echo ${run.date-1d}' }, paramAndVariable],
+  [{ command: 'echo {{ ds }}' }, paramAndVariable],
+  [{ command: 'echo ${secret.db}' }, () => ({ command: 'echo $DB', env_secrets: { DB: 'db' } })],
+  [{ ...date, cwd: '/${var.region}' }, () => ({ cwd: '/eu' })],
+  [{ ...call, body: '${param.day}' }, param],
+  [{ ...call, body: '${value.id}' }, () => ({ after: 'b' })],
+  ...['{{ ds }}', '${run.date:yyyyMMdd}', '${vars.region}', '${{ secrets.db }}'].map(
+    (body) => [{ ...call, body }, (warning: string) => ({ body: meant(warning) })] as const,
+  ),
+  [{ ...date, params: { day: '${run.date:dd.MM.yy}' } }, (warning) => ({ params: { day: meant(warning) } })],
+  [{ ...date, params: { day: '${value.day}' } }, () => ({ params: { day: '${run.date}' } })],
+  ...['${secret.db}', '${var.a}'].map(
+    (url) => [{ ...date, processors: { webhook: { url } } }, () => ({ processors: { webhook: call } })] as const,
+  ),
+  ...[{ overdue_after: '1h' }, { slow_after: '1h' }, { done_by: '07:00' }, { on: ['recovery'] }].map(
+    (notify) => [{ ...date, notify: { ...notify, ...onFailure } }, recipient(notify)] as const,
+  ),
+  [
+    { ...date, notify: { to: ['slow:mail:ann'] } },
+    (warning) => ({ notify: { to: ['slow:mail:ann'], [part(warning, /set notify\.(\w+)/)]: '1h' } }),
+  ],
+  [{ ...call, notify: { to: ['mail:ann'], cpu_over: '1m' } }, () => ({ notify: undefined })],
+  [{ ...date, notify: { to: ['slack:team#ops'] } }, () => ({ notify: { to: ['slack:ops'] } })],
+  [{ ...date, owner_email: 'ann' }, () => ({ owner_email: 'ann@example.com' })],
+  [{ ...date, schedule: '@monthly', timezone: 'America/New_York' }, schedule],
+  [{ ...date, schedule: '@at 2020-01-01T00:00:00Z' }, () => ({ schedule: '@at 2030-01-01T00:00:00Z' })],
+  ...['* * 2 * * *', '0 */45 * * * *', '0 0 9 ? * 2', '0 0 9 1-7 * MON', '0 0 0 */10 * *', '0 0 9 * * MON/2'].map(
+    (text) => [{ ...date, schedule: text }, schedule] as const,
+  ),
+  [
+    { ...date, outer: { pools: { db: 1 } } },
+    (warning) => ({ outer: { pools: { db: 1 }, [part(warning, /file: (\w+):/)]: part(warning, /: (\S+)$/) } }),
+  ],
+  [{ ...date, outer: { timezone: 'UTC' } }, () => ({ outer: {} })],
+];
+
+it.each(fileCases)('following the warning about %j leads to a valid file without warnings', (keys, follow) => {
+  const [warning = '', ...others] = warningsOf(keys);
+  expect([warning === '', others]).toEqual([false, []]);
+  expect(warningsOf({ ...keys, ...follow(warning) })).toEqual([]);
+});
+
+const [no, yes] = [() => false, () => true];
+const twoNodes = { nodes: [{ region: 'global' }, { region: 'global' }], untagged: () => 'all' as const };
+
+/** A file, the cluster that causes its warning, and what has changed in both after the user has followed it. */
+const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: string) => Keys)?])[] = [
+  [{ params: { to: '${var.tenant}' } }, { hasVariable: no }, { hasVariable: yes }],
+  [{ env: { TO: '${var.tenant}' } }, { hasVariable: no }, { hasVariable: yes }],
+  [{ env_secrets: { A: 'a' } }, { hasSecret: no }, { hasSecret: yes }],
+  [{ pool: 'db' }, { hasSize: no }, { hasSize: yes }],
+  [{ calendars: { except: 'off' } }, { calendarDays: () => undefined }, { calendarDays: () => ({ '2099-01-01': '' }) }],
+  [{ notify: { to: 'webhook:chat' } }, { hasWebhook: no }, { hasWebhook: yes }],
+  [{ owner_email: 'ann@example.com' }, { hasMailServer: false }, { hasMailServer: true }],
+  [{ tags: { role: 'web' } }, twoNodes, { nodes: [{ role: 'web' }] }],
+  [{ tags: { role: 'web' } }, { nodes: [{ role: 'web' }, { role: 'Web' }] }, { nodes: [{ role: 'web' }] }],
+  [{ tags: { region: 'global:0' } }, twoNodes, twoNodes, () => ({ tags: { region: 'global:1' } })],
+  [{}, twoNodes, twoNodes, (warning) => ({ tags: { region: part(warning, /region=(\S+)/) } })],
+];
+
+it.each(clusterCases)('following the warning about %j in a cluster removes it', (keys, before, after, follow) => {
+  const [warning = ''] = warningsOf({ ...date, ...keys }, before);
+  expect(warning).not.toBe('');
+  expect(warningsOf({ ...date, ...keys, ...follow?.(warning) }, after)).toEqual([]);
+});
+
+/** Texts of warnings that `apply` never prints: it rejects these schedules, and runs these commands in a shell. */
+const unreachable = /has the form of AWS|write \* instead of|to run the whole command/;
+
+it('each warning in the sources has a case', () => {
+  const printed = [
+    ...fileCases.flatMap(([keys]) => warningsOf(keys)),
+    ...clusterCases.flatMap(([keys, cluster]) => warningsOf({ ...date, ...keys }, cluster)),
+  ].join('\n');
+  const sources = ['job', 'placeholder', 'schedule'].map((name) =>
+    readFileSync(new URL(`../../../../../src/state/jobs/definition/${name}-warnings.ts`, import.meta.url), 'utf8'),
+  );
+  // Outside of comments, five words in a row only occur in messages.
+  const phrases = sources.join('').replace(/\/\*\*.*?\*\/|\n\s*\/\/[^\n]*/gs, '').match(/[^\n'`{}$]*(?:\b[a-z]+,? ){5}[^\n'`{}$\\]*/g) ?? [];
+  expect(phrases.length).toBeGreaterThan(40);
+  expect(phrases.filter((phrase) => !printed.includes(phrase) && !unreachable.test(phrase))).toEqual([]);
+});

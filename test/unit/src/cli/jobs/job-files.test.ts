@@ -1,0 +1,170 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Ajv } from 'ajv';
+import fc from 'fast-check';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { contentOfText, jobsInText } from '../../../../../src/cli/jobs/apply/job-files.ts';
+import { jobYaml } from '../../../../../src/cli/jobs/apply/job-yaml.ts';
+import { jobFileSchemaText } from '../../../../../src/state/jobs/definition/file-schema.ts';
+import { configKeys } from '../../../../../src/state/jobs/executors.ts';
+import { HttpApi } from '../../../../support/api/http-api.ts';
+import { noTerminal } from '../../../../support/cli/cli.ts';
+import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
+
+const read = (keys: string) => jobsInText(`name: a\n${keys}`, false)[0];
+const isValid = new Ajv({ strictTypes: false }).compile(JSON.parse(jobFileSchemaText()));
+
+describe('short keys', () => {
+  it.each(['command: rm -f tmp/*.tmp', 'command: echo "$PARAM_DAY"', 'script: echo $HOME', 'run: cd /tmp', 'cmd: A=1 env', 'image: a\ncommand: ls ~'])(
+    '%j runs in a shell',
+    (keys) => expect(read(keys)).toMatchObject({ executor_config: { shell: 'true' } }),
+  );
+
+  it.each([
+    ['command: echo 1', { command: 'echo 1' }],
+    ['command: [echo, "*"]', { command: "echo '*'" }],
+    ['command: echo *\nshell: false', { command: 'echo *', shell: 'false' }],
+    ['executor: shell\nexecutor_config: {command: echo *}', { command: 'echo *' }],
+    ['executor: http\nexecutor_config: {url: u, timeout: 10s}', { url: 'u', timeout: '10s' }],
+    ['url: u', { url: 'u', method: 'GET', expectCode: '2xx' }],
+    ['url: u\nexpect_code: [200, 404]', { url: 'u', method: 'GET', expectCode: '200,404' }],
+    ['url: u\ntimeout: 10', { url: 'u', method: 'GET', expectCode: '2xx', timeout: '10' }],
+    ['url: u\ntimeout: 10s', { url: 'u', method: 'GET', expectCode: '2xx', timeout: '10' }],
+    ['executor: nats\nurl: u\ntimeout-minutes: 2', { url: 'u', timeout: '120' }],
+  ])('%j has exactly the settings %j', (keys, settings) => expect(read(keys)?.executor_config).toEqual(settings));
+
+  it.each([...configKeys])('each setting of %s can stand next to the name', (executor, keys) => {
+    const job = read(`executor: ${executor}\n${keys.map((key) => `${key}: 7`).join('\n')}`);
+    expect(Object.keys(job?.executor_config ?? {}).sort()).toEqual([...keys].sort());
+  });
+});
+
+it.each([
+  ['0 2 * * *', '0 0 2 * * *'],
+  ['0 2 * * 7', '0 0 2 * * 0'],
+  ['TZ=Europe/Berlin 0 2 * * *;30 4 * * 1 every 2 weeks from 2027-01-04', 'TZ=Europe/Berlin 0 0 2 * * *;0 30 4 * * 1 every 2 weeks from 2027-01-04'],
+  // Six fields would be due on other days than in cron.
+  ['0 2 */2 * 1', '0 2 */2 * 1'],
+])('the schedule %s in a file means %s', (written, schedule) => {
+  expect(read(`schedule: ${written}`)).toMatchObject({ schedule });
+});
+
+it('keys next to jobs cause a warning, unless they contain anchors', () => {
+  const { warnings, settings } = contentOfText('vars: {a: &a x}\npools: {db: 1}\njobs: [{name: *a}]', false);
+  expect([settings, warnings]).toEqual([[], [expect.stringMatching(/^"pools" is ignored/)]]);
+});
+
+it('exported keys and values are read back exactly', () => {
+  const pieces = fc.constantFrom('<<', ' ', '\n', '\t', '\r', 'a', '#', ':', '-', '1', 'null', '__proto__', '\ufeff', '\u0085', '"', '\\', '---');
+  const text = fc.array(pieces, { maxLength: 6 }).map((all) => all.join(''));
+  fc.assert(
+    fc.property(text, text, (key, value) => {
+      const [job] = jobsInText(jobYaml({ name: 'a', metadata: Object.fromEntries([[key, value]]) }), false);
+      expect(Object.entries(job?.metadata ?? {})).toEqual([[key, value]]);
+    }),
+    { examples: [['<<', '<<']], numRuns: 300 },
+  );
+});
+
+describe('the JSON Schema', () => {
+  it('accepts all job files in the documentation', () => {
+    const docs = new URL('../../../../../docs/', import.meta.url);
+    const examples = readdirSync(docs, { recursive: true, encoding: 'utf8' })
+      .filter((page) => page.endsWith('.md'))
+      .flatMap((page) => [...readFileSync(new URL(page, docs), 'utf8').matchAll(/```(?:yaml|json)\n(.*?)```/gs)])
+      .flatMap(([, text = '']) => [...parseAllDocuments(text, { merge: true })].filter(({ errors }) => errors.length === 0))
+      .map((document) => document.toJS())
+      .filter((value) => [value?.jobs ?? value].flat().some((job) => job?.name && (job.schedule ?? job.after ?? job.executor)));
+    expect(examples.length).toBeGreaterThan(20);
+    expect(examples.filter((example) => !isValid(example))).toEqual([]);
+  });
+
+  it.each([
+    '{name: a, shedule: "@daily"}',
+    '{name: a, concurrency: never}',
+    '{name: a, notify: {on: [fail]}}',
+    '{name: a, executor: shell, executor_config: {url: u}}',
+    '{name: a, url: u, cwd: /}',
+    '{jobs: [{schedule: "@daily"}]}',
+    '{format: carillon/v1, pools: {db: many}}',
+  ])('rejects %s', (text) => expect(isValid(parse(text))).toBe(false));
+});
+
+describe('with a server', () => {
+  let api: HttpApi;
+  let folder: TemporaryFolder;
+  beforeEach(async () => {
+    api = await HttpApi.start();
+    api.harness.state.adoptRules();
+    folder = new TemporaryFolder();
+  });
+  afterEach(() => {
+    api.close();
+    folder.remove();
+  });
+  const run = (line: string) => api.cli(line.split(' '), noTerminal, folder.path);
+  const apply = (text: string, options = '--strict') => {
+    folder.write('a.yaml', text);
+    return run(`apply a.yaml --yes ${options}`);
+  };
+  const manual = 'schedule: "@manually", command: date';
+
+  it('shows the difference if a file now means something else than its stored job', async () => {
+    api.create({ name: 'a', executor_config: { command: 'rm *.tmp' } });
+    expect((await apply('{name: a, schedule: "@manually", command: rm *.tmp}')).out).toContain('executor_config.shell: not set → "true"');
+  });
+
+  it('suggests @manually for a job without a schedule, and names a missing variable', async () => {
+    expect((await apply('{name: a, command: date}')).error).toContain('set "schedule": "@manually"');
+    expect((await apply(`{name: a, ${manual}, params: {to: "\${var.tenant}"}}`)).error).toContain('the variable tenant does not exist');
+  });
+
+  it('renames a job with renamed_from, so that it keeps its history and its children', async () => {
+    const child = (parent: string) => `{name: child, after: ${parent}, command: date}`;
+    await apply(`[{name: old, ${manual}}, ${child('old')}]`);
+    api.harness.state.run('old');
+    expect((await apply(`[{name: new, ${manual}}, ${child('new')}]`, '--prune --dry-run')).error).toContain('add "renamed_from: old"');
+    const renamed = `[{name: new, renamed_from: old, ${manual}}, ${child('new')}]`;
+    expect((await apply(renamed, '--prune')).out).toBe('~ new\n    name: "old" → "new"\n0 to create, 1 to change, 0 to delete, 1 unchanged\nApplied\n');
+    expect([api.names(), api.harness.state.executions('new').length]).toEqual([['child', 'new'], 1]);
+    expect((await apply(renamed)).out).toContain('2 unchanged');
+    expect((await apply(`{name: child, renamed_from: new, ${manual}}`)).error).toContain('both jobs exist');
+  });
+
+  const everything = `format: carillon/v1
+vars: {version: 1.10}
+pools: {db: 2}
+calendars: {off: [2099-12-25]}
+webhooks: {chat: {url: "https://chat.example/hunter2"}}
+summaries: {morning: {at: 07:30, to: "webhook:chat"}}
+jobs:
+  - {name: a, ${manual}, pool: db, calendars: {except: off}, env: {V: "\${var.version}"}, notify: {to: "webhook:chat"}}
+`;
+
+  it('applies, compares and prunes shared settings', async () => {
+    expect(await apply(everything)).toMatchObject({
+      error: '',
+      out: '+ variable version\n+ pool db\n+ calendar off\n+ webhook chat\n+ summary morning\n+ a\n6 to create, 0 to change, 0 to delete, 0 unchanged\nApplied\n',
+    });
+    expect((await apply('{format: carillon/v1, vars: {version: 2}, summaries: {}}', '--prune')).out).toBe(
+      '- summary morning\n~ variable version\n    value: "1.10" → "2"\n0 to create, 1 to change, 1 to delete, 0 unchanged\nApplied\n',
+    );
+    expect((await apply('{format: carillon/v1, calendars: {off: [2099-02-30]}}')).error).toContain('is not a date');
+  });
+
+  it('exports files without passwords that match the schema, and that apply finds unchanged', async () => {
+    await apply(everything);
+    for (const name of ['x'.repeat(300), `${'x'.repeat(299)}y`, 'é'.repeat(200)])
+      api.create({ name, metadata: { '<<': 'kept' }, executor_config: { command: 'date' } });
+    expect(await run('jobs export out')).toMatchObject({ exitCode: 0, error: '' });
+    expect((await run('jobs diff out --prune')).out).toBe('0 to create, 0 to change, 0 to delete, 9 unchanged\n');
+    const textOf = (name: string): string => readFileSync(join(folder.path, 'out', name), 'utf8');
+    for (const text of readdirSync(join(folder.path, 'out')).filter((name) => name.endsWith('.yaml')).map(textOf)) {
+      expect([isValid(parse(text)), text.includes('hunter2')]).toEqual([true, false]);
+      expect(textOf(/^# yaml-language-server: \$schema=(.*)/.exec(text)?.[1] ?? '')).toBe(jobFileSchemaText());
+    }
+    expect((await run('jobs schema')).out).toBe(jobFileSchemaText());
+    expect(await (await fetch(`${api.url}/v1/job-file-schema`)).text()).toBe(jobFileSchemaText());
+  });
+});

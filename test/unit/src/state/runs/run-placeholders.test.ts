@@ -1,0 +1,70 @@
+import { expect, it } from 'vitest';
+import type { StringMap } from '../../../../../src/common/string-map.ts';
+import { wallMs } from '../../../../../src/common/units.ts';
+import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
+import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
+import { release06Level } from '../../../../../src/state/machine/command-levels.ts';
+import { fillRunDates } from '../../../../../src/state/runs/fill-run-dates.ts';
+import { placeholderLookupOf, resolvePlaceholders } from '../../../../../src/state/runs/run-placeholders.ts';
+import { testRules } from '../../../../support/api/api-harness.ts';
+import { executionStart } from '../../../../support/state/execution-start.ts';
+import { StateHarness } from '../../../../support/state/state-harness.ts';
+
+const variables: StringMap = { region: 'eu west', list: 'a,PATH=/x', sly: '${secret.token}', up: '..' };
+const scheduledAtMs = wallMs(Date.parse('2026-03-01T06:00:00.050Z'));
+
+const resolved = (executor: string, executorConfig: StringMap, fields: Partial<ExecutionStart> = {}) =>
+  resolvePlaceholders(executionStart(1n, { executor, executorConfig, scheduledAtMs, ...fields }), {
+    variable: (name) => variables[name],
+    fillDates: (texts) => fillRunDates(texts, testRules, undefined, scheduledAtMs),
+  });
+
+it.each([
+  ['url', 'http://a/${var.region}/${run.date-1d}', 'http://a/eu%20west/2026-02-28'],
+  ['body', '{"day": "${run.date:%Y%m%d}", "at": ${var.region}}', '{"day": "20260301", "at": "eu west"}'],
+  ['body', '${run.scheduled_at} ${HOME} ${x.y} ${var.sly}', '2026-03-01T06:00:00.050Z ${HOME} ${x.y} ${secret.token}'],
+])('variables and dates are replaced in %s: %s', (key, text, expected) => {
+  const { start, problem } = resolved('http', { [key]: text }, { secrets: { values: { token: 'x' }, problem: '' } });
+  expect([problem, fillPlaceholders({ [key]: text }, placeholderLookupOf(start))[key]]).toEqual([null, expected]);
+});
+
+it('a value in env can contain commas without setting other variables', () => {
+  const env = 'A=${HOME},LIST=${var.list},DAY=${run.date-1d}';
+  expect(fillEnvironment(env, placeholderLookupOf(resolved('shell', { env }).start))).toEqual({
+    env: 'A=${HOME}',
+    variables: { LIST: 'a,PATH=/x', DAY: '2026-02-28' },
+  });
+});
+
+it.each([
+  ['http', { url: 'http://a/${value.id}' }, 'no parent job has set the value id'],
+  ['http', { url: 'http://a/${var.tenant}' }, 'the variable tenant does not exist'],
+  ['http', { url: 'http://a/${var.up}/b' }, '.. would change the path'],
+  ['http', { url: 'http://a/${run.date:yyyyMMdd}' }, 'did you mean ${run.date:%Y%m%d}?'],
+  ['nats', { message: '${run.today}' }, 'is not a valid date'],
+  ['kafka', { message: '${param.day}' }, 'the job has no parameter day'],
+  ['shell', { env: 'A=${secret.token}' }, 'use env_secrets'],
+])('a run of %s fails if a placeholder has no value: %j', (executor, config, reason) => {
+  expect(resolved(executor, config).problem).toContain(reason);
+});
+
+it('a run fails if a date in a parameter has the format of another language', () => {
+  expect(resolved('shell', {}, { params: { day: '${run.date-1d:yyyy-MM-dd}' } }).problem).toContain(
+    'did you mean ${run.date-1d:%Y-%m-%d}?',
+  );
+  expect(resolved('shell', {}, { params: { day: '${run.date:summary-%Y%m%d}' } }).problem).toBeNull();
+});
+
+it('the command of a program is never changed', () => {
+  expect(resolved('shell', { command: "echo '${var.tenant}'" }).problem).toBeNull();
+});
+
+it('a missing variable is only stored as the reason when all servers do this', () => {
+  const state = new StateHarness();
+  const params = [{ name: 'to', default: '${var.tenant}', choices: null, help: null, required: false }];
+  state.setJob('a', { params });
+  state.apply({ type: 'adoptRules', level: release06Level });
+  expect(state.run('a')).toMatchObject({ message: 'the parameter to is required' });
+  state.adoptRules();
+  expect(state.run('a')).toMatchObject({ message: 'the variable tenant does not exist' });
+});
