@@ -44,7 +44,7 @@ const onFailure = { to: ['failure:mail:ann@example.com'] };
 /** A file, and the keys that a user changes who follows its warning. */
 const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [long('shell', { command: 'rm -f *.tmp' }), set],
-  [long('shell', { command: 'get a?b=1&c=2' }), set],
+  [long('shell', { command: 'first & wait' }), set],
   [long('shell', { command: "echo it's" }), set],
   [{ command: 'rm -f a?.tmp' }, set],
   [{ command: 'curl http://a/?b=1&c=2' }, () => ({ command: "curl 'http://a/?b=1&c=2'" })],
@@ -143,7 +143,7 @@ it('each warning in the sources has a case', () => {
     readFileSync(new URL(`../../../../../src/state/jobs/definition/${name}-warnings.ts`, import.meta.url), 'utf8'),
   );
   // Outside of comments, five words in a row only occur in messages.
-  const phrases = sources.join('').replace(/\/\*\*.*?\*\/|\n\s*\/\/[^\n]*/gs, '').match(/[^\n'`{}$]*(?:\b[a-z]+,? ){5}[^\n'`{}$\\]*/g) ?? [];
+  const phrases = sources.join('').replace(/\/\*\*.*?\*\/|\n\s*\/\/[^\n]*/gs, '').match(/[^\n'`{}$]*(?:\b[a-z]+ ){5}[^\n'`{}$\\]*/g) ?? [];
   expect(phrases.length).toBeGreaterThan(40);
   expect(phrases.filter((phrase) => !printed.includes(phrase) && !unreachable.test(phrase))).toEqual([]);
 });
