@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { wallMs } from '../../../../../src/common/units.ts';
 import { contentOfText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { planWrite } from '../../../../../src/cli/jobs/apply/plan.ts';
+import { wallMs } from '../../../../../src/common/units.ts';
 import { decodeJob, submittedJob } from '../../../../../src/state/jobs/definition/job-json.ts';
 import { jobWarnings, type WarningContext } from '../../../../../src/state/jobs/definition/job-warnings.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
@@ -15,7 +15,10 @@ type Cluster = Partial<WarningContext>;
 function warningsOf(keys: Keys, cluster: Cluster = {}): readonly string[] {
   const { outer = {}, ...own } = keys;
   const file = Object.assign({ jobs: [{ name: 'a', schedule: '@hourly', ...own }] }, outer);
-  const { jobs: [job = {}], warnings } = contentOfText(stringify(file), false);
+  const {
+    jobs: [job = {}],
+    warnings,
+  } = contentOfText(stringify(file), false);
   const write = planWrite('a', '', job, undefined, testRules);
   const decoded = decodeJob(Buffer.from(JSON.stringify(job)));
   if (typeof write === 'string' || !decoded.ok) throw new Error(String(write));
@@ -143,7 +146,11 @@ it('each warning in the sources has a case', () => {
     readFileSync(new URL(`../../../../../src/state/jobs/definition/${name}-warnings.ts`, import.meta.url), 'utf8'),
   );
   // Outside of comments, five words in a row only occur in messages.
-  const phrases = sources.join('').replace(/\/\*\*.*?\*\/|\n\s*\/\/[^\n]*/gs, '').match(/[^\n'`{}$]*(?:\b[a-z]+ ){5}[^\n'`{}$\\]*/g) ?? [];
+  const phrases =
+    sources
+      .join('')
+      .replace(/\/\*\*.*?\*\/|\n\s*\/\/[^\n]*/gs, '')
+      .match(/[^\n'`{}$]*(?:\b[a-z]+ ){5}[^\n'`{}$\\]*/g) ?? [];
   expect(phrases.length).toBeGreaterThan(40);
   expect(phrases.filter((phrase) => !printed.includes(phrase) && !unreachable.test(phrase))).toEqual([]);
 });

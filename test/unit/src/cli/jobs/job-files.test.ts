@@ -16,10 +16,14 @@ const read = (keys: string) => jobsInText(`name: a\n${keys}`, false)[0];
 const isValid = new Ajv({ strictTypes: false }).compile(JSON.parse(jobFileSchemaText()));
 
 describe('short keys', () => {
-  it.each(['command: rm -f tmp/*.tmp', 'command: echo "$PARAM_DAY"', 'script: echo $HOME', 'run: cd /tmp', 'cmd: A=1 env', 'image: a\ncommand: ls ~'])(
-    '%j runs in a shell',
-    (keys) => expect(read(keys)).toMatchObject({ executor_config: { shell: 'true' } }),
-  );
+  it.each([
+    'command: rm -f tmp/*.tmp',
+    'command: echo "$PARAM_DAY"',
+    'script: echo $HOME',
+    'run: cd /tmp',
+    'cmd: A=1 env',
+    'image: a\ncommand: ls ~',
+  ])('%j runs in a shell', (keys) => expect(read(keys)).toMatchObject({ executor_config: { shell: 'true' } }));
 
   it.each([
     ['command: echo 1', { command: 'echo 1' }],
@@ -43,7 +47,10 @@ describe('short keys', () => {
 it.each([
   ['0 2 * * *', '0 0 2 * * *'],
   ['0 2 * * 7', '0 0 2 * * 0'],
-  ['TZ=Europe/Berlin 0 2 * * *;30 4 * * 1 every 2 weeks from 2027-01-04', 'TZ=Europe/Berlin 0 0 2 * * *;0 30 4 * * 1 every 2 weeks from 2027-01-04'],
+  [
+    'TZ=Europe/Berlin 0 2 * * *;30 4 * * 1 every 2 weeks from 2027-01-04',
+    'TZ=Europe/Berlin 0 0 2 * * *;0 30 4 * * 1 every 2 weeks from 2027-01-04',
+  ],
   // Six fields would be due on other days than in cron.
   ['0 2 */2 * 1', '0 2 */2 * 1'],
 ])('the schedule %s in a file means %s', (written, schedule) => {
@@ -56,7 +63,25 @@ it('keys next to jobs cause a warning, unless they contain anchors', () => {
 });
 
 it('exported keys and values are read back exactly', () => {
-  const pieces = fc.constantFrom('<<', ' ', '\n', '\t', '\r', 'a', '#', ':', '-', '1', 'null', '__proto__', '\ufeff', '\u0085', '"', '\\', '---');
+  const pieces = fc.constantFrom(
+    '<<',
+    ' ',
+    '\n',
+    '\t',
+    '\r',
+    'a',
+    '#',
+    ':',
+    '-',
+    '1',
+    'null',
+    '__proto__',
+    '\ufeff',
+    '\u0085',
+    '"',
+    '\\',
+    '---',
+  );
   const text = fc.array(pieces, { maxLength: 6 }).map((all) => all.join(''));
   fc.assert(
     fc.property(text, text, (key, value) => {
@@ -73,9 +98,13 @@ describe('the JSON Schema', () => {
     const examples = readdirSync(docs, { recursive: true, encoding: 'utf8' })
       .filter((page) => page.endsWith('.md'))
       .flatMap((page) => [...readFileSync(new URL(page, docs), 'utf8').matchAll(/```(?:yaml|json)\n(.*?)```/gs)])
-      .flatMap(([, text = '']) => [...parseAllDocuments(text, { merge: true })].filter(({ errors }) => errors.length === 0))
+      .flatMap(([, text = '']) =>
+        [...parseAllDocuments(text, { merge: true })].filter(({ errors }) => errors.length === 0),
+      )
       .map((document) => document.toJS())
-      .filter((value) => [value?.jobs ?? value].flat().some((job) => job?.name && (job.schedule ?? job.after ?? job.executor)));
+      .filter((value) =>
+        [value?.jobs ?? value].flat().some((job) => job?.name && (job.schedule ?? job.after ?? job.executor)),
+      );
     expect(examples.length).toBeGreaterThan(20);
     expect(examples.filter((example) => !isValid(example))).toEqual([]);
   });
@@ -112,21 +141,29 @@ describe('with a server', () => {
 
   it('shows the difference if a file now means something else than its stored job', async () => {
     api.create({ name: 'a', executor_config: { command: 'rm *.tmp' } });
-    expect((await apply('{name: a, schedule: "@manually", command: rm *.tmp}')).out).toContain('executor_config.shell: not set → "true"');
+    expect((await apply('{name: a, schedule: "@manually", command: rm *.tmp}')).out).toContain(
+      'executor_config.shell: not set → "true"',
+    );
   });
 
   it('suggests @manually for a job without a schedule, and names a missing variable', async () => {
     expect((await apply('{name: a, command: date}')).error).toContain('set "schedule": "@manually"');
-    expect((await apply(`{name: a, ${manual}, params: {to: "\${var.tenant}"}}`)).error).toContain('the variable tenant does not exist');
+    expect((await apply(`{name: a, ${manual}, params: {to: "\${var.tenant}"}}`)).error).toContain(
+      'the variable tenant does not exist',
+    );
   });
 
   it('renames a job with renamed_from, so that it keeps its history and its children', async () => {
     const child = (parent: string) => `{name: child, after: ${parent}, command: date}`;
     await apply(`[{name: old, ${manual}}, ${child('old')}]`);
     api.harness.state.run('old');
-    expect((await apply(`[{name: new, ${manual}}, ${child('new')}]`, '--prune --dry-run')).error).toContain('add "renamed_from: old"');
+    expect((await apply(`[{name: new, ${manual}}, ${child('new')}]`, '--prune --dry-run')).error).toContain(
+      'add "renamed_from: old"',
+    );
     const renamed = `[{name: new, renamed_from: old, ${manual}}, ${child('new')}]`;
-    expect((await apply(renamed, '--prune')).out).toBe('~ new\n    name: "old" → "new"\n0 to create, 1 to change, 0 to delete, 1 unchanged\nApplied\n');
+    expect((await apply(renamed, '--prune')).out).toBe(
+      '~ new\n    name: "old" → "new"\n0 to create, 1 to change, 0 to delete, 1 unchanged\nApplied\n',
+    );
     expect([api.names(), api.harness.state.executions('new').length]).toEqual([['child', 'new'], 1]);
     expect((await apply(renamed)).out).toContain('2 unchanged');
     expect((await apply(`{name: child, renamed_from: new, ${manual}}`)).error).toContain('both jobs exist');
@@ -160,7 +197,9 @@ jobs:
     expect(await run('jobs export out')).toMatchObject({ exitCode: 0, error: '' });
     expect((await run('jobs diff out --prune')).out).toBe('0 to create, 0 to change, 0 to delete, 9 unchanged\n');
     const textOf = (name: string): string => readFileSync(join(folder.path, 'out', name), 'utf8');
-    for (const text of readdirSync(join(folder.path, 'out')).filter((name) => name.endsWith('.yaml')).map(textOf)) {
+    for (const text of readdirSync(join(folder.path, 'out'))
+      .filter((name) => name.endsWith('.yaml'))
+      .map(textOf)) {
       expect([isValid(parse(text)), text.includes('hunter2')]).toEqual([true, false]);
       expect(textOf(/^# yaml-language-server: \$schema=(.*)/.exec(text)?.[1] ?? '')).toBe(jobFileSchemaText());
     }

@@ -71,7 +71,10 @@ it.each([
   ['@monthly', '${run.month-1mo:%Y-%m}', '2026-11'],
   ['@daily', '${run.date}', '2026-12-01'],
   ['@hourly', '${run.date:%d %H}', '30 19'],
-])('the dates of %s are in the time zone in which it is due, even if the job has another one', (schedule, day, expected) => {
-  const dueMs = wallMs(Date.parse('2026-12-01T00:00:00Z'));
-  expect(fillRunDates({ day }, testRules, jobWith(schedule, 'America/New_York'), dueMs)).toEqual({ day: expected });
-});
+])(
+  'the dates of %s are in the time zone in which it is due, even if the job has another one',
+  (schedule, day, expected) => {
+    const dueMs = wallMs(Date.parse('2026-12-01T00:00:00Z'));
+    expect(fillRunDates({ day }, testRules, jobWith(schedule, 'America/New_York'), dueMs)).toEqual({ day: expected });
+  },
+);
