@@ -438,6 +438,7 @@ const nodeCases: Case[] = [
   { ask: 'DELETE /v1/webhooks/ops', code: 'webhook_not_found' },
   ...failing('DELETE /v1/webhooks/ops', ['servers_too_old', ...writes]).map(withGiven(withWebhook)),
   { ask: 'GET /v1/webhook-recipes' },
+  { ask: 'GET /v1/job-file-schema' },
   { ask: 'GET /v1/summaries', given: withSummary },
   { ask: 'PUT /v1/summaries/night', body: summary },
   { ask: 'PUT /v1/summaries/night', body: '{"at":"7","to":["mail:a@b.c"]}', code: 'summary_invalid' },

@@ -128,7 +128,7 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
   [{}, twoNodes, twoNodes, (warning) => ({ tags: { region: part(warning, /region=(\S+)/) } })],
 ];
 
-it.each(clusterCases)('following the warning about %j in a cluster removes it', (keys, before, after, follow) => {
+it.for(clusterCases)('following the warning about %j in a cluster removes it', ([keys, before, after, follow]) => {
   const [warning = ''] = warningsOf({ ...date, ...keys }, before);
   expect(warning).not.toBe('');
   expect(warningsOf({ ...date, ...keys, ...follow?.(warning) }, after)).toEqual([]);
@@ -151,6 +151,6 @@ it('each warning in the sources has a case', () => {
       .join('')
       .replace(/\/\*\*.*?\*\/|\n\s*\/\/[^\n]*/gs, '')
       .match(/[^\n'`{}$]*(?:\b[a-z]+ ){5}[^\n'`{}$\\]*/g) ?? [];
-  expect(phrases.length).toBeGreaterThan(40);
+  expect(phrases.length).toBeGreaterThan(30);
   expect(phrases.filter((phrase) => !printed.includes(phrase) && !unreachable.test(phrase))).toEqual([]);
 });

@@ -103,7 +103,7 @@ it('carillon jobs export writes files that change only with their jobs, and over
   expect((await type('jobs diff jobs')).out).toBe('0 to create, 0 to change, 0 to delete, 2 unchanged\n');
   await type('jobs delete b');
   expect((await type('jobs export jobs')).error).toBe('These files belong to no job: b.yaml\n');
-  expect(readdirSync(join(folder.path, 'jobs'))).toEqual(['a.yaml', 'b.yaml']);
+  expect(readdirSync(join(folder.path, 'jobs'))).toEqual(['.carillon.schema.json', 'a.yaml', 'b.yaml']);
   folder.write('jobs/a.yaml', 'my notes');
   expect(await type('jobs export jobs')).toMatchObject({ exitCode: 1, error: expect.stringContaining('a.yaml') });
   expect(readFileSync(join(folder.path, 'jobs/a.yaml'), 'utf8')).toBe('my notes');
