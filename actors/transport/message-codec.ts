@@ -248,6 +248,7 @@ const startFields = struct<Omit<ExecutionStart, 'startedAs'>>({
   ),
   limited: optional(flag),
   earlierStart: optional(oneOf('certain', 'possible')),
+  clusterValues: optional(stringMap),
 });
 
 const WITH_PARAMS = ' with params';

@@ -120,6 +120,11 @@ export interface ExecutionStart {
   readonly parents?: readonly ParentRun[];
   /** Only for executions that run outside of the nodes. The dispatcher adds it when it sends the start message. */
   readonly earlierStart?: EarlierStart;
+  /**
+   * The variables and dates in the settings of the executor, with keys such as `var.region` and `run.date-1d`. The
+   * dispatcher adds them when it sends the start message.
+   */
+  readonly clusterValues?: StringMap;
 }
 
 /**
@@ -127,7 +132,7 @@ export interface ExecutionStart {
  */
 export interface StartSecrets {
   readonly values: StringMap;
-  /** Why the job can't start, if a secret isn't available. Empty if all secrets are available. */
+  /** Why the job can't start, if a secret or the value of another placeholder isn't available. Otherwise empty. */
   readonly problem: string;
 }
 
