@@ -1,6 +1,6 @@
 import { splitAtBlanks } from '../encoding/go-text.ts';
 import { convertField, type FieldName, type SundayNumber } from './foreign-fields.ts';
-import { rebootReason, sixFields } from './parse.ts';
+import { bothDaysReason, rebootReason, sixFields } from './parse.ts';
 import { goDurationOf } from './spelled-durations.ts';
 import { convertOnCalendar } from './systemd-calendar.ts';
 
@@ -69,6 +69,8 @@ function translateFields(fields: readonly string[]): Translation | null {
 function translateCrontab(fields: readonly string[]): Translation | null {
   const translated = fields.includes('?') ? null : sixFields(fields);
   const schedule = translated?.ok ? translated.schedule : convertFields(['0', ...fields], 0);
+  // With a field for seconds, the same fields would be valid, but due on other days.
+  if (translated?.ok === false && translated.reason === bothDaysReason) return { schedule: null, note: bothDaysReason };
   return schedule === null ? null : { schedule, note: 'The first field is for seconds' };
 }
 

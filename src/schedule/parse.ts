@@ -143,6 +143,9 @@ const kinds = [
 ] as const;
 const sunday = 7;
 
+export const bothDaysReason =
+  'cron runs this only if the day of the month and the weekday both match, but Carillon runs it if either matches: put one of them into the schedule, and check the other in the command';
+
 /**
  * Converts a schedule from a crontab, with five fields or a name such as `@daily`, to six fields that are due at the
  * same times in Carillon.
@@ -160,9 +163,7 @@ export function sixFields(written: readonly string[]): Translated {
   // if the field is a plain `*`.
   const days = [2, 4];
   if (days.some((at) => written[at]?.startsWith('*')) && !days.some((at) => fields[at] === '*')) {
-    const reason =
-      'cron runs this only if the day of the month and the weekday both match, but Carillon runs it if either matches: put one of them into the schedule, and check the other in the command';
-    return { ok: false, reason };
+    return { ok: false, reason: bothDaysReason };
   }
   const never = fields.indexOf('');
   if (never < 0) return { ok: true, schedule: ['0', ...fields].join(' ') };

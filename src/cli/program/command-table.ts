@@ -15,6 +15,8 @@ export interface CommandEntry {
   readonly options: readonly OptionEntry[];
   /** Whose names its arguments are, for shell completion. Null if they are something else. */
   readonly names: 'jobs' | 'nodes' | null;
+  /** Whether its argument is a file or a folder. */
+  readonly takesPath: boolean;
   readonly children: readonly CommandEntry[];
 }
 
@@ -59,6 +61,7 @@ export function commandTable(command: Command, parents: readonly string[] = []):
     usage: `${path.join(' ')} ${command.usage()}`,
     options: [...command.options.filter(({ hidden }) => !hidden).map(describeOption), helpOption],
     names: namesOf(command),
+    takesPath: command.registeredArguments.some((argument) => /^(?:path|file|folder)$/.test(argument.name())),
     children: new Help()
       .visibleCommands(command)
       .filter((child) => command.commands.includes(child))

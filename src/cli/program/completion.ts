@@ -126,7 +126,8 @@ function commandFunction(entry: CommandEntry, descriptions: boolean): string {
   const specifications = entry.options.flatMap((option) => optionSpecifications(option, descriptions));
   const stored = `compadd -- $(${namesCommand(entry)} "$PREFIX" 2>/dev/null)`;
   if (entry.children.length === 0) {
-    if (entry.names !== null) specifications.push(quoteForZsh(`*:name:{${stored}}`));
+    if (entry.takesPath) specifications.push(quoteForZsh('*:path:_files'));
+    else if (entry.names !== null) specifications.push(quoteForZsh(`*:name:{${stored}}`));
     return `${functionName(entry)}() {\n  _arguments \\\n    ${specifications.join(' \\\n    ')}\n}\n`;
   }
   const names = entry.children.map(({ path, description }) => {
@@ -192,6 +193,7 @@ function fishCompletion(root: CommandEntry, descriptions: boolean): string {
     const condition = conditionOf(entry);
     const stored = quoteForFish(`(${namesCommand(entry)} (commandline -ct) 2>/dev/null)`);
     return [
+      ...(entry.takesPath ? [`complete -c ${name} -n ${quoteForFish(condition)} -F`] : []),
       ...(entry.names === null ? [] : [`complete -c ${name} -n ${quoteForFish(condition)} -a ${stored}`]),
       ...entry.children.map(
         (child) =>

@@ -95,7 +95,7 @@ function summaryOf(counts: Answer<'GET /v1/runs/summary'>['runs']): string {
     .map((key) => [numberOf(counts, key), key] as const)
     .filter(([count]) => count > 0)
     .map(([count, key]) => `${count.toLocaleString('en')} ${key}`);
-  return parts.length === 0 ? 'No runs in this period' : parts.join(', ');
+  return parts.length === 0 ? 'No runs have ended in this period' : parts.join(', ');
 }
 
 function rowOf(run: Listed<'GET /v1/runs'>): readonly Cell[] {

@@ -29,6 +29,7 @@ export const subshell = (command: string): string => `(\n${command}\n)`;
 
 function commandOf(step: TrackedValue, variables: Variables): string {
   step.at('plugins', 'LogFilter').report(logFilters);
+  if (!step.at('enabled').flag(true)) throw new Refusal(`${step.path} is not enabled: remove this step, or enable it`);
   const [exec = '', script = '', file = ''] = ['exec', 'script', 'scriptfile'].map((key) => step.at(key).text());
   const kinds = [exec, script, file].filter((text) => text.trim() !== '').length;
   if (kinds > 1) throw new Refusal(`${step.path} has several commands: keep only one of exec, script and scriptfile`);

@@ -34,7 +34,7 @@ import {
   type SettingStep,
 } from './plan.ts';
 import { rehearsePlan } from './rehearsals.ts';
-import { planSettings, storedSettings } from './settings-plan.ts';
+import { planSettings, refuseUsedDeletions, storedSettings } from './settings-plan.ts';
 
 interface DiffOptions extends ApiOptions {
   readonly file?: string;
@@ -181,6 +181,9 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
       rules: plainRules(),
     });
     const plan = { ...ofJobs, settings: settings.steps, unchanged: ofJobs.unchanged + settings.unchanged };
+    const jobs = files.jobs.map(({ job }) => job);
+    const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
+    refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
     await refuseFormerNames(plan, client);
     const rehearsals = await rehearsePlan(plan, client);
     showPlan(plan, rehearsals, yes ? { ...options, yes } : options, host);
@@ -188,7 +191,6 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);
     const unsupported = new UnsupportedJobs();
-    const jobs = files.jobs.map(({ job }) => job);
     for (const job of jobs) unsupported.addJson(job);
     const warnings = await warningsOf(client, jobs, host, read.settings);
     report(read.warnings + settings.notes + unsupported.notes + warnings, options, host);

@@ -3,6 +3,7 @@ import { visible } from '../../../encoding/visible-text.ts';
 import { hideWebhookSecrets } from '../../../notifications/named-webhooks.ts';
 import { webhookRecipes } from '../../../notifications/webhook-recipes.ts';
 import { type SectionKey, sectionKeys } from '../../../state/jobs/definition/file-format.ts';
+import { findPlaceholders } from '../../../state/jobs/params.ts';
 import { hideRecipient } from '../../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../state/secrets/masked-command.ts';
 import { type ApiClient, objectsIn } from '../../client/api-client.ts';
@@ -149,4 +150,24 @@ function changesOf(stored: Setting, wanted: Setting): readonly Change[] {
     .filter((key) => before.get(key) !== after.get(key))
     .sort()
     .map((key) => ({ key, before: shownBefore.get(key) ?? null, after: shownAfter.get(key) ?? null }));
+}
+
+/** Throws if the plan deletes a pool or a variable that one of these jobs uses. A pool would silently lose its limit. */
+export function refuseUsedDeletions(steps: readonly SettingStep[], jobs: readonly JsonObject[]): void {
+  const deleted = new Set(steps.filter(({ body }) => body === null).map(({ name }) => name));
+  if (deleted.size === 0) return;
+  const problems = jobs.flatMap((job) => {
+    const settings = JSON.stringify([job.params, job.executor_config]);
+    const variables = findPlaceholders({ settings }).filter(({ kind }) => kind === 'var');
+    const used = [
+      titleOf({ section: 'pools', name: textOf(job, 'pool') }),
+      ...variables.map(({ name }) => titleOf({ section: 'vars', name })),
+    ];
+    return used
+      .filter((title) => deleted.delete(title))
+      .map((title) =>
+        visible(`--prune would delete the ${title}, which the job ${textOf(job, 'name')} uses: add it to the files`),
+      );
+  });
+  if (problems.length > 0) throw new CliError(['nothing was changed', ...problems], exitCodes.refused);
 }

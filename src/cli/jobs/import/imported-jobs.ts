@@ -152,8 +152,10 @@ const maxListedTitles = 5;
 /** Lists each difference once, with the jobs that it applies to. */
 function differenceNotes(jobs: readonly ForeignJob[]): readonly string[] {
   const titles = new Map<string, Set<string>>();
-  for (const { title, differences } of jobs)
-    for (const text of differences) titles.set(text, (titles.get(text) ?? new Set()).add(visible(title)));
+  const stopped = 'it was disabled or suspended in the old scheduler. Only enable it if it should run again';
+  for (const { title, differences, isStopped } of jobs)
+    for (const text of [...differences, ...(isStopped ? [stopped] : [])])
+      titles.set(text, (titles.get(text) ?? new Set()).add(visible(title)));
   return [...titles].map(([text, all]) => {
     const more = all.size - maxListedTitles;
     const listed = `${[...all].slice(0, maxListedTitles).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;

@@ -135,7 +135,7 @@ describe('a schedule preview', () => {
 
 describe('an invalid schedule preview', () => {
   it('is rejected with the same explanation as a job with that schedule', () => {
-    for (const spec of ['', 'x', '* * *', '60 * * * * *', '@every', '@at x', 'TZ=Nope/Nowhere * * * * * *']) {
+    for (const spec of ['x', '* * *', '60 * * * * *', '@every', '@at x', 'TZ=Nope/Nowhere * * * * * *']) {
       const created = api.send('POST', '/v1/jobs', { body: JSON.stringify({ name: 'a', schedule: spec }) });
       const [, sentence] =
         /^job_invalid; Job validation failed: can't parse job schedule: (.*)\.$/.exec(

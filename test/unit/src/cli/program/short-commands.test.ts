@@ -213,3 +213,30 @@ it('completion gets the names of jobs and nodes from the server', async () => {
     (await cli(['completion', 'names', ...words], { environment: { CARILLON_API: api.url } })).out;
   expect([await names('jobs', 'sy'), await names('nodes')]).toEqual(['sync\nsync-all\n', 'n0\n']);
 });
+
+it.each([
+  ['pools: {other: 1}', 'pool disks'],
+  ['vars: {other: x}', 'variable region'],
+])('apply --prune of %s changes nothing if a job uses the %s', async (section, title) => {
+  await type('pools set disks 2');
+  await type('vars set region eu');
+  api.create({ name: 'dump', pool: 'disks', executor_config: { command: 'true', env: 'TO=${var.region}' } });
+  folder.write('settings.yaml', `format: carillon/v1\n${section}\n`);
+  const { exitCode, error } = await type('apply settings.yaml --prune --yes');
+  expect([exitCode, error]).toEqual([3, expect.stringContaining(`the ${title}, which the job dump uses`)]);
+  expect(`${(await type('pools list')).out}${(await type('vars list')).out}`).not.toContain('other');
+});
+
+it('apply suggests no schedule that is due on other days than in cron', async () => {
+  folder.write('odd.yaml', 'name: odd\nschedule: 0 2 */2 * 1\ncommand: "true"\n');
+  const { error } = await type('apply odd.yaml --yes');
+  expect(error).toContain('only if the day of the month and the weekday both match');
+  expect(error).not.toContain('did you mean');
+});
+
+it('the import of a Rundeck job accepts enabled steps, and says that its schedule was off', async () => {
+  const commands = [{ exec: 'true', enabled: true }];
+  folder.write('jobs.json', JSON.stringify([{ name: 'old', scheduleEnabled: false, sequence: { commands } }]));
+  const { exitCode, error } = await type('jobs import jobs.json');
+  expect([exitCode, error]).toEqual([0, expect.stringContaining('old: it was disabled or suspended')]);
+});
