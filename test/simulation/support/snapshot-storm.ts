@@ -14,7 +14,7 @@ function contentOf(store: Store): string {
   return records.join('\n');
 }
 
-const write = (fleet: Fleet, name: string, count: number): void => {
+export const write = (fleet: Fleet, name: string, count: number): void => {
   for (let at = 0; at < count; at += 1) {
     const job = { name, displayname: `${name} ${at}`, schedule: '@every 24h', executor: 'simulated' };
     const end = fleet.request(fleet.leader() ?? fleet.awaitLeader(), 'POST', '/v1/jobs', JSON.stringify(job));
