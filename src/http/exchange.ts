@@ -366,6 +366,12 @@ class PlainBody implements BodySink {
 }
 
 /**
+ * Reading only pauses if this much compressed data waits. On Node.js 26, undici sometimes loses its place in a chunked
+ * response after a pause, so usual responses must not need one.
+ */
+const PACKED_BYTES = 16 << 20;
+
+/**
  * Decompresses the body. As in Go, an empty body is valid, because a response with status 204 may also have the header
  * `Content-Encoding: gzip`.
  */
@@ -379,7 +385,7 @@ function unpackBody(kept: TailBuffer): BodySink {
     add: (chunk, flow) => {
       isEmpty = false;
       fail = (error) => flow.fail(error);
-      if (gunzip.write(chunk)) return true;
+      if (gunzip.write(chunk) || gunzip.writableLength < PACKED_BYTES) return true;
       flow.pause();
       gunzip.once('drain', () => flow.resume());
       return true;

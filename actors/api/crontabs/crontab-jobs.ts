@@ -1,6 +1,7 @@
 import { type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
 import type { LineRef } from '../../../src/importers/crontab/reported-lines.ts';
-import { crontabKey, hashKey, lineKey, onceKey, staysDisabled } from '../../../src/state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../../src/state/crontabs/crontab-key.ts';
+import { hashKey, lineKey, onceKey, staysDisabled } from '../../../src/state/crontabs/crontab-switches.ts';
 import type { JobChangeRecord } from '../../../src/state/jobs/history-records.ts';
 import { readVersion } from '../../../src/state/jobs/job-changes.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';

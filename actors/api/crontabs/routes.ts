@@ -2,7 +2,7 @@ import { type JobName, jobName, type NodeName } from '../../../src/common/units.
 import { count, flag, listOf, objectOf, stringMap, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { quietPauseMs } from '../../../src/importers/crontab/quiet-time.ts';
 import type { MovedLines, Scheduler } from '../../../src/importers/crontab/reported-lines.ts';
-import { crontabKey } from '../../../src/state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../../src/state/crontabs/crontab-key.ts';
 import { crontabLimits } from '../../../src/state/crontabs/limits.ts';
 import { managesCrontabs, openSwitches } from '../../../src/state/crontabs/managed-hosts.ts';
 import { matchesTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';

@@ -1,12 +1,7 @@
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { LineRef, MovedLines, Scheduler } from '../../../src/importers/crontab/reported-lines.ts';
-import {
-  type CrontabSwitch,
-  crontabKey,
-  hashKey,
-  lineKey,
-  staysDisabled,
-} from '../../../src/state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../../src/state/crontabs/crontab-key.ts';
+import { type CrontabSwitch, hashKey, lineKey, staysDisabled } from '../../../src/state/crontabs/crontab-switches.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';

@@ -16,7 +16,8 @@ import {
   completeChanges,
   copiesAt,
 } from '../../importers/crontab/unfinished-changes.ts';
-import { crontabKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../state/crontabs/crontab-key.ts';
+import { lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { withApi } from '../client/api-client.ts';
 import { lineRef, metadataOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';

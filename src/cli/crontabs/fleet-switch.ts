@@ -1,7 +1,8 @@
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type OwnerRule, ownerByRules } from '../../importers/crontab/job-owners.ts';
-import { crontabKey, hashKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../state/crontabs/crontab-key.ts';
+import { hashKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
 import { crontabLimits } from '../../state/crontabs/limits.ts';
 import { type ApiClient, listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { execute, plainRules, storedJobs } from '../jobs/apply/command.ts';

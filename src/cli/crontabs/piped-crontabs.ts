@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
-import { crontabKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../state/crontabs/crontab-key.ts';
+import { lineKey } from '../../state/crontabs/crontab-switches.ts';
 import type { FiledJob, JobFiles } from '../jobs/apply/job-files.ts';
 import { lineRef, metadataOf } from '../jobs/apply/scopes.ts';
 

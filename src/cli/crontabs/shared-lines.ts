@@ -1,6 +1,7 @@
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { crontabKey, hashKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../state/crontabs/crontab-key.ts';
+import { hashKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
 import { type ApiClient, listOf } from '../client/api-client.ts';
 import type { FiledJob } from '../jobs/apply/job-files.ts';
 import { jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';

@@ -1,6 +1,7 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { requester } from '../access/records.ts';
+import { crontabKey } from './crontab-key.ts';
 
 /**
  * A request to move crontab lines of a host to Carillon or back, which is stored until it is complete. If a server or
@@ -26,11 +27,6 @@ export const crontabSwitch = record({
 });
 export type CrontabSwitch = Static<typeof crontabSwitch>;
 
-/**
- * Metadata key of jobs that were imported from a crontab. It contains the node and the crontab, such as
- * `web1:/etc/crontab`. The next import uses it to find jobs whose line was removed.
- */
-export const crontabKey = 'crontab';
 /**
  * Metadata key with the ID of the crontab line from which a job was imported. It stays the same if the job is renamed.
  */

@@ -1,5 +1,5 @@
 import type { StringMap } from '../../common/string-map.ts';
-import { crontabKey } from '../crontabs/crontab-switches.ts';
+import { crontabKey } from '../crontabs/crontab-key.ts';
 import { findPasswords, findPasswordsInVariable, HIDDEN, type PasswordPlace, secretNames } from './masked-command.ts';
 
 interface HasRecipients {

@@ -7,7 +7,8 @@ import {
   type WallMs,
   wallMsOfInstant,
 } from '../../../../src/common/units.ts';
-import { crontabKey, lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../../../src/state/crontabs/crontab-key.ts';
+import { lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
 import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.ts';
 import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import { type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';

@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
-import { crontabKey, disabledKey, hashKey, lineKey } from '../../../state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../../state/crontabs/crontab-key.ts';
+import { disabledKey, hashKey, lineKey } from '../../../state/crontabs/crontab-switches.ts';
 
 /** Metadata keys that connect a job to what it was imported from. */
 interface ImportKeys {
