@@ -57,7 +57,8 @@ it('everything is back after the disk is lost and the page about backups is foll
       expect(withoutKey).toMatchObject({ code: 0, error: expect.stringContaining(`need the key ${key}, which`) });
       const [restored] = await reader.run([restoreBackup!]);
       expect(restored?.actual).not.toContain('Warning');
-      expect(await Promise.all(lists.map(get))).toEqual(before);
+      // The server announces its new key to the cluster a moment later.
+      await expect.poll(() => Promise.all(lists.map(get)), { timeout: 30_000 }).toEqual(before);
       expect(await get('summaries')).toMatchObject([{ name: 'night' }]);
       expect(await run(node, work, ['run', 'reads'])).toMatchObject({ code: 0, out: '13 characters\n' });
       await expect

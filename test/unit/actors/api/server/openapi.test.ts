@@ -15,7 +15,8 @@ import { jobName, nodeName, wallMs, wallNs } from '../../../../../src/common/uni
 import { httpLimits } from '../../../../../src/http/limits.ts';
 import type { ReportedLine } from '../../../../../src/importers/crontab/reported-lines.ts';
 import { SecretKeys } from '../../../../../src/security/secret-keys.ts';
-import { crontabKey, hashKey, lineKey } from '../../../../../src/state/crontabs/crontab-switches.ts';
+import { crontabKey } from '../../../../../src/state/crontabs/crontab-key.ts';
+import { hashKey, lineKey } from '../../../../../src/state/crontabs/crontab-switches.ts';
 import { namedFields } from '../../../../../src/state/jobs/job-fields.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import { crontabsTag } from '../../../../../src/state/nodes/targets.ts';
