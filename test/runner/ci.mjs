@@ -11,7 +11,7 @@ import { inParallel } from './in-parallel.mjs';
 import { failure, isGreen, row, summaryLines } from './results.mjs';
 import { rotation } from './rotation.mjs';
 import { chooseSeed } from './seed.mjs';
-import { filesInRotation, guarantees, mutantNames, root } from './test-files.mjs';
+import { filesInRotation, guarantees, mutantNames, root, runAlone } from './test-files.mjs';
 
 const options = {
   // How long the earlier parts have taken.
@@ -103,7 +103,9 @@ async function runAll() {
   console.log(`due on ${today.toISOString().slice(0, 10)}: ${due.join(', ')}`);
   await ensure();
   const notStarted = [];
-  await inParallel([...guarantees, ...due, ...others], concurrentItems, async (name) => {
+  for (const name of due.filter((one) => runAlone.includes(one))) await runItem(name);
+  const shared = [...guarantees, ...due, ...others].filter((name) => !runAlone.includes(name));
+  await inParallel(shared, concurrentItems, async (name) => {
     const limit = guarantees.includes(name) ? Infinity : lastMinute[due.includes(name) ? 'due' : 'others'];
     if (minutesSpent() < limit) await runItem(name);
     else notStarted.push(name);

@@ -32,6 +32,9 @@ export const guarantees = filesIn('test/cluster', [
   'policies',
 ]);
 
+/** These tests load all cores on purpose, so `.ci/run` runs nothing beside them, and only when they are due. */
+export const runAlone = filesIn('test/cluster', ['heavy', 'overload']);
+
 /**
  * Files that `npm test` leaves out, because they take long, and cheaper tests or the simulations cover their main
  * behaviour. `npm run test:full` runs them, and so does `npm test` with their path.
