@@ -16,7 +16,7 @@ const quick = 'catch-up-off-by-one';
 describe('the mutation patches', () => {
   it('each mutation patch describes its change in the first line', () => {
     const starts = patches.map((patch) => readFileSync(path.join(folder, patch), 'utf8').slice(0, 300));
-    expect(starts.filter((start) => !/^[A-Z].*\.\n\n--- a\//.test(start))).toEqual([]);
+    expect(starts.filter((start) => !/^[A-Z].*\.\n(?:Tests: .+\n)?\n--- a\//.test(start))).toEqual([]);
   });
 
   it('the simulation detects the bug of a mutation patch (one example)', { timeout: 240_000 }, () => {
