@@ -23,10 +23,14 @@ describe('the heap of a thread', () => {
     const held = Array.from({ length: 500_000 }, (_, index) => ({ index, text: `text ${index}` }));
     const before = heap.committedBytes();
     expect(held.splice(0).length).toBe(500_000);
-    const collected = nextFullCollection();
-    heap.collect();
-    await collected;
-    expect(heap.committedBytes()).toBeLessThan(before - (10 << 20));
+    const goalBytes = before - (10 << 20);
+    // A collection that V8 began while the objects were created has already marked them, so only a later one frees them.
+    for (let round = 0; round < 5 && (round === 0 || heap.committedBytes() >= goalBytes); round += 1) {
+      const collected = nextFullCollection();
+      heap.collect();
+      await collected;
+    }
+    expect(heap.committedBytes()).toBeLessThan(goalBytes);
     expect(heap.busyShare()).toBeGreaterThanOrEqual(0);
   });
 });
