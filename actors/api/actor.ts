@@ -272,7 +272,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #jobLoads: JobLoads;
   readonly #jobTexts = new JobJsonCache();
   readonly #waits = new RunWaiters(
-    (job, runStamp) => this.#state.get('launches', keyOfRun(job, runStamp)) !== undefined,
+    (job, runStamp) => this.#state.get('runs', keyOfRun(job, runStamp))?.result === null,
     (delayMs, turn) => this.#timers.after(delayMs, turn),
   );
   readonly #timers: Timers;

@@ -19,23 +19,25 @@ import {
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import { SecretKeys } from '../../src/security/secret-keys.ts';
-import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
-import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
+import { isJobName, type JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
+import { isJobIntact } from '../../src/state/machine/checksums.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import type { StateReads } from '../../src/state/machine/reads.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { neededTags } from '../../src/state/nodes/targets.ts';
 import { deletedJob, executionStart } from '../../src/state/runs/apply-launch.ts';
-import { fillRunDates } from '../../src/state/runs/fill-run-dates.ts';
+import { dateOfRun, fillRunDates } from '../../src/state/runs/fill-run-dates.ts';
+import { lostAttemptKey } from '../../src/state/runs/history/deleted-runs.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from '../../src/state/runs/launch-rules.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
+import { hasRunDates } from '../../src/state/runs/run-dates.ts';
 import { resolvePlaceholders } from '../../src/state/runs/run-placeholders.ts';
 import { lateLaunches } from '../../src/state/schedules/catchup.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
-import { type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
+import { type Store, type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
 import type { AttachRefusal, RefusedAttach } from '../executor/core/leader-fence.ts';
 import type { FinishedWork } from '../executor/core/types.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../executor/protocol.ts';
@@ -203,6 +205,7 @@ function withFirstName(start: ExecutionStart): ExecutionStart {
 class DispatcherActor implements Actor<DispatcherCommand> {
   readonly #context: Context<DispatcherCommand>;
   readonly #config: DispatcherConfig;
+  readonly #store: Store;
   readonly #reader: StateReader;
   readonly #proposer: Proposer;
   readonly #core: DispatcherCore;
@@ -225,7 +228,8 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   constructor(context: Context<DispatcherCommand>, config: DispatcherConfig, ports: DispatcherPorts) {
     this.#context = context;
     this.#config = config;
-    this.#reader = new StateReader(ports.store.open('state', 'read'));
+    this.#store = ports.store.open('state', 'read');
+    this.#reader = new StateReader(this.#store);
     this.#proposer = new Proposer(context, config.nodeName);
     this.#runs = new ManualRuns(context, this.#reader);
     this.#secrets = new SecretDelivery(config, ports.secretKeys ?? new SecretKeys(null), (name) =>
@@ -413,7 +417,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     if (this.#begunTerm !== null) this.#core.end(out);
     this.#begunTerm = null;
     this.#quorum.ended();
-    if (term !== null && leadership !== null && this.#knownIndex >= leadership.barrier) this.#begin(term, out);
+    if (term === null || leadership === null || this.#knownIndex < leadership.barrier) return;
+    // Until the cluster has adopted newer rules, the state would record each launch as lost.
+    if (!this.#reader.hasUnknownRules()) this.#begin(term, out);
   }
 
   #followState(event: StateEvent, out: Effect[]): void {
@@ -433,7 +439,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#reader.eachOpenExecution((record) => {
       // This leader may send the start message of an open execution again. So the stored job is checked for damage, as
       // before each run.
-      if (!this.#reader.isJobIntact(record.job)) damaged = record.job;
+      if (!isJobIntact(this.#store, record.job)) damaged = record.job;
       else {
         const job = this.#reader.job(record.job);
         const pool = job === undefined || job.pool === null ? undefined : this.#reader.get('pools', job.pool);
@@ -451,7 +457,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       const job = this.#reader.job(item.job);
       const late = lateLaunches(job?.catchup ?? null);
       const wishes = { tags: job === undefined ? null : neededTags(job), retry: retryPauses(job?.retry ?? null) };
-      const bound = boundToNode(job, item, this.#reader.get('launches', keyOfRun(item.job, item.runStamp)));
+      const bound = boundToNode(job, item, this.#reader.get('runs', keyOfRun(item.job, item.runStamp)));
       work.push({ work: item, ...wishes, ...placementOf(job), ...poolOf(job), ...bound, late });
     });
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));
@@ -580,11 +586,13 @@ class DispatcherActor implements Actor<DispatcherCommand> {
 
   /** Adds the values for all placeholders. If one of them is missing, the node fails the execution with the reason. */
   #withValues(given: ExecutionStart): ExecutionStart {
-    const { job, scheduledAtMs } = given;
     const { start, problem } = resolvePlaceholders(given, {
       variable: (name) => (isJobName(name) ? this.#reader.get('variables', name)?.value : undefined),
-      fillDates: (texts) =>
-        this.#rules === null ? texts : fillRunDates(texts, this.#rules, this.#reader.job(job), scheduledAtMs),
+      fillDates: (texts) => {
+        if (this.#rules === null || !hasRunDates(texts)) return texts;
+        const { job, dueMs } = dateOfRun(this.#reader, given, this.#reader.job(given.job));
+        return fillRunDates(texts, this.#rules, job, dueMs);
+      },
     });
     const named = withFirstName(start);
     return problem === null ? this.#secrets.attachSecrets(named) : { ...named, secrets: { values: {}, problem } };
@@ -599,7 +607,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const { id, job } = finished;
     const current = job === null ? null : currentName(this.#reader, job);
     const stored = current === null ? undefined : this.#reader.execution(current, id);
-    const record = stored ?? this.#reader.get('lostExecutions', id);
+    const record = stored ?? this.#reader.get('attempts', lostAttemptKey(id));
     if (record?.outcome === 'lost' && record.late === null) this.#core.annotate(this.#now(), record, finished);
     else if (record?.outcome !== 'running')
       for (const each of [node, ...this.#core.findOtherWatchers(node)])

@@ -3,9 +3,8 @@ import type { ExecutionId, JobName, NodeName, Stamp, WallNs } from '../../src/co
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
-import type { SeriesSoFar } from '../../src/state/reruns/records.ts';
 import type { MissedItem } from '../../src/state/runs/command-fields.ts';
-import type { RunInput } from '../../src/state/runs/records.ts';
+import type { RunInput, RunSeries } from '../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../src/state/schedules/schedule-changes.ts';
 import type { OutputPart } from '../executor/core/live-output.ts';
 import type { ExecutorEvent } from '../executor/protocol.ts';
@@ -29,7 +28,7 @@ export interface ManualRun {
   /** If set, the latest run is repeated, but only on these nodes. The tags of the job are ignored. */
   readonly nodes?: readonly NodeName[];
   /** For a rerun on some nodes: the first run that it repeats, and the nodes that have succeeded since then. */
-  readonly series?: SeriesSoFar;
+  readonly series?: RunSeries;
 }
 
 /** Messages that `dispatcher` accepts. */

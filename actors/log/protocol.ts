@@ -206,7 +206,13 @@ export interface LeadershipEvent {
  * snapshots itself.
  */
 export type SnapshotQuestion =
-  | ({ readonly type: 'openSnapshot' } & Replies<SnapshotOpening>)
+  | ({
+      readonly type: 'openSnapshot';
+      /** The format of the state that the receiver reads. Undefined for servers of release 0.6. */
+      readonly format?: number;
+      /** Set by a server that replaces its converted state. Only one of them may do so at a time. */
+      readonly needsTurn?: boolean;
+    } & Replies<SnapshotOpening>)
   /** Requests the records whose keys follow `after`. */
   | ({ readonly type: 'readSnapshot'; readonly id: string; readonly after: Uint8Array } & Replies<SnapshotPart>);
 

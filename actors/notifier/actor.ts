@@ -21,7 +21,7 @@ import type { Change } from '../../src/state/machine/changes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../src/state/nodes/targets.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
-import { StoredOutcomes } from '../../src/state/runs/history/outcomes.ts';
+import { StoredOutcomes } from '../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../src/state/runs/limits.ts';
 import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../src/state/runs/run-results.ts';
@@ -142,14 +142,14 @@ class NotifierActor implements Actor<NotifierCommand> {
     const reads = {
       job: (name: Parameters<StateReader['job']>[0]) => this.#reader.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
-      latestExecutions: (name: JobName) => this.#reader.latestExecutions(name, runLimits.executionsPerJob),
+      latestRuns: (name: JobName) => this.#reader.runs(name, runLimits.executionsPerJob),
       executions: (job: ExecutionRecord['job'], runStamp: ExecutionRecord['runStamp']) =>
-        this.#executions(job, runStamp),
+        this.#reader.executionsOfRun({ job, runStamp }),
       output: (record: ExecutionRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
       webhook: (name: string) => this.#reader.get('webhooks', name),
       hasChannelElsewhere: (channel: GeneralChannel) => this.#others.has(channel),
-      waitOf: (name: JobName, dueMs: WallMs) => new StoredOutcomes(this.#reader, name, rules).waitOf(dueMs),
+      waitOf: (name: JobName, dueMs: WallMs) => new StoredOutcomes(this.#reader, name, rules, dueMs).waitOf(dueMs),
       offlineNode: (job: JobRecord) => {
         const needed = parseTags(neededTags(job));
         return this.#offline.find(({ name, tags }) => matchesTags(needed, tagsWithName(name, tags)))?.name ?? null;
@@ -182,7 +182,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#handover = new Handover({
       jobsAfter: (name, limit) => this.#reader.jobsAfter(name, limit),
       notes: (name) => this.#reader.notes(name),
-      latestExecutions: reads.latestExecutions,
+      latestRuns: reads.latestRuns,
       mark: () => this.#reader.single('notified'),
     });
     this.#alarms = new Alarms({
@@ -194,7 +194,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       pauses: () => this.#reader.list('schedulePauses'),
       notes: (name) => this.#reader.notes(name),
       waitingWork: (name) => this.#reader.waitingWork(name),
-      executions: (name) => this.#reader.executions(name),
+      runs: (name) => this.#reader.runs(name),
       openExecutions: (name) => this.#reader.openExecutions(name),
       latestExecutions: (name) => this.#reader.latestExecutions(name, runLimits.executionsPerJob),
       run: (record) => ({ ...record, id: `${record.stamp}-${record.node}`, output: '', executions: [record] }),
@@ -445,18 +445,6 @@ class NotifierActor implements Actor<NotifierCommand> {
 
   #isUncertain({ kind }: RunNote): boolean {
     return kind === 'missed' && !this.#isClockSettled() && this.#unconfirmed.length < MAX_UNCONFIRMED;
-  }
-
-  #executions(job: ExecutionRecord['job'], runStamp: ExecutionRecord['runStamp']): readonly ExecutionRecord[] {
-    const records: ExecutionRecord[] = [];
-    // Executions are sorted by their stamp, a number that increases with each run. No execution of a run has a
-    // lower stamp than the run itself, so the scan can begin there.
-    const visit = (_: string, record: ExecutionRecord): boolean => {
-      if (record.runStamp === runStamp) records.push(record);
-      return true;
-    };
-    this.#reader.scan('executions', `${job}\0`, visit, `${job}\0${runStamp}`);
-    return records;
   }
 }
 

@@ -3,9 +3,8 @@ import type { NotifiedExecution } from '../../src/notifications/notification.ts'
 import { wasStopped } from '../../src/notifications/notifications.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { describeNoteReason } from '../../src/state/runs/note-reasons.ts';
+import { reasonText } from '../../src/state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../../src/state/runs/records.ts';
-import { resultOfNote } from '../../src/state/runs/run-results.ts';
 
 export const limits = {
   /**
@@ -58,14 +57,13 @@ export class FailureLog {
     else this.#context.log.error('a run failed', fields);
   }
 
-  noted({ job, kind, count, reason, fromMs, toMs }: RunNote): void {
-    const result = resultOfNote({ kind, reason });
+  noted({ job, result, count, reason, fromMs, toMs }: RunNote): void {
     this.#context.count(`launches_not_run_total{kind="${result}"}`, count);
     if (!this.#mayLog()) return;
     const due = new Date(fromMs).toISOString();
     const fields = {
       job,
-      reason: describeNoteReason(reason),
+      reason: reasonText(reason),
       due,
       ...(count === 1 ? {} : { until: new Date(toMs).toISOString(), runs: count }),
     };

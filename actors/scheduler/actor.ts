@@ -1,4 +1,5 @@
 import { assertNever } from '../../src/common/assert.ts';
+import { runToCompletion } from '../../src/common/time-slices.ts';
 import {
   type Instant,
   type JobName,
@@ -21,7 +22,7 @@ import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { commandLevel, release05Level } from '../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import { levelOf } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -202,6 +203,9 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     if (this.#scanned && this.#rewinds.isScanNeeded(nowMs, atMs)) this.#scan();
     const waitMs = this.#notBeforeMs - atMs;
     if (waitMs <= 0) this.#step({ type: 'time', nowMs });
+    // The dispatcher may wait for this, so it doesn't depend on `#ledTerm`.
+    if (this.#isUpToDateLeader)
+      this.#maintain(this.#rules.takeDue(this.#leadership?.commandLevel ?? commandLevel, atMs));
     if (this.#ledTerm !== null) {
       // Executions are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
       if (this.#clockTrust.isSettled(atMs)) this.#pruneHistories(nowMs);
@@ -212,7 +216,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
         waitMs <= 0 && !this.#isHeld && beforeMs <= reachedMs && this.#planner.isRecorded(beforeMs);
       const changes = this.#bulkChanges.takeDue(nowMs, atMs, (job) => this.#nextRun(job, nowMs));
       for (const command of [...this.#pauseEnds.takeDue(nowMs, atMs, isRecorded), ...changes]) this.#maintain(command);
-      this.#maintain(this.#rules.takeDue(nowMs, atMs));
       this.#maintain(this.#plannedStarts.takeDue(nowMs, atMs, reachedMs));
     }
     if (this.#scanned && this.#scannedUpTo === null) this.#context.gauge('scheduler_jobs', this.#planner.jobCount);
@@ -276,7 +279,10 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#retention.scanStarted();
     this.#step({ type: 'pausesChanged', limits: this.#pauseEnds.read() });
     this.#bulkChanges.read();
-    this.#addJobs(this.#reader.jobsDueBefore(this.#context.wallNow(), schedulerLimits.jobsPerSchedulerTurn));
+    const due = runToCompletion(
+      this.#reader.namesDueBefore(this.#context.wallNow(), schedulerLimits.jobsPerSchedulerTurn),
+    );
+    this.#addJobs(due.flatMap((name) => this.#reader.job(name) ?? []));
     this.#scannedUpTo = '';
     this.#continueScan();
   }
@@ -322,13 +328,16 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     if (job !== undefined) this.#step({ type: 'jobSet', job: jobSchedule(job) });
   }
 
+  get #isUpToDateLeader(): boolean {
+    return this.#leadership?.isLeader === true && this.#scanned && this.#knownIndex >= this.#leadership.barrier;
+  }
+
   /**
    * A new leader begins to launch jobs once its copy of the state contains everything that earlier leaders committed.
    */
   #followLeadership(): void {
     const leadership = this.#leadership;
-    const isLeader = leadership?.isLeader === true && this.#scanned && this.#knownIndex >= leadership.barrier;
-    const term = isLeader && leadership.term === this.#demandTerm ? leadership.term : null;
+    const term = this.#isUpToDateLeader && leadership?.term === this.#demandTerm ? leadership.term : null;
     if (term === this.#ledTerm) return;
     // Launches sent in an earlier term may be lost, so the planner sends them again.
     if (this.#ledTerm !== null) this.#step({ type: 'follow' });
@@ -355,8 +364,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     for (const name of this.#retention.takeDue(nowMs, this.#context.monoNow())) {
       const job = this.#reader.job(name);
       if (job === undefined) continue;
-      const visit = (each: (record: ExecutionRecord) => boolean): void =>
-        this.#reader.scan('executions', `${name}\0`, (_, record) => each(record));
+      const visit = (each: (record: ExecutionRecord) => boolean): void => this.#reader.visitExecutions(name, each);
       const item = this.#retention.checked({ job, visit }, nowMs);
       if (item !== null) items.push(item);
     }
@@ -400,10 +408,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   #perform(effect: PlannerEffect): void {
     switch (effect.type) {
       case 'due': {
-        const { launches } = effect;
-        const missed = this.#rules.has(release05Level)
-          ? effect.missed
-          : effect.missed.map(({ gapsMs: _, ...item }) => item);
+        const { launches, missed } = effect;
         this.#notBeforeMs = this.#context.monoNow() + DUE_INTERVAL_MS;
         this.#context.send(localRef<DispatcherCommand>('dispatcher'), { type: 'due', launches, missed });
         this.#context.count('scheduler_due_total', launches.length);

@@ -1,22 +1,26 @@
 import { type MonoMs, monoMs, type WallMs, wallNsOf } from '../../src/common/units.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
-import { plannedPrefix } from '../../src/state/runs/planned-runs.ts';
+import { parseListKey, planLists, readPlan } from '../../src/state/runs/plan-ledger.ts';
+import type { PlannedRunRef } from '../../src/state/runs/records.ts';
 
 const limits = {
   /** Number of planned runs that one command starts, so that it takes only some milliseconds. */
-  plannedRunsPerStart: 100,
+  plannedRunsPerStart: 200,
 } as const;
 
 /** Maximum interval between two reads, so that newly planned runs are found in time. */
 const READ_INTERVAL_MS = 1_000;
 
+/** Interval between two commands while more runs are due than one command starts. */
+const BATCH_INTERVAL_MS = 50;
+
 /** Starts runs that users have planned for a certain time. */
 export class PlannedStarts {
-  readonly #reader: Pick<StateReader, 'list' | 'refresh'>;
+  readonly #reader: Pick<StateReader, 'get' | 'scan' | 'refresh'>;
   #readAtMs = monoMs(0);
 
-  constructor(reader: Pick<StateReader, 'list' | 'refresh'>) {
+  constructor(reader: Pick<StateReader, 'get' | 'scan' | 'refresh'>) {
     this.#reader = reader;
   }
 
@@ -28,16 +32,26 @@ export class PlannedStarts {
   takeDue(nowMs: WallMs, atMs: MonoMs, reachedMs: WallMs): MaintenanceCommand | null {
     if (atMs < this.#readAtMs) return null;
     this.#reader.refresh();
-    const runs = this.#reader.list('plannedRuns', plannedPrefix, limits.plannedRunsPerStart);
-    const due = runs.filter((run) => run.atMs <= reachedMs);
-    const next = runs[due.length];
-    const nextInMs = next === undefined || next.atMs <= nowMs ? READ_INTERVAL_MS : next.atMs - nowMs;
+    const due: PlannedRunRef[] = [];
+    let nextInMs: number = READ_INTERVAL_MS;
+    this.#reader.scan('planIndex', planLists.due, (key) => {
+      const ref = parseListKey(key);
+      if (ref.atMs > reachedMs) {
+        if (ref.atMs > nowMs) nextInMs = ref.atMs - nowMs;
+        return false;
+      }
+      const run = readPlan(this.#reader, ref);
+      if (run === undefined || due.push({ atMs: ref.atMs, job: run.job, id: ref.id }) < limits.plannedRunsPerStart)
+        return true;
+      nextInMs = BATCH_INTERVAL_MS;
+      return false;
+    });
     this.#readAtMs = monoMs(atMs + Math.min(READ_INTERVAL_MS, nextInMs));
     if (due.length === 0) return null;
     return {
       type: 'startPlannedRuns',
       nowNs: wallNsOf(nowMs),
-      runs: due.map((run) => ({ atMs: run.atMs, job: run.job, id: run.id })),
+      runs: due,
     };
   }
 

@@ -5,11 +5,12 @@ import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import { applyCommand } from '../../src/state/machine/apply.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
+import { verifyingReader } from '../../src/state/machine/checksums.ts';
+import { release07Level } from '../../src/state/machine/command-levels.ts';
 import { singleKey } from '../../src/state/machine/keys.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { decodeEntry, type Entry } from '../../src/state/machine/log-entries.ts';
-import { missingRecordHashes, recordHashesIndex } from '../../src/state/machine/record-hashes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../src/state/machine/state-writes.ts';
 import {
@@ -26,7 +27,6 @@ import { type Applier, type SharedContext, StateLifecycle } from './lifecycle.ts
 import { snapshotLimits } from './limits.ts';
 import { type ProposalResult, resultsOf } from './proposal-results.ts';
 import type { AppliedCommand, ProposalApplied, StateCommand } from './protocol.ts';
-import { RunIndexing } from './run-indexing.ts';
 import type { VisibleBatch } from './subscribers.ts';
 
 export const limits = {
@@ -41,11 +41,7 @@ export const limits = {
   stateCatchUpMs: 10_000,
   /** After this many changes, the state actor stops applying log entries for a moment, to handle other messages. */
   changesPerBatch: 8_192,
-  /**
-   * Number of records per step if no log entries can be applied until all are verified, and the delay before the first
-   * step.
-   */
-  urgentlyScannedRecords: 10_000,
+  /** The delay before the first step of the scan that verifies all records. */
   scanAfterMs: 5_000,
 } as const;
 
@@ -190,15 +186,7 @@ const FULL_TIMER = 'full';
 const SCAN_TIMER = 'scan';
 const FLUSH_TIMER = 'flush';
 const CATCH_UP_TIMER = 'catchUp';
-const TIMERS = [
-  FULL_TIMER,
-  SCAN_TIMER,
-  FLUSH_TIMER,
-  CATCH_UP_TIMER,
-  ConsistencyCheckSchedule.timer,
-  IdleCleanup.timer,
-  RunIndexing.timer,
-];
+const TIMERS = [FULL_TIMER, SCAN_TIMER, FLUSH_TIMER, CATCH_UP_TIMER, ConsistencyCheckSchedule.timer, IdleCleanup.timer];
 
 interface Batch extends VisibleBatch {
   readonly writes: readonly StoreWrite[];
@@ -231,7 +219,6 @@ class StateActor implements Applier {
   readonly #shared: SharedContext;
   readonly #nodeName: NodeName;
   readonly #idleCleanup: IdleCleanup;
-  readonly #runIndexing: RunIndexing;
   #waiting: CommittedEntry[] = [];
   /** True once the `log` actor has sent the entries that follow the last one in the store. */
   #isFollowing = false;
@@ -246,21 +233,21 @@ class StateActor implements Applier {
   #isHalted = false;
   #appliedIndex: LogIndex;
   #whenIdle: (() => void) | null = null;
+  #heldAt: LogIndex | null = null;
 
   constructor(context: Context<StateCommand>, config: StateConfig, store: Store, shared: SharedContext) {
     this.#context = context;
     this.#store = store;
     this.#shared = shared;
     const reader = new StateReader(this.#store);
-    this.#ledger = new Ledger(reader);
+    this.#ledger = new Ledger(verifyingReader(store));
     this.#appliedIndex = reader.appliedIndex();
-    this.#consistency = new ConsistencyCheck(this.#store, this.#appliedIndex);
+    this.#consistency = new ConsistencyCheck(this.#store, this.#appliedIndex, reader.meta().origin ?? 0);
     this.#nodeName = config.nodeName;
     this.#checkPlan = new ConsistencyCheckSchedule(context, config.nodeName, this.#appliedIndex);
     this.#flushes = new StateFlushes(this.#appliedIndex);
     this.#appliedReports = new AppliedReports(this.#appliedIndex);
     this.#idleCleanup = new IdleCleanup(context, () => this.#ledger.forgetKept());
-    this.#runIndexing = new RunIndexing(context, store);
     this.#armScan(limits.scanAfterMs);
     context.arm(CATCH_UP_TIMER, monoMs(context.monoNow() + limits.stateCatchUpMs));
   }
@@ -275,7 +262,11 @@ class StateActor implements Applier {
     const place = { after: this.#appliedIndex, ...(mark === undefined ? {} : { mark: Buffer.from(mark).toString() }) };
     this.#context.send(localRef<LogCommand>('log'), { type: 'follow', ...place, follower });
     this.#context.send(localRef<LogCommand>('log'), { type: 'watchLeadership', watcher: follower });
-    if (!this.#consistency.hasRecordHashes) this.#armScan(0);
+  }
+
+  holdAt(index: LogIndex | null): void {
+    this.#heldAt = index;
+    this.#commitWaiting();
   }
 
   receive(message: AppliedCommand, reply: ReplyToken | null): void {
@@ -314,7 +305,6 @@ class StateActor implements Applier {
     else if (key === FLUSH_TIMER) this.#flush();
     else if (key === CATCH_UP_TIMER) this.#becomeReady();
     else if (key === IdleCleanup.timer) this.#idleCleanup.timerFired();
-    else if (key === RunIndexing.timer) this.#indexRuns();
     else if (key === ConsistencyCheckSchedule.timer) this.#checkPlan.timerFired(this.#consistency.nextCheck());
   }
 
@@ -347,9 +337,7 @@ class StateActor implements Applier {
 
   #commitWaiting(): void {
     if (this.#unwritten !== null || this.#waiting.length === 0 || this.#whenIdle !== null || this.#isHalted) return;
-    // An older release wrote this store, without hashes for single records. These must be added before any change.
-    // Otherwise, a damaged record could get a valid hash.
-    if (!this.#consistency.hasRecordHashes) return;
+    if (this.#heldAt !== null && this.#appliedIndex >= this.#heldAt) return;
     const entries = this.#waiting;
     this.#waiting = [];
     const batch = this.#tryApply(entries);
@@ -377,8 +365,13 @@ class StateActor implements Applier {
     let isMarked = false;
     let mark: string | undefined;
     let hasBarrier = false;
+    const { hasUnknownRules } = this.#ledger;
     for (const [at, committed] of entries.entries()) {
       if (committed.index <= index) continue;
+      if (index === this.#heldAt) {
+        this.#waiting = entries.slice(at);
+        break;
+      }
       assert(committed.index === index + 1, `entry ${committed.index} cannot follow entry ${index}: the log has a gap`);
       index = committed.index;
       mark = committed.mark;
@@ -394,6 +387,7 @@ class StateActor implements Applier {
         break;
       }
       this.#checkPlan.changedAt(index);
+      hasBarrier ||= command.type === 'adoptRules';
       const result = applyCommand(this.#ledger, index, origin, command, changes);
       entryEnds.push({ index, end: changes.length });
       answers.push(...resultsOf(this.#nodeName, origin, index, command.type, result));
@@ -404,15 +398,10 @@ class StateActor implements Applier {
     }
     if (index === this.#appliedIndex || this.#isHalted) return null;
     const written = this.#ledger.drain();
-    const jobs = (written.tables.jobs ?? []).map(({ key }) => jobName(key));
+    const jobs = (written.tables.progress ?? []).map(({ key }) => jobName(key));
     const writes = stateWrites(written, index);
     if (mark !== undefined) writes.push({ key: MARK_KEY, value: Buffer.from(mark) });
-    const hashes = this.#consistency.stage(writes, index, isMarked);
-    if (hashes.damage !== null) {
-      this.#stopForDifference(hashes.damage);
-      return null;
-    }
-    writes.push(...hashes.writes);
+    writes.push(...this.#consistency.stage(writes, hasUnknownRules ? null : changes, index, isMarked));
     return { writes, appliedIndex: index, changes, entries: entryEnds, jobs, hasBarrier, answers };
   }
 
@@ -435,7 +424,10 @@ class StateActor implements Applier {
   }
 
   #compare(index: LogIndex, check: CheckState): void {
-    const difference = this.#consistency.describeDifference(check);
+    // Once all servers are upgraded, the leader's state replaces those with another origin.
+    const isReplaced = this.#ledger.hasRules(release07Level) && this.#consistency.isOfOtherState(check);
+    this.#shared.compared(isReplaced);
+    const difference = isReplaced ? null : this.#consistency.describeDifference(check);
     if (difference !== null) this.#stopForDifference(difference);
     if (check.markedIndex > 0) this.#context.count('state_checks');
     this.#checkPlan.checkedAt(index, check);
@@ -458,49 +450,9 @@ class StateActor implements Applier {
       this.#armScan();
       return;
     }
-    const isUrgent = !this.#consistency.hasRecordHashes;
-    const difference = this.#consistency.scanNext(
-      isUrgent ? limits.urgentlyScannedRecords : snapshotLimits.scannedRecords,
-    );
+    const difference = this.#consistency.scanNext();
     if (difference !== null) this.#stopForDifference(difference);
-    else if (!this.#consistency.isScanned) this.#armScan(isUrgent ? 0 : snapshotLimits.scanPauseMs);
-    else if (isUrgent) this.#writeRecordHashes(missingRecordHashes(this.#store));
-  }
-
-  /**
-   * Adds the hashes of single records to a store that an older release wrote. The scan has verified the store before.
-   */
-  #writeRecordHashes(missing: Iterator<StoreWrite, undefined>): void {
-    if (this.#whenIdle !== null || this.#isHalted) return;
-    const writes: StoreWrite[] = [];
-    let next = missing.next();
-    for (; next.done !== true; next = missing.next()) {
-      writes.push(next.value);
-      if (writes.length >= snapshotLimits.replacedRecords) break;
-    }
-    const isLast = next.done === true;
-    if (isLast) writes.push(recordHashesIndex(this.#appliedIndex));
-    try {
-      this.#store.publish(writes);
-    } catch (error) {
-      if (error instanceof StoreFull) this.#armScan(FULL_RETRY_MS);
-      else this.#failed(error);
-      return;
-    }
-    if (!isLast) {
-      this.#context.enter(() => this.#writeRecordHashes(missing));
-      return;
-    }
-    this.#consistency.recordHashesWritten();
-    this.#commitWaiting();
-  }
-
-  #indexRuns(): void {
-    try {
-      this.#runIndexing.timerFired();
-    } catch (error) {
-      this.#failed(error);
-    }
+    else if (!this.#consistency.isScanned) this.#armScan();
   }
 
   #planCheck(): void {

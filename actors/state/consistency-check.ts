@@ -1,25 +1,18 @@
 import { type LogIndex, logIndex, monoMs, type NodeName } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
+import type { Change } from '../../src/state/machine/changes.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
 import { hashedRanges, isHashedKey, singleKey } from '../../src/state/machine/keys.ts';
 import { encodeEntry } from '../../src/state/machine/log-entries.ts';
 import {
-  hasRecordHashes,
-  isStoredHash,
-  jobOfRecord,
-  recordHashesIndex,
-  recordHashKey,
-} from '../../src/state/machine/record-hashes.ts';
-import {
-  decodeStateCheck,
-  encodeStateCheck,
+  digestDecisions,
   hashText,
-  latestRecordHash,
   RecordSum,
   STATE_HASH_FORMAT,
   type StateHash,
   type StateMark,
   sameHash,
+  stateCheck,
 } from '../../src/state/machine/state-hash.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
@@ -80,19 +73,9 @@ function successor(key: Uint8Array): Uint8Array {
   return next;
 }
 
-const damageText = (key: Uint8Array): string =>
-  `the stored record of job ${jobOfRecord(key)} is damaged, so the job is not started`;
-
 export type CheckState = Extract<Command, { type: 'checkState' }>;
 
 const CHECK_KEY = singleKey('check');
-
-/** The hashes that are written together with a batch of changes, so that damage can be detected later. */
-interface StagedHashes {
-  readonly writes: readonly StoreWrite[];
-  /** Describes a damaged record that the batch was about to replace. Null if there is none. */
-  readonly damage: string | null;
-}
 
 /**
  * Detects servers whose state is wrong, for example because of a defective disk or a bug. It maintains a hash over all
@@ -101,7 +84,8 @@ interface StagedHashes {
  *   entry.
  * - After the start, all records are read from disk, and their hash is compared with the expected one.
  *
- * Jobs also have individual hashes, so that a damaged job is noticed before it is launched.
+ * States that were converted from an earlier release have different origins, and their hashes can't be compared. Until the
+ * servers share one state, they compare a digest of their decisions instead.
  */
 export class ConsistencyCheck {
   readonly #store: Store;
@@ -113,21 +97,19 @@ export class ConsistencyCheck {
   /** How the batch that is being written changes the hashes. Null if no batch is being written. */
   #staged: { readonly change: RecordSum; readonly scanned: RecordSum; readonly marks: readonly StateMark[] } | null =
     null;
+  /** See `StateMeta`. */
+  readonly origin: number;
+  /** The digest of the decisions since the last mark. Null if it is incomplete. */
+  #decisions: number | null;
 
-  #hasRecordHashes: boolean;
-
-  constructor(store: Store, appliedIndex: LogIndex) {
+  constructor(store: Store, appliedIndex: LogIndex, origin: number) {
     this.#store = store;
-    this.#hasRecordHashes = hasRecordHashes(store, appliedIndex);
+    this.origin = origin;
     const bytes = store.get(CHECK_KEY);
-    const kept = bytes === undefined ? null : decodeStateCheck(bytes);
-    if (kept !== null && kept.format === STATE_HASH_FORMAT) {
-      this.#sum = new RecordSum(kept.hash);
-      this.#marks = kept.marks;
-    } else {
-      this.#sum = appliedIndex === 0 ? new RecordSum() : null;
-      this.#marks = [];
-    }
+    const kept = bytes === undefined ? null : stateCheck.decode(bytes);
+    this.#sum = kept === null && appliedIndex > 0 ? null : new RecordSum(kept?.hash);
+    this.#marks = kept?.marks ?? [];
+    this.#decisions = kept?.decisions ?? null;
   }
 
   /** The hash of the state. Null while it is unknown. */
@@ -140,8 +122,20 @@ export class ConsistencyCheck {
    * next check contains the hash that the leader has stored, so that the others can compare it with theirs.
    */
   nextCheck(): CheckState {
-    const mark = this.#marks.at(-1) ?? { index: 0, hash: { first: 0, second: 0 } };
-    return { type: 'checkState', format: STATE_HASH_FORMAT, markedIndex: mark.index, ...mark.hash };
+    const { index = 0, hash = { first: 0, second: 0 }, decisions = null } = this.#marks.at(-1) ?? {};
+    const check = {
+      type: 'checkState',
+      format: STATE_HASH_FORMAT,
+      markedIndex: index,
+      ...hash,
+      origin: this.origin,
+    } as const;
+    return decisions === null ? check : { ...check, decisions };
+  }
+
+  /** Whether the check names another state than this one as the state that counts. */
+  isOfOtherState({ format, origin }: CheckState): boolean {
+    return format === STATE_HASH_FORMAT && origin !== this.origin;
   }
 
   /**
@@ -151,55 +145,52 @@ export class ConsistencyCheck {
   describeDifference(check: CheckState): string | null {
     if (check.format !== STATE_HASH_FORMAT) return null;
     const mark = this.#marks.find(({ index }) => index === check.markedIndex);
-    if (mark === undefined || sameHash(mark.hash, check)) return null;
+    if (mark === undefined) return null;
+    if (this.isOfOtherState(check)) {
+      const isSame = mark.decisions === null || check.decisions === undefined || mark.decisions === check.decisions;
+      return isSame
+        ? null
+        : `before log entry ${mark.index}, this server has started or ended other runs than the leader`;
+    }
+    if (sameHash(mark.hash, check)) return null;
     return `after log entry ${mark.index}, the hash of the state on this server is ${hashText(mark.hash)}, but should be ${hashText(check)}`;
-  }
-
-  /**
-   * False if the store comes from an older release. The store must then be scanned, and hashes of single records must
-   * be added to it. Until then, `stage` must not be called.
-   */
-  get hasRecordHashes(): boolean {
-    return this.#hasRecordHashes;
-  }
-
-  recordHashesWritten(): void {
-    this.#hasRecordHashes = true;
   }
 
   /**
    * Returns the additional writes for a batch that ends with the entry `index`. `isMarked` is true if that entry is a
    * check of the state's hash. `written` must be called when the batch is visible, before the next one is staged.
-   *
-   * Each launch changes the record of its job. So a damaged job is found here, before any node is told to run it.
+   * `changes` is null if other servers may have decided differently.
    */
-  stage(writes: readonly StoreWrite[], index: LogIndex, isMarked: boolean): StagedHashes {
+  stage(
+    writes: readonly StoreWrite[],
+    changes: readonly Change[] | null,
+    index: LogIndex,
+    isMarked: boolean,
+  ): readonly StoreWrite[] {
     const change = new RecordSum();
     const scanned = new RecordSum();
-    const hashes: StoreWrite[] = [recordHashesIndex(index)];
-    let damage: string | null = null;
     for (const { key, value } of writes) {
       if (!isHashedKey(key)) continue;
       const sums = this.#scan?.isBehind(key) === true ? [change, scanned] : [change];
-      const hashKey = recordHashKey(key);
-      const hashBefore = this.#store.read(key, (before) => {
+      this.#store.read(key, (before) => {
         for (const sum of sums) sum.remove(key, before);
-        return hashKey === null ? null : latestRecordHash();
       });
       if (value !== null) for (const sum of sums) sum.add(key, value);
-      if (hashKey === null) continue;
-      hashes.push({ key: hashKey, value: value === null ? null : latestRecordHash() });
-      if (hashBefore && !isStoredHash(this.#store, hashKey, hashBefore)) damage ??= damageText(key);
     }
+    const decisions = this.#decisions === null || changes === null ? null : digestDecisions(this.#decisions, changes);
+    this.#decisions = isMarked ? 0 : decisions;
     const next = this.#sum === null ? null : new RecordSum(this.#sum.hash);
     next?.addSum(change);
-    const marks = isMarked && next !== null ? [...this.#marks, { index, hash: next.hash }] : this.#marks;
+    const marks = isMarked && next !== null ? [...this.#marks, { index, hash: next.hash, decisions }] : this.#marks;
     this.#staged = { change, scanned, marks: marks.slice(-limits.stateMarks) };
-    if (next !== null) {
-      const record = { format: STATE_HASH_FORMAT, hash: next.hash, marks: this.#staged.marks };
-      hashes.push({ key: CHECK_KEY, value: encodeStateCheck(record) });
-    }
-    return { writes: hashes, damage };
+    if (next === null) return [];
+    const record = {
+      format: STATE_HASH_FORMAT,
+      hash: next.hash,
+      marks: this.#staged.marks,
+      decisions: this.#decisions,
+    };
+    return [{ key: CHECK_KEY, value: stateCheck.encode(record) }];
   }
 
   written(): void {

@@ -2,7 +2,10 @@ import { decodeServers, encodeServers } from '../../src/common/servers.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, term } from '../../src/common/units.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type AskOutcome, type Context, localRef, type Ref, type ReplyToken } from '../../src/runtime/types.ts';
+import { convertNext } from '../../src/state/conversion/convert-state.ts';
+import { needsConversion } from '../../src/state/machine/keys.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
+import { STATE_HASH_FORMAT } from '../../src/state/machine/state-hash.ts';
 import { decodePart, encodePart, recordsAfter, SnapshotDamaged, type SnapshotRecord } from '../../src/store/parts.ts';
 import {
   type Store,
@@ -14,6 +17,7 @@ import {
 } from '../../src/store/port.ts';
 import type { SnapshotPosition } from '../log/core/io.ts';
 import type { AdoptionReply, LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../log/protocol.ts';
+import { chooseOrigin } from './conversion.ts';
 import { snapshotLimits } from './limits.ts';
 import type { StateCommand } from './protocol.ts';
 
@@ -23,12 +27,14 @@ export const limits = {
 } as const;
 
 /** Describes a snapshot that is being received. It is stored next to the records. */
-interface SnapshotManifest {
+export interface SnapshotManifest {
   /** An ID chosen by the sender. */
   readonly id: string;
   readonly place: SnapshotPosition;
   /** True if the complete snapshot is on disk. */
   readonly isWhole: boolean;
+  /** Whether it replaces a converted state at the same entry, so that the log remains as it is. */
+  readonly keepsLog: boolean;
 }
 
 const MANIFEST_FORMAT = 1;
@@ -36,8 +42,13 @@ const MANIFEST_FORMAT = 1;
 /** The manifest is stored under this key, which comes before all tables of the state. */
 const MANIFEST_KEY = Uint8Array.of(0);
 
-export function encodeManifest({ id, place: { index, term, servers }, isWhole }: SnapshotManifest): Uint8Array {
-  const head = new TextEncoder().encode(JSON.stringify([MANIFEST_FORMAT, id, index, term, isWhole]));
+export function encodeManifest({
+  id,
+  place: { index, term, servers },
+  isWhole,
+  keepsLog,
+}: SnapshotManifest): Uint8Array {
+  const head = new TextEncoder().encode(JSON.stringify([MANIFEST_FORMAT, id, index, term, isWhole, keepsLog]));
   const body = encodeServers(servers);
   const note = new Uint8Array(2 + head.length + body.length);
   new DataView(note.buffer).setUint16(0, head.length);
@@ -50,14 +61,14 @@ export function encodeManifest({ id, place: { index, term, servers }, isWhole }:
 export function decodeManifest(note: Uint8Array): SnapshotManifest | null {
   const bodyAt = 2 + new DataView(note.buffer, note.byteOffset).getUint16(0);
   const head: unknown = JSON.parse(new TextDecoder().decode(note.subarray(2, bodyAt)));
-  const [format, id, index, indexTerm, isWhole]: readonly unknown[] = Array.isArray(head) ? head : [];
+  const [format, id, index, indexTerm, isWhole, keepsLog]: readonly unknown[] = Array.isArray(head) ? head : [];
   if (format !== MANIFEST_FORMAT || typeof id !== 'string') return null;
   const place = {
     index: logIndex(Number(index)),
     term: term(Number(indexTerm)),
     servers: decodeServers(note.subarray(bodyAt)),
   };
-  return { id, place, isWhole: isWhole === true };
+  return { id, place, isWhole: isWhole === true, keepsLog: keepsLog === true };
 }
 
 /**
@@ -106,17 +117,21 @@ const isEqual = (one: Uint8Array, other: Uint8Array): boolean => compareKeys(one
 
 interface ReceiverPorts {
   readonly appliedIndex: () => LogIndex;
+  /** See `Applier`. */
+  readonly holdAt: (index: LogIndex | null) => void;
   /**
    * The log now continues after the snapshot. The state must be replaced by `records`, and the snapshot can then be
    * deleted.
    */
-  readonly adopted: (place: SnapshotPosition, records: Store) => void;
+  readonly adopted: (manifest: SnapshotManifest, records: Store) => void;
   /** No snapshot is needed, so the `state` actor continues to apply entries from the log. */
   readonly refused: () => void;
 }
 
 const ASK_MS = 10_000;
 const RETRY_MS = 1_000;
+/** The state applies no entries while it waits for its turn, so the request must not take long. */
+const TURN_ASK_MS = 2_000;
 
 /**
  * Receives the state of another server.
@@ -134,6 +149,8 @@ export class SnapshotReceiver {
   #store: Store | null = null;
   #manifest: SnapshotManifest | null = null;
   #isBusy = false;
+  /** Whether the leader's state is being copied to replace a converted one. */
+  #isSharing = false;
 
   constructor(context: Context<StateCommand>, directory: StoreDirectory, ports: ReceiverPorts) {
     this.#context = context;
@@ -160,15 +177,53 @@ export class SnapshotReceiver {
       return;
     }
     this.#isBusy = true;
-    this.#context.ask<SnapshotQuestion, SnapshotOpening>(from, { type: 'openSnapshot' }, ASK_MS, (outcome) => {
-      const isNews = outcome.ok && outcome.reply.type === 'opened' && outcome.reply.index > this.#ports.appliedIndex();
-      if (!isNews) {
-        this.#giveUp();
+    this.#context.ask<SnapshotQuestion, SnapshotOpening>(
+      from,
+      { type: 'openSnapshot', format: STATE_HASH_FORMAT },
+      ASK_MS,
+      (outcome) => {
+        const isNews =
+          outcome.ok && outcome.reply.type === 'opened' && outcome.reply.index > this.#ports.appliedIndex();
+        if (!isNews) {
+          this.#giveUp();
+          return;
+        }
+        const { id, index, term, servers } = outcome.reply;
+        this.#begin(from, { id, place: { index, term, servers }, isWhole: false, keepsLog: false });
+      },
+    );
+  }
+
+  /**
+   * Replaces a converted state with that of the leader, if it is this server's turn. The state stops at the entry of the
+   * snapshot, so that readers never see it go back.
+   */
+  share(leader: Ref<SnapshotQuestion>): void {
+    if (this.#isBusy || this.isWhole) return;
+    [this.#isBusy, this.#isSharing] = [true, true];
+    this.#ports.holdAt(this.#ports.appliedIndex());
+    const question = { type: 'openSnapshot', format: STATE_HASH_FORMAT, needsTurn: true } as const;
+    this.#context.ask<SnapshotQuestion, SnapshotOpening>(leader, question, TURN_ASK_MS, (outcome) => {
+      if (
+        !this.#isSharing ||
+        !outcome.ok ||
+        outcome.reply.type !== 'opened' ||
+        outcome.reply.index < this.#ports.appliedIndex()
+      ) {
+        this.#giveUp(true);
         return;
       }
       const { id, index, term, servers } = outcome.reply;
-      this.#begin(from, { id, place: { index, term, servers }, isWhole: false });
+      this.#ports.holdAt(index);
+      this.#begin(leader, { id, place: { index, term, servers }, isWhole: false, keepsLog: true });
     });
+  }
+
+  /** Continues with the own state, unless the leader's is already complete. */
+  stopSharing(): void {
+    if (!this.#isSharing) return;
+    this.#isSharing = false;
+    this.#ports.holdAt(null);
   }
 
   /** Asks the `log` actor to continue after the snapshot, and repeats that until it responds. */
@@ -176,16 +231,25 @@ export class SnapshotReceiver {
     const note = this.#manifest;
     if (note === null || !note.isWhole) return;
     this.#isBusy = true;
+    if (needsConversion(this.#opened())) {
+      this.#write(convertNext(this.#opened(), chooseOrigin(this.#context)).writes, () => this.adopt());
+      return;
+    }
+    if (note.keepsLog) {
+      this.#ports.adopted(note, this.#opened());
+      return;
+    }
     const question = { type: 'adoptSnapshot', snapshot: note.place } as const;
     this.#context.ask<LogCommand, AdoptionReply>(localRef('log'), question, ASK_MS, (outcome) => {
       if (!outcome.ok || outcome.reply === 'later') this.#retry();
-      else if (outcome.reply === 'adopted') this.#ports.adopted(note.place, this.#opened());
+      else if (outcome.reply === 'adopted') this.#ports.adopted(note, this.#opened());
       else this.discard(() => this.#ports.refused());
     });
   }
 
   timerFired(): void {
     if (this.isWhole) this.adopt();
+    else if (this.#isBusy && this.#manifest?.keepsLog === true) this.#completed(true);
     else this.#ports.refused();
   }
 
@@ -238,7 +302,7 @@ export class SnapshotReceiver {
   }
 
   #arrived(source: Ref<SnapshotQuestion>, outcome: AskOutcome<SnapshotPart>): void {
-    if (!outcome.ok || outcome.reply.type === 'gone') {
+    if (!outcome.ok || outcome.reply.type === 'gone' || (this.#manifest?.keepsLog === true && !this.#isSharing)) {
       this.#giveUp();
       return;
     }
@@ -254,8 +318,16 @@ export class SnapshotReceiver {
     }
   }
 
-  #completed(): void {
+  #completed(hasWaited = false): void {
     if (this.#manifest === null) return;
+    const { keepsLog, place } = this.#manifest;
+    if (keepsLog && (!this.#isSharing || this.#ports.appliedIndex() !== place.index)) {
+      // The entries before the snapshot may still be on their way.
+      if (hasWaited) this.#giveUp();
+      else this.#retry();
+      return;
+    }
+    this.#isSharing = false;
     const note = { ...this.#manifest, isWhole: true };
     this.#write([{ key: MANIFEST_KEY, value: encodeManifest(note) }], () => {
       this.#manifest = note;
@@ -275,15 +347,19 @@ export class SnapshotReceiver {
           return;
         }
         this.#context.log.error('no disk space for a snapshot of the state', { error: error.message });
-        this.discard(() => this.#retry());
+        // The log may already continue after a complete snapshot, so it must not be lost.
+        if (this.isWhole) this.#retry();
+        else this.discard(() => this.#giveUp());
       }),
     );
   }
 
   /** Stops fetching the snapshot, and tries again later. The log then decides whether a snapshot is still needed. */
-  #giveUp(): void {
+  #giveUp(isTurn = false): void {
     this.#isBusy = false;
-    this.#retry();
+    this.#isSharing = false;
+    this.#ports.holdAt(null);
+    if (!isTurn) this.#retry();
   }
 
   #retry(): void {
@@ -313,6 +389,7 @@ interface OpenSnapshot {
 }
 
 const PLACE_MS = 5_000;
+const WARNING_MS = 60_000;
 
 /**
  * Sends the state of this server to other servers, while the state continues to change. All receivers share one
@@ -324,16 +401,35 @@ export class SnapshotSender {
   readonly #context: Context<StateCommand>;
   readonly #store: Store;
   #open: OpenSnapshot | null = null;
+  /** The server that may replace its converted state now. The others wait until this snapshot is closed. */
+  #turn: string | null = null;
+  #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: Context<StateCommand>, store: Store) {
     this.#context = context;
     this.#store = store;
   }
 
-  open(appliedIndex: LogIndex, token: ReplyToken | null): void {
+  /** `appliedIndex` is null while the state is being converted. */
+  open(
+    question: Extract<SnapshotQuestion, { type: 'openSnapshot' }>,
+    appliedIndex: LogIndex | null,
+    token: ReplyToken | null,
+  ): void {
     if (token === null) return;
     const answer = (reply: SnapshotOpening): void => this.#context.reply(token, reply);
     const tell = ({ id, place }: OpenSnapshot): void => answer({ type: 'opened', id, ...place });
+    const { node } = token.to;
+    if (question.needsTurn === true && node === this.#turn) this.close();
+    if (question.format === undefined) this.#warnAbout(node);
+    if (
+      appliedIndex === null ||
+      question.format !== STATE_HASH_FORMAT ||
+      (question.needsTurn === true && this.#open !== null)
+    ) {
+      answer({ type: 'unavailable' });
+      return;
+    }
     if (this.#open !== null) {
       tell(this.#open);
       return;
@@ -352,9 +448,20 @@ export class SnapshotSender {
         }
         const id = `${this.#context.random.below(2 ** 32)}-${place.index}`;
         this.#open = { id, records, place, openedAt: this.#context.monoNow() };
+        this.#turn = question.needsTurn === true ? node : null;
         this.#used();
         tell(this.#open);
       },
+    );
+  }
+
+  #warnAbout(server: string | null): void {
+    const nowMs = this.#context.monoNow();
+    if (nowMs - this.#warnedMs < WARNING_MS) return;
+    this.#warnedMs = nowMs;
+    this.#context.log.error(
+      "a server of an earlier release needs a copy of the state, but can't read it: upgrade this server next",
+      { server },
     );
   }
 
@@ -385,6 +492,7 @@ export class SnapshotSender {
     this.#context.disarm(SnapshotSender.timer);
     this.#open?.records.close();
     this.#open = null;
+    this.#turn = null;
   }
 
   #used(): void {

@@ -9,7 +9,7 @@ export interface VisibleBatch extends Pick<StateChanged, 'appliedIndex' | 'chang
   readonly entries: readonly EntryEnd[];
   readonly jobs: readonly JobName[];
   /**
-   * True if the batch contains the entry that begins a new term. All subscribers must learn that everything before it
+   * True if the batch contains the entry that begins a new term, or adopts new rules. All subscribers must learn that everything before it
    * has been applied.
    */
   readonly hasBarrier: boolean;

@@ -31,10 +31,9 @@ import {
 import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
-import { seriesSoFar } from '../../src/state/reruns/records.ts';
 import { measurements, resultDetails } from '../../src/state/runs/execution-result.ts';
 import { outsideProgress } from '../../src/state/runs/outside-progress.ts';
-import { causes, startedBy } from '../../src/state/runs/records.ts';
+import { causes, runSeries, startedBy } from '../../src/state/runs/records.ts';
 import type { ApiCommand, SharedSecretKeys } from '../api/protocol.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/protocol.ts';
 import type { BusyExecution, DispatcherCommand, RefusingNode } from '../dispatcher/protocol.ts';
@@ -285,7 +284,12 @@ export const messageRows: readonly MessageRow[] = [
   toLog(5, 'invitation', { clusterId: text() }),
   toLog(6, 'readIndex', {}, { reply: readIndexReply }),
 
-  toState(7, 'openSnapshot', {}, { reply: snapshotOpening, ...bulk }),
+  toState(
+    7,
+    'openSnapshot',
+    { format: optional(count()), needsTurn: optional(flag) },
+    { reply: snapshotOpening, ...bulk },
+  ),
   toState(8, 'readSnapshot', { id: text(), after: bytes }, { reply: snapshotPart, ...bulk }),
 
   toExecutor(
@@ -399,7 +403,7 @@ export const messageRows: readonly MessageRow[] = [
     input: optional(runInput),
     key: optional(text()),
     nodes: optional(listOf(text<NodeName>())),
-    series: optional(seriesSoFar),
+    series: optional(runSeries),
   }),
 
   toProcessor(50, 'process', {

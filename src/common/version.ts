@@ -14,7 +14,7 @@ export const oldestCompatibleRelease = '0.7.0';
  * The oldest release whose nodes can belong to the same cluster as nodes of this one.
  * Nodes of older releases are refused. `oldestLevel` in `src/state/machine/command-levels.ts` is its command level.
  */
-export const oldestClusterRelease = '0.4.0';
+export const oldestClusterRelease = '0.6.0';
 /** Code name of this release line, shown by `carillon version`. */
 export const codename = 'Bourdon';
 /**

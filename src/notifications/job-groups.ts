@@ -2,12 +2,11 @@ import type { TimeSliced } from '../common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
 import type { StateReads } from '../state/machine/reads.ts';
 import { readFailure } from '../state/problems/stored-failure.ts';
-import { explainSkip } from '../state/runs/explanations/skip-reasons.ts';
+import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import { minuteOf } from '../state/runs/history/minute-stats.ts';
-import { rolledBackReason } from '../state/runs/launch-rules.ts';
+import { findExecution } from '../state/runs/history/stored-outcomes.ts';
 import { reportLimits } from '../state/runs/report/limits.ts';
 import type { TroubledJob } from '../state/runs/report/report.ts';
-import { findExecution } from '../state/runs/runs.ts';
 import { capital, causeOfFailure } from './problem-causes.ts';
 
 /** A job in a group. */
@@ -24,7 +23,7 @@ export interface JobGroup {
   readonly jobs: GroupedJob[];
 }
 
-type Sources = Pick<StateReads, 'get' | 'list' | 'scan' | 'outputPart' | 'minutesBetween'>;
+type Sources = Pick<StateReads, 'scan' | 'run' | 'outputPart' | 'minutesBetween'>;
 
 /** Number of jobs to read in one slice, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 10;
@@ -58,7 +57,7 @@ export function* groupJobs(state: Sources, jobs: readonly TroubledJob[]): TimeSl
  * stored, returns its due time. Null if the job has not recovered.
  */
 function recoveryOf(state: Sources, { job, recoveredMs }: TroubledJob): WallMs | null {
-  const record = recoveredMs === null ? undefined : findExecution(state, job, recoveredMs, false);
+  const record = recoveredMs === null ? undefined : findExecution(state, { job, dueMs: recoveredMs }, false);
   return record === undefined ? recoveredMs : wallMsOf(record.finishedAtNs);
 }
 
@@ -73,7 +72,7 @@ interface Cause {
 const MAX_ERROR_CHARACTERS = 256;
 
 function causeOf(state: Sources, { job, lastMs, result }: TroubledJob): Cause {
-  const record = findExecution(state, job, lastMs, true);
+  const record = findExecution(state, { job, dueMs: lastMs }, true);
   if (record === undefined) return { key: '', error: null, execution: null };
   const execution = executionId(record.stamp, record.node);
   const { error, lastLine } = readFailure(state, record) ?? { error: '', lastLine: '' };
@@ -104,10 +103,12 @@ class Outages {
   causeOf(job: TroubledJob): Cause {
     const startMs = this.#ends.get(job.job);
     if (startMs !== undefined) return { key: `${startMs}`, error: null, execution: null };
-    const error = capital(job.reason === rolledBackReason ? job.reason : explainSkip(job.reason).text);
+    const { reason } = job;
+    const error = capital(
+      reason === undefined || reason.code === 'rolled_back' ? reasonText(reason) : explainSkip(reason).text,
+    );
     return { key: error, error, execution: null };
   }
 }
 
-const isOutage = ({ status, reason }: TroubledJob): boolean =>
-  status === 'missed' && reason !== rolledBackReason && explainSkip(reason).kind === 'leader';
+const isOutage = ({ status, reason }: TroubledJob): boolean => status === 'missed' && reason?.code === 'not_in_time';

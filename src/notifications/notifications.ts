@@ -1,9 +1,7 @@
 import type { JobName, NodeName, WallMs } from '../common/units.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
-import { explainSkip } from '../state/runs/explanations/skip-reasons.ts';
-import { describeNoteReason } from '../state/runs/note-reasons.ts';
+import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../state/runs/records.ts';
-import { resultOfNote } from '../state/runs/run-results.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';
 import { failureReasonOf } from './failure-reason.ts';
@@ -46,7 +44,7 @@ const withReason = (what: string, reason: string): string => (reason === '' ? wh
 /** Says what started a run, such as `(by ann) `. Empty if it was the schedule. */
 function triggerOf({ cause, startedBy, scheduledAtMs }: NotifiedExecution, times: LocalTimes): string {
   if (cause === undefined || scheduledAtMs === undefined) return '';
-  const trigger = describeTrigger({ cause, startedBy, dueMs: scheduledAtMs }, (atMs) => times.at(atMs));
+  const trigger = describeTrigger({ cause, startedBy, scheduledAtMs }, (atMs) => times.at(atMs));
   return trigger === '' ? '' : `(${trigger}) `;
 }
 
@@ -190,15 +188,14 @@ export const deadlineNotification = (job: JobName, doneBy: string, reason: strin
   notice('deadline', job, withReason(`was not done by ${doneBy}`, reason));
 
 export function missedNotification(
-  { job, kind, count, reason, fromMs, toMs }: RunNote,
+  { job, result, count, reason, fromMs, toMs }: RunNote,
   cause: CauseIdentity = causeOfMissedRun(reason),
 ): Notification {
   const isOne = count === 1;
-  const result = resultOfNote({ kind, reason });
   const what = isOne ? 'did not run' : `${result} ${count} runs`;
   const dueAt = (times: LocalTimes): string =>
     fromMs === toMs ? `at ${times.at(fromMs)}` : `from ${times.at(fromMs)} to ${times.at(toMs)}`;
-  const summary = `${result} ${isOne ? 'a run' : `${count} runs`}: ${describeNoteReason(reason)}`;
+  const summary = `${result} ${isOne ? 'a run' : `${count} runs`}: ${reasonText(reason)}`;
   const headline: Notification['headline'] = (tell) => withReason(`${what}${tell(dueAt)}`, explainSkip(reason).text);
   return { ...notice('missed', job, summary, headline), cause };
 }

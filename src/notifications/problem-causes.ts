@@ -7,9 +7,9 @@ import type { JobRecord } from '../state/jobs/records.ts';
 import { errorGroupKey, errorText } from '../state/problems/error-groups.ts';
 import { isFailureLine, ownRemark } from '../state/problems/failure-line.ts';
 import { STATUS_VALUE } from '../state/runs/chains/after.ts';
-import { explainSkip } from '../state/runs/explanations/skip-reasons.ts';
-import type { LateStartCause } from '../state/runs/history/outcome-ranges.ts';
-import { isCordonedReason } from '../state/runs/note-reasons.ts';
+import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
+import type { Reason } from '../state/runs/reasons.ts';
+import type { LateStartCause } from '../state/runs/records.ts';
 import { unreachableServer } from './unreachable-servers.ts';
 
 /** The cause of a problem. Problems of several jobs with the same cause are shown, and reported, as one. */
@@ -87,12 +87,13 @@ interface Situation {
 
 /** Returns the cause of a missed or skipped run for a message about several jobs. `reason`: the stored reason. */
 export function causeOfMissedRun(
-  reason: string,
+  reason: Reason,
   { offlineNode, awaitedPool }: Situation = { offlineNode: null, awaitedPool: null },
 ): CauseIdentity {
   const { text, kind } = explainSkip(reason);
   if (kind === 'leader') return noServer;
-  if (kind === 'nodes' && !isCordonedReason(reason)) return offlineNode === null ? noNode : noSuchNode(offlineNode);
+  if (kind === 'nodes' && reason.code !== 'node_cordoned')
+    return offlineNode === null ? noNode : noSuchNode(offlineNode);
   return kind === 'overlap' && awaitedPool !== null ? fullPool(awaitedPool) : { key: text, title: text };
 }
 

@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { jobName } from '../../src/common/units.ts';
-import { resultOfNote } from '../../src/state/runs/run-results.ts';
 import { textOf } from '../support/api/api-harness.ts';
 import { Fleet } from './support/fleet.ts';
 import type { OneNode } from './support/one-node.ts';

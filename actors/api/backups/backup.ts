@@ -326,6 +326,7 @@ export class BackupRestore {
       case 'execution':
         return record.record.outcome === 'running' ? lost(record.record, header) : record;
       case 'note':
+      case 'run':
       case 'pool':
       case 'calendar':
       case 'secret':
@@ -373,10 +374,11 @@ export class BackupRestore {
   }
 
   #count(items: readonly ImportItem[], refusals: readonly ImportRefusal[]): void {
-    for (const { type } of items) {
+    for (const item of items) {
+      const { type } = item;
       if (type === 'job') this.#counts.jobs += 1;
       else if (type === 'execution') this.#counts.executions += 1;
-      else if (type === 'note') this.#counts.notes += 1;
+      else if (type === 'note' || (item.type === 'run' && item.run.absence !== undefined)) this.#counts.notes += 1;
     }
     this.#counts.jobs -= refusals.length;
     this.#failed.push(...refusals);

@@ -3,8 +3,8 @@ import { listOf, objectOf, oneOf, optional, text, time, type ValueOf } from '../
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import type { RunResult } from '../../../src/state/runs/run-results.ts';
-import { groupRuns, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
+import type { RunResult } from '../../../src/state/runs/records.ts';
+import { isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { route } from '../server/route.ts';
@@ -71,7 +71,7 @@ const results: Readonly<Record<RunResult, string>> = {
 
 /** The runs that users have started, and those that they have stopped. */
 function runActions({ state }: Reads, { name }: JobRecord, times: LocalTimes): readonly Action[] {
-  return groupRuns(state.latestExecutions(name, limits.listedJobActions)).flatMap((run) => {
+  return state.runs(name, limits.listedJobActions).flatMap((run) => {
     const { executions, runStamp, startedBy, result } = run;
     const kind = kindOf(run, times);
     const [first] = executions;
@@ -91,7 +91,7 @@ function runActions({ state }: Reads, { name }: JobRecord, times: LocalTimes): r
     }
     for (const { stamp, node, stop, stoppedBy = '', finishedAtNs, outcome } of executions) {
       if (stop !== 'request' || outcome === 'running') continue;
-      const what = `Stopped the run of ${times.at(run.dueMs)}`;
+      const what = `Stopped the run of ${times.at(run.scheduledAtMs)}`;
       const execution = executionId(stamp, node);
       actions.push({ atMs: wallMsOf(finishedAtNs), by: nameOf(stoppedBy), type: 'stopped', text: what, execution });
     }
@@ -100,7 +100,7 @@ function runActions({ state }: Reads, { name }: JobRecord, times: LocalTimes): r
 }
 
 /** Null if no user has started the run. */
-function kindOf({ startedBy, dueMs }: StoredRun, times: LocalTimes): string | null {
+function kindOf({ startedBy, scheduledAtMs: dueMs }: StoredRun, times: LocalTimes): string | null {
   switch (startedBy?.how) {
     case 'request':
       return 'Run';

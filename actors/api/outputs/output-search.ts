@@ -79,11 +79,6 @@ const findInOutputs = route('GET /v1/executions/matches', {
     { running, state, after, nowMs, jobIndex }: Pick<Services, 'running' | 'state' | 'after' | 'nowMs' | 'jobIndex'>,
   ) {
     const asked = searchQuery(query, nowMs());
-    if (!state.hasRunIndex())
-      refuse(
-        'not_ready',
-        'After an upgrade, the server needs some minutes to index all executions: try again later, or use another server.',
-      );
     if (running.searches >= limits.maxOutputSearches)
       refuse('overloaded', 'Too many searches are in progress: try again in a few seconds.');
     running.searches += 1;

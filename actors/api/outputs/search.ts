@@ -1,9 +1,8 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, type JobName, type Stamp, stamp } from '../../../src/common/units.ts';
-import { jobLimits } from '../../../src/state/jobs/limits.ts';
-import { type RunEntry, type StateReads, timeOfEntry } from '../../../src/state/machine/reads.ts';
+import type { RunEntry, StateReads } from '../../../src/state/machine/reads.ts';
 import { type LinePattern, OutputLines } from '../../../src/state/outputs/output-lines.ts';
-import { type ExecutionRecord, executionKey } from '../../../src/state/runs/records.ts';
+import { type ExecutionRecord, type RunRef, startedRuns } from '../../../src/state/runs/records.ts';
 import { storedEnd } from './open-outputs.ts';
 
 export const limits = {
@@ -55,19 +54,18 @@ export interface FoundOutputs {
 const EXECUTIONS_PER_SLICE = 50;
 const BYTES_PER_SLICE = 64 << 10;
 
-/** Number of entries to read at a time from the index of runs by time. */
+/** Number of entries to read at a time from the timeline. */
 const ENTRIES_PER_PART = 1_000;
 
 /**
- * If more jobs than this are searched, their executions are found in the index of runs by time. For a few jobs, most
+ * If more jobs than this are searched, their executions are found in the timeline. For a few jobs, most
  * entries of this index belong to others, so the executions of each job are read.
  */
 const FEW_JOBS = 1_000;
 
 /** Some of the executions to search, those of the latest launch first. */
 interface Part {
-  /** The keys of the executions. */
-  readonly keys: readonly string[];
+  readonly runs: readonly RunRef[];
   /** The earliest launch that was considered for this part. Null if there are no further parts. */
   readonly end: Stamp | null;
 }
@@ -75,26 +73,31 @@ interface Part {
 /** Yields the executions in parts. Before the first part, it yields null to end a slice. */
 function* partsOf(state: StateReads, { since, before, jobs }: OutputQuery): Generator<Part | null, void> {
   if (jobs !== null && jobs.length <= FEW_JOBS) {
-    const executions: Pick<ExecutionRecord, 'job' | 'runStamp' | 'stamp' | 'node'>[] = [];
-    for (const name of jobs) {
-      for (const { job, runStamp, stamp, node } of state.latestExecutions(name, jobLimits.maxRetentionCount))
-        if (runStamp >= since && runStamp < before) executions.push({ job, runStamp, stamp, node });
+    const runs: RunRef[] = [];
+    for (const job of jobs) {
+      for (const key of state.lastKeys('runs', startedRuns(job), Number.MAX_SAFE_INTEGER)) {
+        const runStamp = stamp(BigInt(key.slice(startedRuns(job).length)));
+        if (runStamp >= since && runStamp < before) runs.push({ job, runStamp });
+      }
       yield null;
     }
-    executions.sort((a, b) => (a.runStamp > b.runStamp ? -1 : Number(a.runStamp < b.runStamp)));
-    yield { keys: executions.map(({ job, stamp, node }) => executionKey(job, stamp, node)), end: null };
+    yield { runs: runs.sort((a, b) => (a.runStamp > b.runStamp ? -1 : 1)), end: null };
     return;
   }
   const wanted = jobs === null ? null : new Set(jobs);
   for (let last: RunEntry | undefined; ; ) {
     const query = { from: since, to: before, before: last, limit: ENTRIES_PER_PART };
-    const entries = state.latestEntries('started', query);
+    const entries = state.latestEntries('all', query);
     last = entries.at(-1);
     const own = wanted === null ? entries : entries.filter(({ job }) => wanted.has(job));
-    const end = entries.length < ENTRIES_PER_PART || last === undefined ? null : stamp(timeOfEntry(last));
-    yield { keys: own.map(({ record }) => record), end };
+    const end = entries.length < ENTRIES_PER_PART || last === undefined ? null : last.runStamp;
+    yield { runs: own, end };
     if (end === null) return;
   }
+}
+
+function* executionsIn(state: StateReads, runs: readonly RunRef[]): Generator<ExecutionRecord, void> {
+  for (const run of runs) yield* state.run(run)?.executions.toReversed() ?? [];
 }
 
 /** Searches the outputs of many executions. */
@@ -106,9 +109,7 @@ export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSlice
   let [executions, bytes] = [0, 0];
   for (const part of partsOf(state, query)) {
     if (isCancelled()) break;
-    for (const key of part?.keys ?? []) {
-      const execution = state.get('executions', key);
-      if (execution === undefined) continue;
+    for (const execution of executionsIn(state, part?.runs ?? [])) {
       if (isCancelled()) return { found, searched, reached };
       // The search can only be continued after the last execution of a launch.
       if (execution.runStamp !== reached && reached !== null && (found.length >= most || isOver()))

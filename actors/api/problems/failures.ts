@@ -11,12 +11,12 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { causeOfFailure } from '../../../src/notifications/problem-causes.ts';
 import type { JobQuery, StateReads } from '../../../src/state/machine/reads.ts';
-import type { OutcomeKind } from '../../../src/state/runs/history/outcome-ranges.ts';
-import { isTrial } from '../../../src/state/runs/history/outcomes.ts';
-import { describeLeftOutNodes } from '../../../src/state/runs/note-reasons.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import type { OutcomeKind } from '../../../src/state/runs/history/history-records.ts';
+import { type OutcomeReads, readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, isFailedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
-import { groupRuns, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { hasOwnResult, type StoredRun } from '../../../src/state/runs/runs.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import { jobListLimits } from '../jobs/limits.ts';
@@ -87,7 +87,7 @@ export interface Failures {
 }
 
 interface Sources {
-  readonly state: Pick<StateReads, 'latestExecutions' | 'outputPart' | 'job' | 'jobChanges' | 'notes' | 'get' | 'list'>;
+  readonly state: OutcomeReads & Pick<StateReads, 'runs' | 'outputPart' | 'job' | 'jobChanges'>;
   readonly jobs: Pick<JobListing, 'index'>;
   readonly after: (delayMs: number, turn: () => void) => () => void;
 }
@@ -124,7 +124,7 @@ export class FailureReader {
     for (const job of jobs) {
       let known = this.#known.get(job.name);
       if (known?.version !== job.version) {
-        const latest = this.#sources.state.latestExecutions(job.name, jobListLimits.runsPerListedJob);
+        const latest = this.#sources.state.runs(job.name, jobListLimits.runsPerListedJob);
         known = { version: job.version, failure: this.#read(job, latest) };
         this.#known.set(job.name, known);
         read += latest.length === 0 ? UNKNOWN_SHARE : 1;
@@ -138,22 +138,17 @@ export class FailureReader {
     return failures;
   }
 
-  #read({ name, owner, status }: FailedJob, latest: readonly ExecutionRecord[]): Failure | null {
+  #read({ name, owner, status }: FailedJob, runs: readonly StoredRun[]): Failure | null {
     const { state } = this.#sources;
-    const ended = groupRuns(latest.filter(({ wiped }) => !wiped).toReversed())
-      .filter(({ result }) => result !== null)
-      .sort((a, b) => endOf(b) - endOf(a));
+    const latest = runs.flatMap(({ executions }) => executions).reverse();
+    const ended = runs.filter(({ result }) => result !== null).sort((a, b) => endOf(b) - endOf(a));
     // If a user has stopped the latest run, or it was replaced or had a different command, this is not a problem. Whether
     // the job has a problem then depends on the run before it. The same applies if a user has stopped a rerun on failed
     // nodes that had only succeeded so far.
     const from = ended.findIndex(
       ({ result, startedBy }) => result !== 'succeeded' || startedBy?.how !== 'failed_nodes',
     );
-    const counted = ended
-      .slice(Math.max(0, from))
-      .filter(
-        ({ result, executions }) => result !== 'stopped' && result !== 'replaced' && !executions.some(isTrialRun),
-      );
+    const counted = ended.slice(Math.max(0, from)).filter(hasOwnResult);
     const [run] = counted;
     const attempts = run === undefined ? [] : lastAttempts(run.executions);
     // If the run has only failed because it didn't start on all nodes, it has no failed execution.
@@ -163,19 +158,17 @@ export class FailureReader {
     if (last === undefined) return ended.length > 0 ? null : this.#unknownFailure(name, owner, status);
     // If a rerun on the failed nodes fails everywhere, the job has still succeeded on the other nodes before. So it
     // counts as partially failed.
-    const series = state.get('runSeries', name);
-    const hasSucceededBefore = series?.latest === last.runStamp && series.succeeded.length > 0;
+    const hasSucceededBefore = (run?.series?.succeeded.length ?? 0) > 0;
     const result = run?.result === 'lost' || run?.result === 'partially_failed' ? run.result : 'failed';
     const kind = hasSucceededBefore ? 'partially_failed' : result;
     const at = counted.findIndex((one) => one.result === 'succeeded');
     const row = at < 0 ? counted : counted.slice(0, at);
     const success = counted[at]?.executions.at(-1);
-    const isWholeRow =
-      at >= 0 || (latest.length < jobListLimits.runsPerListedJob && !this.#hasDeletedRuns(name, latest));
+    const isWholeRow = at >= 0 || (runs.length < jobListLimits.runsPerListedJob && !this.#hasDeletedRuns(name, latest));
     const firstMs = wallMsOf((row.at(-1)?.executions[0] ?? last).startedAtNs);
     const sinceMs = isWholeRow ? firstMs : this.#firstFailureMs(name);
     const { error, lastLine, context, shown } = hasSucceeded(last)
-      ? errorText(describeLeftOutNodes(state.notes(name), { ...last, dueMs: last.scheduledAtMs }))
+      ? errorText(reasonText(run?.reason))
       : failureText(state, last);
     const details = {
       at: formatInstant(instantOfNs(last.finishedAtNs)),
@@ -214,8 +207,8 @@ export class FailureReader {
    * job last succeeded.
    */
   #firstFailureMs(name: JobName): WallMs | null {
-    const ranges = this.#sources.state.list('outcomes', `${name}\0`).flatMap((record) => record.ranges);
-    const counted = ranges.filter((range) => !isTrial(range));
+    const { ranges } = readOutcomes(this.#sources.state, name);
+    const counted = ranges.filter((range) => range.isTrial !== true);
     const successMs = Math.max(0, ...counted.flatMap(({ kind, lastMs }) => (kind === 'succeeded' ? lastMs : [])));
     const failures = counted.filter(({ kind, lastMs }) => failedKinds.includes(kind) && lastMs > successMs);
     if (failures.length > 0)

@@ -18,11 +18,10 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isLateExecution, latenessNs, type StateReads } from '../../../src/state/machine/reads.ts';
 import { hasNode, type LiveTags, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
-import { describeReason, explainSkip } from '../../../src/state/runs/explanations/skip-reasons.ts';
+import { describeReason, explainSkip, reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
-import { StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
-import { describeNoteReason, isCordonedReason } from '../../../src/state/runs/note-reasons.ts';
+import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
@@ -279,13 +278,13 @@ class ProblemList implements Omit<Problems, 'causes'> {
       const outageEndMs = endsMs.get(runs);
       const why =
         noNodeReason(job, this.#live) ??
-        (isCordonedReason(reason) ? describeReason(reason) : 'no suitable node was running');
+        (reason.code === 'node_cordoned' ? describeReason(reason) : 'no suitable node was running');
       this.#add({
         context: [],
         ...(outageEndMs !== undefined
           ? { key: String(outageEndMs), title: 'No leader' }
           : kind === 'skipped' && explainSkip(reason).kind !== 'nodes'
-            ? { key: reason, title: capital(explainSkip(reason).text) }
+            ? { key: reasonText(reason), title: capital(explainSkip(reason).text) }
             : causeOfMissingNode(why)),
         job: name,
         owner: job.owner,
@@ -298,7 +297,7 @@ class ProblemList implements Omit<Problems, 'causes'> {
           since: timeOf(fromMs),
           count,
           next: job.next[0] > 0 ? formatInstant(job.next) : undefined,
-          error: describeNoteReason(reason),
+          error: reasonText(reason),
         },
       });
     }

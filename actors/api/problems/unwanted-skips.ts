@@ -1,6 +1,5 @@
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
-import { overlapReason } from '../../../src/state/runs/launch-rules.ts';
 import type { RunNote } from '../../../src/state/runs/records.ts';
 import { problemListLimits } from './limits.ts';
 
@@ -22,13 +21,13 @@ export function findBlockedRuns(state: Reads, nowMs: WallMs, prefix = ''): reado
     return known;
   };
   const skipped = recentNotes(state, 'skipped', nowMs, prefix);
-  return skipped.filter(({ job, reason }) => reason === overlapReason && isBlocked(job));
+  return skipped.filter(({ job, reason }) => reason.code === 'overlap' && isBlocked(job));
 }
 
 /** Returns the latest missed or skipped runs of the last day. `prefix`: only of jobs whose names begin with this text. */
 export const recentNotes = (
   state: Pick<StateReads, 'recentNotes'>,
-  kind: RunNote['kind'],
+  kind: RunNote['result'],
   nowMs: WallMs,
   prefix = '',
 ): readonly RunNote[] =>
@@ -65,6 +64,6 @@ function isBlockedByRun(state: Reads, name: JobName): boolean {
   const has = (wanted: string): boolean => latest.some(({ outcome }) => outcome === wanted);
   if (has('running') && has('success')) return false;
   const startedMs = latest[0]?.scheduledAtMs ?? 0;
-  const skipped = state.notes(name).filter(({ toMs, reason }) => toMs > startedMs && reason === overlapReason);
+  const skipped = state.notes(name).filter(({ toMs, reason }) => toMs > startedMs && reason.code === 'overlap');
   return skipped.reduce((sum, { count }) => sum + count, 0) >= BLOCKED_TIMES;
 }

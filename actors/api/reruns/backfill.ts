@@ -26,9 +26,9 @@ import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import { findPastRuns } from '../../../src/state/reruns/past-runs.ts';
-import type { DueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';
-import { StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
+import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isExclusive } from '../../../src/state/runs/launch-rules.ts';
+import type { DueOutcome } from '../../../src/state/runs/records.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';
 import { givenParams, inputOf } from '../runs/run-input.ts';
@@ -191,7 +191,7 @@ function findWrongTime(services: Reads, job: JobRecord, times: readonly WallMs[]
  */
 function statesOf(
   { state, rules }: Reads,
-  { name, openRuns }: JobRecord,
+  { name }: JobRecord,
   dueTimes: readonly ZonedInstant[],
 ): ReadonlyMap<number, State> {
   const states = new Map<number, State>();
@@ -202,8 +202,7 @@ function statesOf(
     const result = outcomes.isRepeated(at) ? 'succeeded' : outcomes.of(at)?.kind;
     if (result !== undefined) states.set(at, backfillStates[result]);
   }
-  const open = openRuns === 0 ? [] : state.list('launches', `${name}\0`);
-  for (const { scheduledAtMs } of open) states.set(scheduledAtMs, 'running');
+  for (const { scheduledAtMs } of state.openRuns(name)) states.set(scheduledAtMs, 'running');
   return states;
 }
 

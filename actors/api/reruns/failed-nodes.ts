@@ -9,7 +9,7 @@ import {
   tagsWithName,
   UNLIMITED,
 } from '../../../src/state/nodes/targets.ts';
-import { leavesOutNodes } from '../../../src/state/runs/note-reasons.ts';
+import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -54,8 +54,8 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const latest = executions.findLast((one) => !isTest(one));
   if (latest === undefined) return 'has no stored runs, except on selected nodes';
 
-  const stored = state.get('runSeries', job.name);
-  const known = stored?.latest === latest.runStamp ? stored : { first: latest.runStamp, succeeded: [] };
+  const stored = state.run(latest)?.series;
+  const known = stored ?? { first: latest.runStamp, succeeded: [] };
   const { first } = known;
   const ofSeries = executions.filter(({ runStamp }) => runStamp >= first);
   const isWaiting = state.waitingWork(job.name).some(({ runStamp }) => runStamp >= first);
@@ -75,8 +75,7 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const isTarget = (node: NodeName): boolean => ran.has(node) || matching.includes(node);
   const ended = ofSeries.filter((one) => hasSucceeded(one) && workOf(one) === workOf(latest) && isTarget(one.node));
   const succeeded = new Set([...known.succeeded, ...nodesOf(ended)]);
-  const times = new Set(ofSeries.map(({ scheduledAtMs }) => scheduledAtMs));
-  const wasStopped = state.notes(job.name).some(({ reason, fromMs }) => leavesOutNodes(reason) && times.has(fromMs));
+  const wasStopped = state.runs(job.name).some(({ runStamp, reason }) => runStamp >= first && leavesOutNodes(reason));
   const hasRollout = job.rollout !== null || wasStopped;
   const nodes = nodesToRepeat(services, { most, hasRollout, ran, matching, succeeded });
   if (nodes.length === 0) return 'has succeeded on all nodes';

@@ -1,7 +1,7 @@
 import { executionId, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
 import { objectOf, oneOf, text, time } from '../../../src/encoding/json-schema.ts';
 import { describeRepetition, endOrStartOf, findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
-import { groupRuns, runId, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { runId, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type TriggerSources, triggerOf } from '../runs/run-members.ts';
 import { timeOf } from '../server/answers.ts';
@@ -28,7 +28,7 @@ export const repeatedBy = {
 export function shownRepetition(sources: TriggerSources, repetition: StoredRun | null) {
   const last = repetition?.executions.at(-1);
   if (repetition === null || last === undefined) return undefined;
-  const { job, dueMs, result, runStamp } = repetition;
+  const { job, scheduledAtMs: dueMs, result, runStamp } = repetition;
   const times = new LocalTimes(zoneOfJob(sources.rules, sources.state.job(job)), dueMs);
   return {
     run: runId(runStamp),
@@ -47,7 +47,7 @@ export class Repetitions {
 
   constructor(sources: TriggerSources, job: JobName) {
     this.#sources = sources;
-    this.#runs = groupRuns(sources.state.executions(job).filter(({ wiped }) => !wiped));
+    this.#runs = sources.state.runs(job);
   }
 
   /** Returns the latest run that has repeated the one for this due time. With `after`, it must have started after that run. */

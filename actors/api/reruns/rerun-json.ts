@@ -26,8 +26,9 @@ import {
   rerunKinds,
   stepStates,
 } from '../../../src/state/reruns/records.ts';
-import { isRerunActive, stepKey, stepsPrefix, stoppedReason } from '../../../src/state/reruns/reruns.ts';
-import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
+import { isRerunActive, stepKey, stepsPrefix } from '../../../src/state/reruns/reruns.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { because } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
 
@@ -232,8 +233,7 @@ export function summaryJson(rerun: Rerun, first: RerunStep | undefined): ValueOf
 
 /** Returns the progress of a running step on its nodes. */
 function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, runStamp }: RerunStep) {
-  const run =
-    state === 'running' && runStamp !== null ? reads.get('launches', keyOfRun(planned.job, runStamp)) : undefined;
+  const run = state === 'running' && runStamp !== null ? reads.get('runs', keyOfRun(planned.job, runStamp)) : undefined;
   return run === undefined ? {} : { nodes: { pending: run.pending, succeeded: run.succeeded, failed: run.failed } };
 }
 
@@ -256,7 +256,7 @@ export function rerunJson(
         ...nodesOf(reads, step),
         launch: runStamp === null ? null : String(runStamp),
         ended_at: timeOrNull(endedAtMs),
-        reason: wasStopped ? stoppedReason : describeNoteReason(reason),
+        reason: reasonText(wasStopped ? because('rerun_stopped') : reason),
       };
     }),
     ...(leftOut === undefined ? {} : { left_out: leftOut.map(leftOutFields) }),

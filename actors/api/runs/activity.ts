@@ -2,6 +2,7 @@ import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts
 import type { JobName } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { isRerunActive, stepsPrefix } from '../../../src/state/reruns/reruns.ts';
+import { openRunsInSlices } from '../../../src/state/runs/active-runs.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { Services } from '../server/services.ts';
 
@@ -39,17 +40,14 @@ export function readActivity(
 }
 
 function* activityOf(
-  state: Pick<StateReads, 'jobsWith' | 'list'>,
+  state: Pick<StateReads, 'latestEntries' | 'list'>,
   { running, waiting }: Work,
   isCounted: (job: JobName) => boolean,
 ): TimeSliced<Activity> {
   const jobs = new Set<JobName>();
-  for (let after = ''; ; ) {
-    const names = state.jobsWith('launches', after, JOBS_PER_SLICE);
-    for (const name of names) jobs.add(name);
-    if (names.length < JOBS_PER_SLICE) break;
-    after = names.at(-1) ?? '';
-    yield;
+  for (const runs of openRunsInSlices(state)) {
+    if (runs === null) yield;
+    else for (const { job } of runs) jobs.add(job);
   }
   for (const rerun of state.list('reruns').filter(isRerunActive)) {
     for (const step of state.list('rerunSteps', stepsPrefix(rerun)))

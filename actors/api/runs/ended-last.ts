@@ -19,11 +19,11 @@ interface EndQuery extends Partial<TimeRange> {
   readonly prefix?: string;
 }
 
-type State = Pick<StateReads, 'latestExecutions' | 'latestEntries' | 'get' | 'hasRunIndex'>;
+type State = Pick<StateReads, 'latestExecutions' | 'latestEntries' | 'executionOf'>;
 
 /**
  * Passes the executions that ended last to `done`, immediately or later. The most recent one comes first. They are found
- * in the index of runs by time.
+ * in the timeline.
  *
  * If only some jobs are wanted, most entries of this index can belong to other jobs. So their executions are read, in
  * the order in which the jobs last ended, according to the index of jobs in memory. See docs/internals/performance.md.
@@ -36,7 +36,7 @@ export function findEndedLast(
   const { job = null, prefix = '' } = query;
   const read = (jobs: readonly EndedJob[]): void => runInSlices(readJobs(state, jobs, query), after, done);
   if (job !== null) read([{ name: job, at: Number.POSITIVE_INFINITY }]);
-  else if (state.hasRunIndex() && prefix === '') runInSlices(readIndex(state, query), after, done);
+  else if (prefix === '') runInSlices(readIndex(state, query), after, done);
   else jobIndex((index) => read(latestJobs(index, query)));
 }
 
@@ -55,7 +55,7 @@ function* readIndex(
       .flatMap((result) => state.latestEntries(result, { ...period, before, limit }))
       .sort((a, b) => (a.position > b.position ? -1 : 1))
       .slice(0, limit);
-    found.push(...entries.flatMap(({ record }) => state.get('executions', record) ?? []));
+    found.push(...entries.flatMap((entry) => state.executionOf(entry) ?? []));
     if (entries.length < limit || found.length === count) return found;
     before = entries.at(-1);
     yield;

@@ -14,7 +14,7 @@ import { definitionAt } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isLateExecution, latenessNs, type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
-import { fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
+import { dateOfRun, fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
@@ -48,13 +48,14 @@ export function datesFrom({
 }: Pick<Services, 'state' | 'rules'>): (execution: ExecutionRecord) => ExecutionRecord {
   const changes = new Map<JobName, ReturnType<StateReads['jobChanges']>>();
   return (execution) => {
-    const { input, job: name, scheduledAtMs } = execution;
+    const { input, job: name } = execution;
     if (input === undefined || !hasRunDates(input.params)) return execution;
     const known = changes.get(name) ?? state.jobChanges(name);
     changes.set(name, known);
     const job = state.job(name);
     const definition = job && definitionAt(job, known, wallMsOf(startNs(execution)));
-    return { ...execution, input: { ...input, params: fillRunDates(input.params, rules, definition, scheduledAtMs) } };
+    const date = dateOfRun(state, execution, definition);
+    return { ...execution, input: { ...input, params: fillRunDates(input.params, rules, date.job, date.dueMs) } };
   };
 }
 

@@ -173,7 +173,7 @@ export function storedExecution(state: StateReads, path: ExecutionPath): Executi
   if (possibleId.test(path.execution)) return state.execution(job, path.execution as ExecutionId);
   const runStamp = stampOfRunId(path.execution);
   if (runStamp === null) return undefined;
-  const last = lastAttempts(state.executions(job).filter((execution) => execution.runStamp === runStamp));
+  const last = lastAttempts(state.run({ job, runStamp })?.executions ?? []);
   return last.length === 1 ? last[0] : undefined;
 }
 

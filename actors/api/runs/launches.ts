@@ -2,11 +2,10 @@ import { executionId, instantOfNs, type WallMs } from '../../../src/common/units
 import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { latenessNs, type RecentPage, type RecentQuery } from '../../../src/state/machine/reads.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { awaitsNode, type HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
-import { resultOfNote } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { timeOf } from '../server/answers.ts';
 import { page } from '../server/query.ts';
@@ -121,11 +120,11 @@ const noteJson = (note: RunNote): Launch => ({ job: note.job, ...notedJson(note)
 
 /** Due times at which a job did not run. */
 export const notedJson = (note: RunNote) => ({
-  state: resultOfNote(note),
+  state: note.result,
   from: timeOf(note.fromMs),
   to: timeOf(note.toMs),
   count: note.count,
-  reason: describeNoteReason(note.reason),
+  reason: reasonText(note.reason),
 });
 
 const lossJson = ({ job, stamp, runStamp, node, scheduledAtMs }: ExecutionRecord): Launch => ({

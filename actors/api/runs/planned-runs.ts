@@ -1,4 +1,4 @@
-import { instantOfMs } from '../../../src/common/units.ts';
+import { instantOfMs, type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
 import {
   constant,
   listOf,
@@ -11,26 +11,50 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { readPlannedRuns, upcomingPlannedRuns } from '../../../src/state/runs/planned-runs.ts';
-import type { PlannedRun } from '../../../src/state/runs/records.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isSamePlan } from '../../../src/state/runs/apply-planned-run.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import {
+  findPlan,
+  hasFailedToStart,
+  hasJob,
+  type PlannedRecord,
+  recordOfPlan,
+} from '../../../src/state/runs/plan-ledger.ts';
+import { failedPlans, upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
+import { because } from '../../../src/state/runs/reasons.ts';
+import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
+import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/run-keys.ts';
+import { runId } from '../../../src/state/runs/runs.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
-import { givenParams, inputOf } from './run-input.ts';
+import { givenParams, inputOf, readRunKey } from './run-input.ts';
+
+const limits = {
+  /** Maximum number of runs that are still planned in one response. */
+  listedPlans: 1_000,
+} as const;
 
 type Reads = Pick<Services, 'state' | 'rules'>;
 
 const plannedRun = objectOf({
-  id: text,
+  id: { ...text, description: 'The `Idempotency-Key` of the request or, if it had none, a random text.' },
   job: text,
   at: time,
   params: stringMap,
   by: { ...text, description: 'Name of the token that planned the run.' },
-  state: oneOf(['planned', 'not_run']),
+  state: {
+    ...oneOf(['planned', 'not_run', 'cancelled', 'started']),
+    description: 'Lists only contain runs that are `planned` or `not_run`.',
+  },
   reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
+  run: optional({ ...text, description: 'Id of the run, once it has started.' }),
+  result: optional({ ...oneOf(dueOutcomes), description: 'How the run has ended.' }),
+  ended_at: optional(time),
   definition: {
     ...constant('at_start'),
     description: "The run uses the job's definition at the time when it starts, not the current one.",
@@ -41,6 +65,14 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   id: 'planRun',
   summary: 'Run a job once at a later time.',
   access: 'runner of the job',
+  headers: [
+    {
+      name: 'Idempotency-Key',
+      description:
+        'Your own id for the run. Until a day after the run has ended, a request with the same key plans no second run, and returns the first one.',
+      schema: text,
+    },
+  ],
   body: objectOf({
     at: {
       ...text,
@@ -53,8 +85,14 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   invalid: 'run_invalid',
   answers: { 201: ['The planned run.', plannedRun] },
   errors: ['job_not_found', 'job_disabled', 'limit_reached', 'servers_too_old', ...writeCodes],
-  handle({ path, body: { at, params }, caller }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
+  handle({ path, body: { at, params }, caller, call }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
     const job = findJob(services, path.job);
+    const key = readRunKey(call);
+    const input = inputOf(params) ?? null;
+    // The time of a repeated request may have passed, and its job may be disabled by now.
+    const known = key === '' ? undefined : findPlan(services.state, job.name, key);
+    if (known !== undefined)
+      return isSamePlan(known, input) ? plannedRunJson(services, known) : refuse('run_invalid', reusedKeyMessage);
     const nowMs = services.nowMs();
     const atMs =
       readLocalTime(at, zoneOfJob(services.rules, job), nowMs, 'next') ??
@@ -63,22 +101,34 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
         'at must be a time such as "22:00" or "2026-12-24 22:00" in the time zone of the job, "2026-12-24T22:00:00Z", or a duration such as "90m"',
       );
     if (atMs <= nowMs) reject('at', 'at must be in the future');
-    const id = services.uuid().slice(0, 8);
-    const input = inputOf(params) ?? null;
+    const id = key || services.uuid().replaceAll('-', '').slice(-16);
     const run: PlannedRun = { id, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
-    return propose(services.writes, { type: 'planRun', run }, () => plannedRunJson(services, run));
+    return propose(services.writes, { type: 'planRun', run, ...(key === '' ? {} : { hasKey: true }) }, () =>
+      plannedRunJson(services, findPlan(services.state, job.name, id) ?? recordOfPlan(run, '')),
+    );
   },
 });
+
+const listQuery = {
+  from: { ...text, description: 'Only runs that are still planned, for this time in RFC 3339 or later.' },
+};
+const listAnswers = {
+  200: [
+    `The latest runs that could not start, and the next ${limits.listedPlans} runs, sorted by time.`,
+    listOf(plannedRun),
+  ],
+} as const;
 
 const listPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-runs', {
   id: 'getPlannedRunsByJob',
   summary: 'List the planned runs of a job.',
   access: 'viewer of the job',
-  answers: { 200: ['The runs, sorted by time.', listOf(plannedRun)] },
-  errors: ['job_not_found'],
-  handle({ path }, services: Reads) {
+  query: listQuery,
+  answers: listAnswers,
+  errors: ['job_not_found', 'query_invalid'],
+  handle({ path, query }, services: Reads) {
     const { name } = findJob(services, path.job);
-    return listRuns(services, ({ job }) => job === name);
+    return listRuns(services, name, query.from, ({ job }) => job === name);
   },
 });
 
@@ -86,45 +136,81 @@ const listPlannedRuns = route('GET /v1/planned-runs', {
   id: 'getPlannedRuns',
   summary: 'List runs that are planned for a later time, and the latest ones that could not start.',
   access: 'viewer of their jobs',
-  answers: { 200: ['The runs, sorted by time.', listOf(plannedRun)] },
-  handle: ({ caller }, services: Reads) => listRuns(services, ({ job }) => isListed(caller, job)),
+  query: listQuery,
+  answers: listAnswers,
+  errors: ['query_invalid'],
+  handle: ({ caller, query }, services: Reads) =>
+    listRuns(services, null, query.from, ({ job }) => isListed(caller, job)),
 });
 
-const listRuns = (services: Reads, isIncluded: (run: PlannedRun) => boolean) =>
-  readPlannedRuns(services.state)
-    .filter(isIncluded)
-    .map((run) => plannedRunJson(services, run));
+function listRuns(
+  services: Reads,
+  job: JobName | null,
+  from: string | undefined,
+  isWanted: (run: PlannedRecord) => boolean,
+) {
+  const { state } = services;
+  const fromMs = from === undefined ? 0 : Date.parse(from);
+  if (!(fromMs >= 0)) reject('from', '`from` must be a time such as 2026-12-24T22:00:00Z');
+  const failed = from === undefined ? failedPlans(state).filter(isWanted) : [];
+  return [...failed, ...upcomingPlans(state, { job, fromMs, limit: limits.listedPlans, isWanted })].map((run) =>
+    plannedRunJson(services, run),
+  );
+}
+
+function planIn({ state }: Reads, path: { readonly job: string; readonly run: string }): PlannedRecord {
+  const isPossible = isJobName(path.job) && isRunKey(path.run);
+  return (isPossible ? findPlan(state, jobName(path.job), path.run) : undefined) ?? refuse('planned_run_not_found');
+}
+
+const getPlannedRun = route('GET /v1/jobs/:job/planned-runs/:run', {
+  id: 'getPlannedRun',
+  summary:
+    'Get a planned run with its result. It is stored until a day after the run, whatever the retention of the job is.',
+  access: 'viewer of the job',
+  answers: { 200: ['The run.', plannedRun] },
+  errors: ['planned_run_not_found'],
+  handle: ({ path }, services: Reads) => plannedRunJson(services, planIn(services, path)),
+});
 
 const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
   id: 'cancelPlannedRun',
   summary: 'Cancel a planned run.',
   access: 'runner of the job',
   answers: { 200: ['The cancelled run.', plannedRun] },
-  errors: ['planned_run_not_found', 'servers_too_old', ...writeCodes],
+  errors: ['planned_run_not_found', 'planned_run_started', 'servers_too_old', ...writeCodes],
   handle({ path }, services: Reads & Pick<Services, 'writes'>) {
-    const run =
-      upcomingPlannedRuns(services.state).find(({ job, id }) => job === path.job && id === path.run) ??
-      refuse('planned_run_not_found');
-    const { atMs, job, id } = run;
-    return propose(services.writes, { type: 'cancelPlannedRun', atMs, job, id }, () => plannedRunJson(services, run));
+    const run = planIn(services, path);
+    if (run.reason?.code === 'cancelled') return plannedRunJson(services, run);
+    const { job, plan } = run;
+    return propose(services.writes, { type: 'cancelPlannedRun', atMs: plan.startsAtMs, job, id: plan.id }, () =>
+      plannedRunJson(services, planIn(services, path)),
+    );
   },
 });
 
-function plannedRunJson(
-  { state, rules }: Reads,
-  { id, job, atMs, input, by, failure }: PlannedRun,
-): ValueOf<typeof plannedRun> {
-  const at = instantOfMs(atMs);
+function plannedRunJson({ state, rules }: Reads, run: PlannedRecord): ValueOf<typeof plannedRun> {
+  const { plan, job, runStamp, result, scheduledAtMs, endedAtMs, input, startedBy } = run;
+  const zoned = (atMs: WallMs): string =>
+    formatInstant(instantOfMs(atMs), rules.offsetSeconds(state.job(job)?.timezone ?? '', instantOfMs(atMs)));
+  // Carillon itself deletes ephemeral jobs, so users must be able to see that their runs won't start.
+  const isOrphan = result === null && runStamp === 0n && !hasJob(state, run);
+  const reason = isOrphan ? because('job_deleted') : run.reason;
+  const isUnrun = isOrphan || hasFailedToStart(run);
+  const isCancelled = reason?.code === 'cancelled';
   return {
-    id,
+    id: plan.id,
     job,
-    at: formatInstant(at, rules.offsetSeconds(state.job(job)?.timezone ?? '', at)),
+    at: zoned(scheduledAtMs),
     params: input?.params ?? {},
-    by,
-    state: failure === '' ? 'planned' : 'not_run',
-    reason: failure,
+    by: startedBy?.who ?? '',
+    state: isUnrun ? 'not_run' : isCancelled ? 'cancelled' : runStamp === 0n ? 'planned' : 'started',
+    reason: reasonText(reason),
+    run: runStamp === 0n ? undefined : runId(runStamp),
+    result: result ?? undefined,
+    ended_at: result === null || isCancelled ? undefined : zoned(endedAtMs),
     definition: 'at_start',
   };
 }
 
-export const plannedRunRoutes = [planRun, listPlannedRunsOfJob, listPlannedRuns, cancelPlannedRun];
+export const plannedRunRoutes = [planRun, listPlannedRunsOfJob, listPlannedRuns, getPlannedRun, cancelPlannedRun];

@@ -4,23 +4,25 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { awaitedParents, followsStatus, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ChainTimes } from '../../../src/state/runs/chains/chain-delays.ts';
+import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
-import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
 import {
   type ExecutionRecord,
   keyOfRun,
-  type OpenRun,
+  type Run,
   type RunRef,
+  type RunResult,
   type StartedBy,
+  startedRuns,
 } from '../../../src/state/runs/records.ts';
-import { type RunResult, resultOf, resultOfNote, statusOfResult } from '../../../src/state/runs/run-results.ts';
-import { groupRuns, isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { statusOfResult } from '../../../src/state/runs/run-results.ts';
+import { isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { usualDurations } from './execution-texts.ts';
 import { runListLimits } from './limits.ts';
 import { runStates } from './run-schemas.ts';
 
 const limits = {
-  /** Number of executions of a job that are read to find the one that another run has triggered. */
+  /** Number of runs of a job that are read to find the one that another run has triggered. */
   searchedFollowers: 100,
 } as const;
 
@@ -50,10 +52,7 @@ export interface Chain {
 /** Number of runs to read in one slice, which takes a few milliseconds. */
 const RUNS_PER_SLICE = 20;
 
-type Reads = Pick<
-  StateReads,
-  'scan' | 'get' | 'list' | 'job' | 'jobOfRun' | 'notes' | 'executions' | 'latestExecutions'
->;
+type Reads = Pick<StateReads, 'scan' | 'job' | 'jobOfRun' | 'notes' | 'run' | 'runs' | 'latestExecutions'>;
 
 interface FoundRun extends RunRef {
   readonly dueMs: WallMs;
@@ -117,20 +116,16 @@ class ChainSearch {
   }
 
   #read({ job, runStamp }: RunRef): void {
-    const executions = this.#executionsOf(job, runStamp);
-    const open: OpenRun | undefined = this.#state.get('launches', keyOfRun(job, runStamp));
-    const begun = executions[0] ?? open;
-    if (begun === undefined) return;
-    const { cause, startedBy, scheduledAtMs: dueMs } = begun;
-    // A failed execution may still be retried.
-    const result = open === undefined ? resultOf(executions) : null;
+    const run = this.#state.run({ job, runStamp });
+    if (run === undefined) return;
+    const { startedBy, scheduledAtMs: dueMs, executions, result } = run;
     const parents = startedBy?.parents ?? [];
     for (const parent of parents) {
       // The job may have been renamed since then.
       const name = this.#state.jobOfRun(parent.runStamp);
       if (name !== undefined) this.#add({ job: name, runStamp: parent.runStamp });
     }
-    const isRepeating = isRepetition({ job, runStamp, dueMs, cause, startedBy });
+    const isRepeating = isRepetition(run);
     const repeated = isRepeating ? this.#runsFor(job, dueMs).findLast((run) => run.runStamp < runStamp) : undefined;
     const isFailed = result !== null && result !== 'succeeded';
     const repetition = isFailed
@@ -144,32 +139,8 @@ class ChainSearch {
   }
 
   /** Returns all runs of a job for the same due time, oldest first. This includes runs that haven't started yet. */
-  #runsFor(job: JobName, dueMs: WallMs): readonly Omit<StoredRun, 'executions' | 'result'>[] {
-    const stored = groupRuns(this.#state.executions(job).filter(({ wiped }) => !wiped));
-    const waiting = this.#state
-      .list('launches', `${job}\0`)
-      .filter(({ runStamp }) => stored.every((run) => run.runStamp !== runStamp))
-      .map(({ runStamp, scheduledAtMs, cause, startedBy }) => ({
-        job,
-        runStamp,
-        dueMs: scheduledAtMs,
-        cause,
-        startedBy,
-      }));
-    return [...stored, ...waiting].filter((run) => run.dueMs === dueMs);
-  }
-
-  #executionsOf(job: JobName, runStamp: Stamp): readonly ExecutionRecord[] {
-    const executions: ExecutionRecord[] = [];
-    let others = 0;
-    const visit = (_: string, record: ExecutionRecord): boolean => {
-      if (record.runStamp !== runStamp) others += 1;
-      else if (!record.wiped) executions.push(record);
-      // Runs of the same job can overlap, so their executions can be stored between the retries of this one.
-      return others < SEARCHED_FOR_RETRIES;
-    };
-    this.#state.scan('executions', `${job}\0`, visit, `${job}\0${runStamp}`);
-    return executions;
+  #runsFor(job: JobName, dueMs: WallMs): readonly StoredRun[] {
+    return this.#state.runs(job).filter((run) => run.scheduledAtMs === dueMs);
   }
 
   /** Finds the run of a child that this run has triggered. */
@@ -179,25 +150,21 @@ class ChainSearch {
       startedBy?.parents?.some((parent) => parent.runStamp === runStamp) === true;
     let left: number = limits.searchedFollowers;
     let found: RunRef | undefined;
-    const visit = (_: string, record: ExecutionRecord): boolean => {
-      if (isTriggered(record)) found = record;
+    const visit = (_: string, run: Run): boolean => {
+      if (isTriggered(run)) found = run;
       left -= 1;
       return found === undefined && left > 0;
     };
-    this.#state.scan('executions', `${child}\0`, visit, `${child}\0${runStamp}`);
-    found ??= this.#state.list('launches', `${child}\0`).find(isTriggered);
+    this.#state.scan('runs', startedRuns(child), visit, keyOfRun(child, runStamp));
     if (found !== undefined) {
       this.#add(found);
       return;
     }
     const note = this.#state.notes(child).find(isTriggered);
     if (note !== undefined)
-      this.skipped.set(child, { by: runStamp, state: resultOfNote(note), reason: describeReason(note.reason) });
+      this.skipped.set(child, { by: runStamp, state: note.result, reason: describeReason(note.reason) });
   }
 }
-
-/** Number of executions of other runs that are read while searching for the retries of a run. */
-const SEARCHED_FOR_RETRIES = 8;
 
 /** Reads the chain to which a run belongs. Empty if the run is no longer stored. */
 export function* readChain(state: Reads, first: RunRef, isVisible: (job: JobName) => boolean): TimeSliced<Chain> {

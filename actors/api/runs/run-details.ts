@@ -10,7 +10,6 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { mayAccessJob } from '../access/authentication.ts';
@@ -155,7 +154,7 @@ function runJson(
 ): ValueOf<typeof runSchema> {
   const { runs, waiting, repetition, waitedFor, atMs } = situation;
   const { outcome, answer } = reachVerdict(situation);
-  const open = runs[0] ?? services.state.get('launches', keyOfRun(job, runStamp));
+  const open = situation.record ?? undefined;
   const owner = services.state.job(job)?.owner ?? '';
   const attempts = [
     ...runs.map(recentExecutions(services)),

@@ -12,7 +12,9 @@ import {
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
-import { reject } from '../server/refusals.ts';
+import { isRunKey } from '../../../src/state/runs/run-keys.ts';
+import type { Call } from '../server/call.ts';
+import { refuse, reject } from '../server/refusals.ts';
 
 /** The parameters of a run. Numbers and booleans are converted to strings. */
 export const givenParams: Schema<StringMap> = {
@@ -65,3 +67,11 @@ export const inputJson = ({ params, command, env, node }: RunInput): ValueOf<typ
   env,
   node,
 });
+
+/** Returns the header `Idempotency-Key`. Empty if there is none. */
+export function readRunKey({ request }: Call): string {
+  const key = request.headers.idempotencyKey;
+  if (key !== '' && !isRunKey(key))
+    refuse('run_invalid', 'an Idempotency-Key must consist of 1 to 255 printable ASCII characters');
+  return key;
+}

@@ -12,11 +12,11 @@ export type TriggerSources = Pick<Services, 'state' | 'rules'>;
 
 /** Describes what started a run. Times are in the time zone of the job. Empty for scheduled runs. */
 export function triggerOf({ state, rules }: TriggerSources, started: Started): string {
-  const { job, runStamp, scheduledAtMs: dueMs, cause, startedBy, input } = started;
+  const { job, runStamp, scheduledAtMs, cause, startedBy, input } = started;
   // Only reruns and backfills have a time in this text. So for other runs, the job isn't read.
   const timeOf = (atMs: number): string =>
     new LocalTimes(zoneOfJob(rules, state.job(job)), wallMsOf(wallNs(runStamp))).at(atMs);
-  return describeTrigger({ cause, startedBy, dueMs, input }, timeOf);
+  return describeTrigger({ cause, startedBy, scheduledAtMs, input }, timeOf);
 }
 
 /** The ID of the run of an execution, and what started it. */

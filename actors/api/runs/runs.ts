@@ -31,7 +31,7 @@ import {
   runWithOutputJson,
   waitParameter,
 } from './run-details.ts';
-import { checkInput, runInput } from './run-input.ts';
+import { checkInput, readRunKey, runInput } from './run-input.ts';
 
 type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets'>;
 
@@ -70,9 +70,7 @@ const givenInput = {
 
 function readWish(call: Call, services: Running, job: JobRecord): Wish & Pick<GivenInput, 'unknownKeys'> {
   const { input, unknownKeys } = readInput(services, call.caller, job, call.request.body);
-  const key = call.request.headers.idempotencyKey;
-  if (!/^[\x20-\x7e]{0,255}$/.test(key))
-    refuse('run_invalid', 'an Idempotency-Key must consist of 1 to 255 printable ASCII characters');
+  const key = readRunKey(call);
   return { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }), unknownKeys };
 }
 

@@ -6,7 +6,6 @@ import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
 import { hasNode, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
-import { describeReason } from '../../../src/state/runs/explanations/skip-reasons.ts';
 import { tagsOf } from '../jobs/job-index/columns.ts';
 import { shownRepetition } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
@@ -125,7 +124,7 @@ function* entriesJson(
       read += 1;
       if (read % JOBS_PER_SLICE === 0) yield;
     }
-    shown.push({ at: timeOf(atMs), state, count, reason: reason === '' ? undefined : describeReason(reason), jobs });
+    shown.push({ at: timeOf(atMs), state, count, reason: reason || undefined, jobs });
   }
   return shown;
 }

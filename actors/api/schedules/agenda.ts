@@ -2,13 +2,15 @@ import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, startOfMinute, type WallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { ListedJob } from '../../../src/state/jobs/listed-job.ts';
 import type { RunEntry } from '../../../src/state/machine/reads.ts';
+import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
 import { minutesOfRange } from '../../../src/state/runs/history/outcome-ranges.ts';
-import { isTrial, StoredOutcomes } from '../../../src/state/runs/history/outcomes.ts';
+import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { upcomingPlannedRuns } from '../../../src/state/runs/planned-runs.ts';
+import { hasJob, type PlannedRecord } from '../../../src/state/runs/plan-ledger.ts';
+import { upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { groupRuns, type StoredRun } from '../../../src/state/runs/runs.ts';
+import type { StoredRun } from '../../../src/state/runs/runs.ts';
 import { runStates } from '../runs/run-schemas.ts';
 import type { WhyOutcome } from '../runs/why/situation.ts';
 import { runningOf } from '../runs/why/verdict.ts';
@@ -180,9 +182,11 @@ function* addTriggered(
   }
 }
 
-/** Adds the runs that users have planned for a certain time. There are at most `plannedRuns` of them. */
+/** Adds the runs that users have planned for a certain time. */
 function addPlanned({ state }: Sources, query: AgendaQuery, { entries, nowMs }: Found): void {
-  for (const { job: name, atMs } of upcomingPlannedRuns(state)) {
+  const isWanted = (run: PlannedRecord): boolean => hasJob(state, run);
+  const plans = upcomingPlans(state, { job: null, fromMs: query.fromMs, limit: runLimits.listedLaunches, isWanted });
+  for (const { job: name, scheduledAtMs: atMs } of plans) {
     if (atMs < Math.max(query.fromMs, nowMs) || atMs >= query.toMs) continue;
     const job = state.listedJob(name);
     if (job !== undefined && isSelected(job, query) && query.hasNode(job.tagPairs))
@@ -253,14 +257,13 @@ function addRunsOf(
     if (!added.has(key)) entries.add(kind, reason, [name], { atMs, run, repetition });
     added.add(key);
   };
-  const outcomes = new StoredOutcomes(state, name, rules);
+  const outcomes = new StoredOutcomes(state, name, rules, fromMs);
   const isInPeriod = (atMs: WallMs): boolean => atMs >= fromMs && atMs < toMs;
   const waiting = state.waitingWork(name).filter(({ scheduledAtMs }) => isInPeriod(scheduledAtMs));
-  const latest = state.latestExecutions(name, runLimits.executionsPerJob).filter(({ wiped }) => !wiped);
-  const stored = groupRuns(latest.toReversed());
+  const stored = state.runs(name, runLimits.executionsPerJob).filter(({ executions }) => executions.length > 0);
   const runs = new Map<WallMs, StoredRun>();
   // If a run was repeated, the agenda shows the first result.
-  for (const run of stored) if (!runs.has(run.dueMs)) runs.set(run.dueMs, run);
+  for (const run of stored) if (!runs.has(run.scheduledAtMs)) runs.set(run.scheduledAtMs, run);
   const isSelectedRun = (run: StoredRun | undefined): boolean =>
     nodes === null || run === undefined ? hasNode(tagPairs) : run.executions.some(({ node }) => nodes.has(node));
   const open = new Set<WallMs>();
@@ -279,13 +282,18 @@ function addRunsOf(
     for (const { scheduledAtMs } of waiting) if (!open.has(scheduledAtMs)) add('waiting', '', scheduledAtMs, null);
   }
   for (const range of outcomes.between(fromMs, toMs)) {
-    const { kind, reason, isEven } = range;
+    const { kind, reason } = range;
     for (const atMs of minutesOfRange(range, fromMs, toMs)) {
-      const run = runs.get(atMs);
-      if (open.has(atMs) || (isEven && outcomes.of(atMs)?.kind !== kind) || !isSelectedRun(run)) continue;
+      const run = stored.find(({ runStamp }) => runStamp === range.runStamp) ?? runs.get(atMs);
+      if (open.has(atMs) || !isSelectedRun(run)) continue;
       // If the job didn't run when it was due, all runs for this due time have repeated it.
       const isUnrun = kind === 'skipped' || kind === 'missed';
-      add(kind, isTrial(range) ? '' : reason, atMs, isUnrun ? null : (run?.executions.at(-1) ?? null));
+      add(
+        kind,
+        reason === undefined ? '' : describeReason(reason),
+        atMs,
+        isUnrun ? null : (run?.executions.at(-1) ?? null),
+      );
     }
   }
 }

@@ -7,7 +7,7 @@ import type { Measurements } from '../../../src/state/runs/execution-result.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/run-results.ts';
-import { groupRuns, isTrialRun } from '../../../src/state/runs/runs.ts';
+import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';
 import { countSkippedJobs } from '../problems/unwanted-skips.ts';
 import { plainAnswer } from './answers.ts';
@@ -156,10 +156,9 @@ function findLastFailure(state: StateReads, job: EndedJob, nowMs: WallMs): Ended
   const endOf = ({ finishedAtNs }: ExecutionRecord): number => Math.floor(Number(finishedAtNs) / 1e9);
   let latest: readonly ExecutionRecord[] = [];
   for (const count of [USUALLY_READ, runLimits.executionsPerJob]) {
-    latest = state.latestExecutions(job.name, count);
-    const failure = groupRuns(latest).findLast(
-      ({ result, executions }) => isFailedResult(result) && !executions.some(isTrialRun),
-    );
+    const runs = state.runs(job.name, count);
+    latest = runs.flatMap(({ executions }) => executions);
+    const failure = runs.findLast((run) => isFailedResult(run.result) && !isTrialRun(run));
     if (failure !== undefined) return { ...job, at: Math.max(...failure.executions.map(endOf)) };
   }
   // If the execution is no longer stored, it isn't known whether the run has failed.

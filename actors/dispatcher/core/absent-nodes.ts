@@ -132,7 +132,7 @@ export class RunsWithoutNodes {
       .filter(
         ({ work, needsItsNode }) => work.runStamp === runStamp && needsItsNode === true && this.#isOffline(work.node),
       );
-    return rest.length === this.#stored.get('launches', keyOfRun(job, runStamp))?.pending ? rest : [];
+    return rest.length === this.#stored.get('runs', keyOfRun(job, runStamp))?.pending ? rest : [];
   }
 
   #isOffline(node: NodeName | null): boolean {

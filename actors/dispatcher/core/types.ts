@@ -3,7 +3,7 @@ import type { JobRecord, PlacementRule } from '../../../src/state/jobs/records.t
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { FinishItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
-import type { ExecutionRecord, OpenRun, RunRef, StopReason } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, Run, RunRef, StopReason } from '../../../src/state/runs/records.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork } from '../../executor/core/types.ts';
 import type { ManualRun } from '../protocol.ts';
@@ -113,7 +113,7 @@ export interface OpenExecution {
 /** The part of the state that is needed to choose nodes. */
 export interface StoredRuns {
   job(name: JobName): JobRecord | undefined;
-  get(table: 'launches', key: string): OpenRun | undefined;
+  get(table: 'runs', key: string): Run | undefined;
   executionsOfRun(run: RunRef): readonly ExecutionRecord[];
 }
 

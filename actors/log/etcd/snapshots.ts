@@ -1,5 +1,6 @@
 import { type LogIndex, logIndex, type MonoMs, monoMs, type Term } from '../../../src/common/units.ts';
 import { type Context, localRef, type ReplyToken } from '../../../src/runtime/types.ts';
+import { STATE_HASH_FORMAT } from '../../../src/state/machine/state-hash.ts';
 import { decodePart } from '../../../src/store/parts.ts';
 import type { StateCommand } from '../../state/protocol.ts';
 import type { LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../protocol.ts';
@@ -151,20 +152,25 @@ export class SnapshotKeeper {
   #begin(leader: LeaderRecord, head: Head): void {
     this.#isBusy = true;
     const state = localRef<StateCommand>('state');
-    this.#context.ask<StateCommand, SnapshotOpening>(state, { type: 'openSnapshot' }, ASK_MS, (outcome) => {
-      if (!outcome.ok || outcome.reply.type !== 'opened') {
-        this.#giveUp(RETRY_MS);
-        return;
-      }
-      const { id, index, term } = outcome.reply;
-      if (index <= (this.#manifest?.index ?? 0)) {
-        this.#giveUp(RETRY_MS);
-        return;
-      }
-      const copying = { leader, id, index, term, logBytes: head.bytes, ends: [], bytes: 0 };
-      // Deletes parts of an earlier copy that was given up.
-      this.#write(leader, [{ type: 'delete', ...partsOf(index) }], () => this.#next(copying, Uint8Array.of(0)));
-    });
+    this.#context.ask<StateCommand, SnapshotOpening>(
+      state,
+      { type: 'openSnapshot', format: STATE_HASH_FORMAT },
+      ASK_MS,
+      (outcome) => {
+        if (!outcome.ok || outcome.reply.type !== 'opened') {
+          this.#giveUp(RETRY_MS);
+          return;
+        }
+        const { id, index, term } = outcome.reply;
+        if (index <= (this.#manifest?.index ?? 0)) {
+          this.#giveUp(RETRY_MS);
+          return;
+        }
+        const copying = { leader, id, index, term, logBytes: head.bytes, ends: [], bytes: 0 };
+        // Deletes parts of an earlier copy that was given up.
+        this.#write(leader, [{ type: 'delete', ...partsOf(index) }], () => this.#next(copying, Uint8Array.of(0)));
+      },
+    );
   }
 
   #next(copying: Copying, after: Uint8Array): void {

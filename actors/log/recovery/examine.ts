@@ -1,15 +1,18 @@
+import { runToCompletion } from '../../../src/common/time-slices.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
-import { hashedRanges, isHashedKey, keyText, singleKey, tableRange } from '../../../src/state/machine/keys.ts';
-import { decodeEntry, type Entry } from '../../../src/state/machine/log-entries.ts';
-import { forgetRecordHashes, hasRecordHashes, isJobIntact } from '../../../src/state/machine/record-hashes.ts';
+import { findPreviousDamage } from '../../../src/state/conversion/previous-hash.ts';
+import { isJobIntact, repairChecksums } from '../../../src/state/machine/checksums.ts';
 import {
-  decodeStateCheck,
-  hashText,
-  RecordSum,
-  STATE_HASH_FORMAT,
-  sameHash,
-} from '../../../src/state/machine/state-hash.ts';
+  hashedRanges,
+  isHashedKey,
+  keyText,
+  needsConversion,
+  singleKey,
+  tableRange,
+} from '../../../src/state/machine/keys.ts';
+import { decodeEntry, type Entry } from '../../../src/state/machine/log-entries.ts';
+import { hashText, RecordSum, STATE_HASH_FORMAT, sameHash, stateCheck } from '../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Store } from '../../../src/store/port.ts';
 import { readLog } from '../log-store.ts';
@@ -165,7 +168,7 @@ export function examineState(state: Store): StateFindings {
       isReadable: true,
       appliedIndex,
       difference: stateDifference(state),
-      damagedJobs: hasRecordHashes(state, appliedIndex) ? findDamagedJobs(state) : [],
+      damagedJobs: findDamagedJobs(state),
     };
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
@@ -187,8 +190,9 @@ function findDamagedJobs(state: Store): readonly string[] {
 }
 
 function stateDifference(state: Store): string | null {
+  if (needsConversion(state)) return runToCompletion(findPreviousDamage(state));
   const bytes = state.get(singleKey('check'));
-  const kept = bytes === undefined ? null : decodeStateCheck(bytes);
+  const kept = bytes === undefined ? null : stateCheck.decode(bytes);
   if (kept === null || kept.format !== STATE_HASH_FORMAT) return null;
   const sum = new RecordSum();
   for (const range of hashedRanges) {
@@ -221,7 +225,7 @@ export function countJobsOfLog(log: Store): number {
 /** Accepts the state as it is, by deleting its hash. At the next start, the node computes a new hash. */
 export function acceptState(state: Store): Promise<void> {
   return new Promise((resolve, reject) => {
-    state.publish([{ key: singleKey('check'), value: null }, forgetRecordHashes]);
+    state.publish([{ key: singleKey('check'), value: null }, ...repairChecksums(state)]);
     state.makeDurable((error) => (error === null ? resolve() : reject(error)));
   });
 }

@@ -20,7 +20,7 @@ import type { NotifiedMark } from '../../../src/state/notifications/records.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type DelayReads, findDelayReason } from '../../../src/state/runs/explanations/delay-reason.ts';
-import { isPausedReason } from '../../../src/state/runs/note-reasons.ts';
+import { isPause } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { millisecondsOf, repeatMsOf } from './durations.ts';
@@ -258,7 +258,7 @@ export class Alarms {
   #skippedRuns(jobs: readonly JobRecord[]): readonly RunNote[] {
     return jobs
       .flatMap(({ name, notesKept }) => (notesKept === 0 ? [] : this.#reads.notes(name)))
-      .filter(({ reason }) => isPausedReason(reason))
+      .filter(({ reason }) => isPause(reason))
       .sort((a, b) => a.toMs - b.toMs);
   }
 

@@ -10,9 +10,9 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { type Change, isFailedStatus } from '../../../src/state/machine/changes.ts';
 import { isLateExecution } from '../../../src/state/machine/reads.ts';
 import type { NotifiedMark } from '../../../src/state/notifications/records.ts';
-import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
-import { isFailedResult, isStoppedResult, type RunResult } from '../../../src/state/runs/run-results.ts';
-import { groupRuns, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
+import type { ExecutionRecord, RunNote, RunResult } from '../../../src/state/runs/records.ts';
+import { isFailedResult } from '../../../src/state/runs/run-results.ts';
+import { hasOwnResult, type StoredRun } from '../../../src/state/runs/runs.ts';
 
 /** News about a job that the former leader may not have reported before its process died. */
 export interface UnreportedNews {
@@ -26,7 +26,7 @@ export interface UnreportedNews {
 
 interface Reads {
   jobsAfter(name: string, limit: number): readonly JobRecord[];
-  latestExecutions(name: JobName): readonly ExecutionRecord[];
+  latestRuns(name: JobName): readonly StoredRun[];
   notes(name: JobName): readonly RunNote[];
   mark(): NotifiedMark | undefined;
 }
@@ -109,11 +109,12 @@ export class Handover {
     const isNew = (atMs: WallMs): boolean => atMs > sinceMs && atMs <= this.#untilMs;
     const notes = job.notesKept === 0 ? [] : this.#reads.notes(job.name).filter(({ toMs }) => isNew(toMs));
     const hasEnded = [job.lastSuccess, job.lastError].some((at) => at !== null && isNew(wallMsOfInstant(at)));
-    const executions = hasEnded || job.executionsRunning > 0 ? this.#reads.latestExecutions(job.name) : [];
-    const late = executions.find((one) => isLateExecution(one) && isNew(wallMsOf(one.startedAtNs))) ?? null;
-    const counted = groupRuns(executions).filter(
-      ({ result, executions: own }) => result !== null && !isStoppedResult(result) && !own.some(isTrialRun),
-    );
+    const runs = hasEnded || job.executionsRunning > 0 ? this.#reads.latestRuns(job.name) : [];
+    const late =
+      runs
+        .flatMap(({ executions }) => executions)
+        .findLast((one) => isLateExecution(one) && isNew(wallMsOf(one.startedAtNs))) ?? null;
+    const counted = runs.filter(hasOwnResult);
     const last = counted.at(-1);
     const firstFailure =
       counted.findLastIndex(({ result }, at) => at < counted.length - 1 && !isFailedResult(result)) + 1;

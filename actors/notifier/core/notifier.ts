@@ -46,18 +46,10 @@ import {
   readRecipient,
 } from '../../../src/state/notifications/recipients.ts';
 import type { NamedWebhook, NotifiedMark } from '../../../src/state/notifications/records.ts';
-import type { LateStartCause } from '../../../src/state/runs/history/outcome-ranges.ts';
-import { isPausedReason, isRunStoppedReason } from '../../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
-import {
-  hasSucceeded,
-  isFailedResult,
-  isStoppedResult,
-  lastAttempts,
-  type RunResult,
-  resultOfNote,
-} from '../../../src/state/runs/run-results.ts';
-import { groupRuns, isTrialRun } from '../../../src/state/runs/runs.ts';
+import { isPause } from '../../../src/state/runs/reasons.ts';
+import type { ExecutionRecord, LateStartCause, RunNote, RunResult } from '../../../src/state/runs/records.ts';
+import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
+import { hasOwnResult, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import type { FindAcknowledgement } from './acknowledgements.ts';
@@ -76,8 +68,8 @@ interface NotifierReads {
   job(name: JobName): JobRecord | undefined;
   /** Returns the last definition of a deleted job. */
   deletedJob(name: JobName): Addressee | undefined;
-  /** The latest executions of a job. */
-  latestExecutions(name: JobName): readonly ExecutionRecord[];
+  /** The latest runs of a job, oldest first. */
+  latestRuns(name: JobName): readonly StoredRun[];
   /** All stored executions of a run. */
   executions(job: JobName, runStamp: Stamp): readonly ExecutionRecord[];
   output(execution: ExecutionRecord): Uint8Array;
@@ -489,8 +481,9 @@ export class NotifierCore {
    */
   #failuresBefore(job: JobName, runStamp: Stamp): { readonly isReported: boolean; readonly isFirst: boolean } {
     const least = this.#job(job)?.notify?.afterFailures ?? 1;
-    const results = groupRuns(this.#options.reads.latestExecutions(job))
-      .filter((run) => run.runStamp < runStamp && !isStoppedResult(run.result) && !run.executions.some(isTrialRun))
+    const results = this.#options.reads
+      .latestRuns(job)
+      .filter((run) => run.runStamp < runStamp && hasOwnResult(run))
       .map(({ result }) => result);
     const count = results.length - 1 - results.findLastIndex((result) => !isFailedResult(result));
     return { isReported: count >= least, isFirst: count === least };
@@ -501,10 +494,8 @@ export class NotifierCore {
    * a run was stopped or replaced.
    */
   #followsFailure({ job, runStamp }: NotifiedExecution): boolean {
-    const earlier = groupRuns(this.#options.reads.latestExecutions(job)).filter((run) => run.runStamp < runStamp);
-    const last = earlier.findLast(
-      ({ result, executions }) => result !== null && !isStoppedResult(result) && !executions.some(isTrialRun),
-    );
+    const earlier = this.#options.reads.latestRuns(job).filter((run) => run.runStamp < runStamp);
+    const last = earlier.findLast(hasOwnResult);
     // If no earlier run is stored, only the status is known.
     return last === undefined ? earlier.length === 0 : isFailedResult(last.result);
   }
@@ -548,19 +539,16 @@ export class NotifierCore {
   #noted(step: Step, note: RunNote): void {
     const { reads } = this.#options;
     const job = reads.job(note.job);
-    if (job === undefined || isPausedReason(note.reason)) return;
+    if (job === undefined || isPause(note.reason)) return;
     if (job.notify === null && (note.kind !== 'missed' || job.ownerEmail === '')) return;
     const awaitedPool = reads.awaitsPool(job.name) ? job.pool : null;
     const situation = { offlineNode: reads.offlineNode(job), awaitedPool };
     const notification = missedNotification(note, causeOfMissedRun(note.reason, situation));
-    if (isRunStoppedReason(note.reason)) this.#notify(step, { ...notification, event: 'stopped' });
+    if (note.reason.code === 'run_stopped') this.#notify(step, { ...notification, event: 'stopped' });
     else if (job.notify !== null) {
       this.#notify(step, notification);
       const endedMs = lastEndOf(job);
-      if (
-        resultOfNote(note) === 'missed' &&
-        endedMs > (this.#reportedNotRun.get(note.job) ?? Number.NEGATIVE_INFINITY)
-      ) {
+      if (note.result === 'missed' && endedMs > (this.#reportedNotRun.get(note.job) ?? Number.NEGATIVE_INFINITY)) {
         // A skipped retry follows a failed attempt, which ended after the due time. That attempt isn't a later run.
         this.#reportedNotRun.set(note.job, note.kind === 'skipped' ? Math.max(note.toMs, endedMs) : note.toMs);
         const hint = 'Further ones are not reported until the job has run again.';

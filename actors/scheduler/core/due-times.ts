@@ -16,7 +16,6 @@ import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
-import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 
 export const limits = {
   /**
@@ -318,12 +317,4 @@ function afterOf({ floorMs, startsAt }: DueBounds): WallMs {
 function untilOf({ expiresAt, beforeMs }: DueBounds): number {
   const lastMs = beforeMs === undefined ? Number.POSITIVE_INFINITY : beforeMs - 1;
   return expiresAt === null ? lastMs : Math.min(lastMs, expiresAt[0] * 1000 + Math.floor(expiresAt[1] / 1_000_000));
-}
-
-export function missedReason(catchup: CatchupPolicy | null): string {
-  if (catchup === null) return `not launched in time (catchup all, 60s, at most ${scheduleLimits.catchupCap})`;
-  const { policy, window, cap } = catchup;
-  return policy === 'skip'
-    ? 'not launched in time (catchup skip)'
-    : `not launched in time (catchup ${policy}, ${window}${policy === 'all' ? `, at most ${cap}` : ''})`;
 }

@@ -3,12 +3,14 @@ import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } f
 import { nextInstant, type Schedule, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import type { JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
-import { rolledBackReason } from '../../../src/state/runs/launch-rules.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { because } from '../../../src/state/runs/reasons.ts';
 import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
+import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
-import { type AnchoredSchedule, type DueBounds, firstDueMs, missedReason, planDue } from './due-times.ts';
+import { type AnchoredSchedule, type DueBounds, firstDueMs, planDue } from './due-times.ts';
 import { schedulerLimits } from './limits.ts';
 import { TimingWheel } from './timing-wheel.ts';
 
@@ -378,7 +380,7 @@ export class Planner {
     const { missed, launches } = planDue({ schedule, anchorMs }, bounds, catchup, nowMs);
     const upToMs = missed?.toMs ?? launches.at(-1);
     if (missed !== null) {
-      const reason = missed.fromMs <= this.#unknownUntilMs ? rolledBackReason : missedReason(catchup);
+      const reason = reasonText(missed.fromMs <= this.#unknownUntilMs ? because('rolled_back') : missedReason(catchup));
       // The launches are sent once the missed due times are recorded.
       const next = nextInstant(schedule, missed.toMs, anchorMs);
       batch.missed.push({ name, scheduleRevision, ...missed, reason, next });

@@ -1,6 +1,6 @@
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { isManualRunReason, manualRunWords } from '../../state/runs/note-reasons.ts';
+import { manualRunWords } from '../../state/runs/explanations/reason-texts.ts';
 import type { AnyExecution, AnyJob, Listed } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, objectsIn, refusalOf } from '../client/api-client.ts';
 import { shownTime } from '../show/table.ts';
@@ -45,7 +45,7 @@ export function stopText(execution: AnyExecution): string {
  * The text in the API must not change, because programs search for it.
  */
 export const shownReason = (reason: string): string =>
-  isManualRunReason(reason) ? `started manually${reason.slice(manualRunWords.length)}` : reason;
+  reason.startsWith(manualRunWords) ? `started manually${reason.slice(manualRunWords.length)}` : reason;
 
 export const idOf = (execution: AnyExecution): string => textOf(execution, 'id');
 

@@ -3,7 +3,7 @@ import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { endWords } from '../../state/runs/explanations/repetition.ts';
-import type { RunResult } from '../../state/runs/run-results.ts';
+import type { RunResult } from '../../state/runs/records.ts';
 import { runId } from '../../state/runs/runs.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { type ApiAnswer, type ApiClient, objectIn, withApi } from '../client/api-client.ts';

@@ -1,20 +1,19 @@
 import { assertNever } from '../../common/assert.ts';
-import { type JobName, type LogIndex, type WallMs, wallMs, wallNsOf } from '../../common/units.ts';
+import { type JobName, type LogIndex, type WallMs, wallMs } from '../../common/units.ts';
+import { addConvertedAttempt, convertNote, storeConvertedRun } from '../conversion/convert-runs.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
 import { applySetCordon } from '../nodes/apply-cordon.ts';
 import { setAcknowledgement } from '../problems/commands.ts';
-import { withJobId } from '../reruns/earlier-requested-runs.ts';
-import { recordPastRun } from '../runs/history/past-results.ts';
+import { storeAbsence } from '../runs/absences.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
-import { isManualRunReason } from '../runs/note-reasons.ts';
-import { plannedRunKey, storeFailedPlan } from '../runs/planned-runs.ts';
-import { groupRuns } from '../runs/runs.ts';
+import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
+import { because } from '../runs/reasons.ts';
+import type { Run } from '../runs/records.ts';
 import { changeTimezone, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
 
@@ -35,13 +34,13 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         break;
       }
       case 'execution':
-        if (importExecution(ledger, item)) {
-          longer.add(item.record.job);
-          recordPastRun(ledger, groupRuns(ledger.executionsOf(item.record))[0], command.nowMs);
-        }
+        if (importExecution(ledger, item)) longer.add(item.record.job);
         break;
       case 'note':
         importNote(ledger, item);
+        break;
+      case 'run':
+        importRun(ledger, command.nowMs, item.run);
         break;
       case 'pool':
         ledger.pools.setSize(item.name, item.size);
@@ -89,8 +88,7 @@ function importJob(
   const { job, anchorMs, highWaterMs, quarantine, failuresInRow = 0 } = item;
   const existed = ledger.job(job.name) !== undefined;
   const changes: Change[] = [];
-  // Earlier releases don't restore this.
-  const { id, firstName } = ledger.hasRules(release06Level) ? item : {};
+  const { id, firstName } = item;
   const identity = id === undefined ? {} : { jobId: id };
   const result = applySetJob(ledger, { nowMs, job, next: job.next, ...identity }, changes, index);
   if (result.type === 'refused') return { job: job.name, code: result.code, message: result.message };
@@ -107,25 +105,15 @@ function importJob(
   return null;
 }
 
-/**
- * Restores the planned runs of a job, and the runs that it is owed when its pauses end. A run whose time has passed
- * doesn't start, because the old cluster may have started it after the backup.
- */
+/** Restores the runs that a job is owed when its pauses end, and the planned runs of a backup in the previous format. */
 function importFutureRuns(ledger: Ledger, nowMs: WallMs, item: Item<'job'>, isNewJob: boolean): void {
   const { name } = item.job;
-  const plans = ledger.overlay.table('plannedRuns');
-  for (const { jobId: _, ...run } of item.plannedRuns ?? []) {
-    if (run.atMs > nowMs) plans.put(plannedRunKey(run), withJobId(ledger, run));
-    // An existing job has had the run or its failure already, for example because the restore is repeated.
-    else if (isNewJob) storeFailedPlan(ledger.reruns, { ...run, failure: passedReason }, wallNsOf(nowMs));
-  }
+  for (const run of item.plannedRuns ?? []) importRun(ledger, nowMs, recordOfPlan(run, ''));
   for (const { pause: id, paused } of isNewJob ? (item.dueInPauses ?? []) : []) {
     const pause = ledger.pauses.get(id);
     if (pause !== undefined && !pause.isEnded) ledger.pauses.putPausedJob(pause, name, paused);
   }
 }
-
-const passedReason = 'its time passed between the backup and the restore, so it may already have run';
 
 /** Restores pauses and cordons. They come before the jobs, so that no job starts that a user has held back. */
 function importHolds(
@@ -172,12 +160,21 @@ function leadsTo(formerNames: OverlayTable<FormerName>, from: JobName, to: JobNa
   return name === to;
 }
 
-/** Restores an execution. Returns false if it is ignored, for example because its job doesn't exist. */
+/**
+ * Restores an execution. Returns false if it is ignored, for example because its job doesn't exist. Its run is derived from
+ * the executions, unless the backup also contains its record.
+ */
 function importExecution(ledger: Ledger, { record, output }: Item<'execution'>): boolean {
+  const { runs } = ledger;
   const job = ledger.job(record.job);
-  if (job === undefined || record.outcome === 'running') return false;
-  if (ledger.execution(record.job, record.stamp, record.node) !== undefined) return false;
-  ledger.restoreExecution({ ...record, outputBytes: output.length }, output);
+  if (job === undefined || record.outcome === 'running' || runs.open(record) !== undefined) return false;
+  if (runs.execution(record.job, record.stamp, record.node) !== undefined) return false;
+  ledger.raiseLastStamp(record.stamp);
+  const { startedAs: _, shortOutput: __, ...restored } = { ...record, outputBytes: output.length };
+  const attempt = runs.withOutput(restored, output);
+  const run = runs.get(record);
+  if (run === undefined) storeConvertedRun(runs, [attempt]);
+  else addConvertedAttempt(runs, run, attempt);
   const { name, executionsRunning, retention } = job;
   const executionsKept = job.executionsKept + 1;
   const dropped = dropSurplus(ledger, name, { executionsKept, executionsRunning, retention });
@@ -186,8 +183,45 @@ function importExecution(ledger: Ledger, { record, output }: Item<'execution'>):
 }
 
 function importNote(ledger: Ledger, { note, stamp }: Item<'note'>): void {
-  const job = ledger.job(note.job);
-  if (job === undefined) return;
-  ledger.putJob({ ...job, notesKept: ledger.restoreNote(note, stamp, job.notesKept) });
-  if (!isManualRunReason(note.reason) && !ledger.outcomes.knownTimes(note.job)(note.toMs)) ledger.outcomes.noted(note);
+  if (ledger.job(note.job) !== undefined) importAbsence(ledger, convertNote(ledger.runs, note, stamp, false));
+}
+
+function importAbsence(ledger: Ledger, run: Run): void {
+  ledger.raiseLastStamp(run.runStamp);
+  if (ledger.runs.absence(run) === undefined) storeAbsence(ledger, run);
+}
+
+/** Restores a run that didn't start or is planned, or completes the record of one whose executions were restored. */
+function importRun(ledger: Ledger, nowMs: WallMs, given: Run): void {
+  const { runs } = ledger;
+  const jobId = ledger.overlay.table('jobIds').get(given.job);
+  if (jobId === undefined) return;
+  // Reruns aren't restored, and their numbers will be used again.
+  const { rerun: _, plan, more: __, ...fields } = given;
+  if (given.absence !== undefined) {
+    importAbsence(ledger, fields);
+    return;
+  }
+  const isNewPlan = plan !== undefined && findPlan(runs.plans.reads, given.job, plan.id) === undefined;
+  const planned = isNewPlan ? { ...fields, plan: { ...plan, jobId } } : undefined;
+  const stored = runs.get(given);
+  if (stored === undefined) {
+    if (planned !== undefined) importPlan(runs.plans, nowMs, planned);
+    return;
+  }
+  if (stored.result === null || stored.plan !== undefined) return;
+  const { attempts, more } = stored;
+  // A run that was unfinished when the backup was made has the result of its executions, which count as lost.
+  const run = given.result === null ? stored : { ...fields, attempts, ...(more && { more }) };
+  runs.put(planned === undefined ? run : { ...run, plan: planned.plan });
+  if (planned === undefined) return;
+  runs.plans.begun(planned);
+  runs.plans.ended({ ...run, plan: planned.plan });
+}
+
+/** A run whose time has passed doesn't start, because the old cluster may have started it after the backup. */
+function importPlan(plans: PlanLedger, nowMs: WallMs, run: PlannedRecord): void {
+  if (run.result !== null) plans.addEnded(run);
+  else if (run.runStamp === 0n && run.scheduledAtMs > nowMs) plans.add(run);
+  else plans.addEnded(withoutStart({ ...run, succeeded: 0, failed: 0 }, because('passed_before_restore'), nowMs));
 }

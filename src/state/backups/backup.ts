@@ -23,26 +23,30 @@ import { record, type Static } from '../../encoding/shapes.ts';
 import type { StoreSnapshot } from '../../store/port.ts';
 import { isOwnTokenName } from '../access/access.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
+import { previousExecutionOf, previousNoteOf } from '../conversion/convert-runs.ts';
+import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
+import { withProgress } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { jobRange, keyText, prefixRange, singleKey, tableKey, tableRange } from '../machine/keys.ts';
+import { keysIn, keyText, prefixRange, singleKey, tableKey, tableRange } from '../machine/keys.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import type { StateMeta } from '../machine/state-meta.ts';
-import {
-  type RecordOf,
-  rowOf,
-  type Single,
-  type SingleOf,
-  singleRowOf,
-  type Table,
-  tables,
-} from '../machine/tables.ts';
+import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from '../machine/tables.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
 import { parentsOf } from '../runs/chains/after.ts';
-import { isPlannedFor, plannedPrefix } from '../runs/planned-runs.ts';
-import { type ExecutionRecord, outputKey, type PlannedRun, type RunNote } from '../runs/records.ts';
-import { decodeExecution } from '../runs/run-codec.ts';
+import { isPlanned, type PlannedRecord, plansOfJob } from '../runs/plan-ledger.ts';
+import {
+  absentRuns,
+  type ExecutionRecord,
+  outputKey,
+  type PlannedRun,
+  type Run,
+  startedRuns,
+} from '../runs/records.ts';
+import { decodeExecution, decodeRun, encodeExecution, encodeRun } from '../runs/run-codec.ts';
+import { isRunKey } from '../runs/run-keys.ts';
+import { isEarlier } from '../runs/run-ledger.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import { type BackedUpSettings, backedUpSettings, jobAttachments } from './records.ts';
 
@@ -70,6 +74,7 @@ export const frameKinds = {
   pool: 5,
   calendar: 6,
   secret: 7,
+  run: 8,
   end: 255,
 } as const;
 
@@ -235,8 +240,9 @@ interface BackupJob extends JobAttachments {
 export type BackupRecord =
   | BackupHeader
   | BackupJob
-  | { readonly type: 'execution'; readonly record: ExecutionRecord; readonly output: Uint8Array }
-  | { readonly type: 'note'; readonly stamp: Stamp; readonly note: RunNote }
+  | { readonly type: 'execution'; readonly record: PreviousExecution; readonly output: Uint8Array }
+  | { readonly type: 'note'; readonly stamp: Stamp; readonly note: PreviousNote }
+  | { readonly type: 'run'; readonly run: Run }
   | { readonly type: 'pool'; readonly name: string; readonly size: number }
   | ({ readonly type: 'calendar' } & CalendarRecord)
   /** The secret is encrypted, as in the state. */
@@ -285,7 +291,9 @@ function read(frame: Frame): BackupRecord {
     case frameKinds.execution:
       return { type: 'execution', record: withPossibleName(decodeExecution(reader.bytes())), output: reader.bytes() };
     case frameKinds.note:
-      return { type: 'note', stamp: stamp(reader.bigint()), note: tables.notes.decode(reader.bytes()) };
+      return { type: 'note', stamp: stamp(reader.bigint()), note: previousNote.decode(reader.bytes()) };
+    case frameKinds.run:
+      return { type: 'run', run: withPossiblePlan(decodeRun(reader.bytes())) };
     case frameKinds.pool:
       return { type: 'pool', name: reader.string(), size: reader.number() };
     case frameKinds.calendar:
@@ -301,6 +309,14 @@ function read(frame: Frame): BackupRecord {
 function withPossibleName(record: ExecutionRecord): ExecutionRecord {
   if (!isNodeName(record.node)) throw new BackupInvalid('the backup contains an invalid node name');
   return record;
+}
+
+/** The same applies to the key of a planned run, and to the reason of one that didn't start. */
+function withPossiblePlan(run: Run): Run {
+  const isValid =
+    (run.plan === undefined || isRunKey(run.plan.id)) && (run.absence === undefined || run.reason !== undefined);
+  if (!isValid || run.attempts.length > 0) throw new BackupInvalid('the backup contains an invalid run');
+  return run;
 }
 
 /** Number of jobs to read at a time, which takes a few milliseconds. */
@@ -352,6 +368,7 @@ function* joinFrames(frames: Iterable<Uint8Array | null>): Generator<Uint8Array>
 /** Yields the frames of the backup. In between, yields null wherever the actor may handle other messages. */
 function* framesOf(state: ExportedState): Generator<Uint8Array | null> {
   const { snapshot, meta, appliedIndex, version, node, createdAtMs, clusterId } = state;
+  const isPrevious = state.hasPreviousFormat === true;
   const writer = new FrameWriter();
   yield writer.begin();
   const position = [appliedIndex, meta.lastStamp, meta.jobCount];
@@ -365,14 +382,15 @@ function* framesOf(state: ExportedState): Generator<Uint8Array | null> {
     state.agents,
   ]);
   yield* sharedFrames(snapshot, writer);
-  const attachmentsOf = attachmentsIn(snapshot);
+  const attachmentsOf = attachmentsIn(snapshot, isPrevious);
   for (const stored of parentsFirst(snapshot)) {
     if (stored === null) {
       yield null;
       continue;
     }
-    yield writer.frame(frameKinds.job, jobFields(stored.bytes, attachmentsOf(stored.job.name)));
-    yield* historyFrames(snapshot, writer, stored.job);
+    yield writer.frame(frameKinds.job, jobFields(encodeJob(stored), attachmentsOf(stored.name)));
+    yield* historyFrames(snapshot, writer, stored, isPrevious);
+    if (!isPrevious) for (const run of plansOf(snapshot, stored.name)) yield runFrame(writer, run);
   }
   yield writer.end();
 }
@@ -433,32 +451,32 @@ function* sharedFrames(snapshot: StoreSnapshot, writer: FrameWriter): Generator<
     yield writer.frame(frameKinds.secret, secretRecord.write(secret, '') as readonly Plain[]);
 }
 
-interface StoredJob {
-  readonly job: JobRecord;
-  readonly bytes: Uint8Array;
+function jobOf(snapshot: StoreSnapshot, name: string): JobRecord | undefined {
+  const [settings, progress] = [recordOf(snapshot, 'jobs', name), recordOf(snapshot, 'progress', name)];
+  return settings && progress && withProgress(settings, progress);
 }
 
 /**
  * Yields all jobs, parents before their children. Only the names of children are held in memory. In between, yields
  * null wherever the actor may handle other messages.
  */
-function* parentsFirst(snapshot: StoreSnapshot): Generator<StoredJob | null> {
+function* parentsFirst(snapshot: StoreSnapshot): Generator<JobRecord | null> {
   const childrenOf = new Map<string, string[]>();
   /** For each child, how many of its parents haven't been yielded yet. */
   const parentsLeft = new Map<string, number>();
   const parents: string[] = [];
   for (const stored of eachJob(snapshot)) {
-    const parentsOfJob = stored === null ? [] : parentsOf(stored.job);
+    const parentsOfJob = stored === null ? [] : parentsOf(stored);
     if (stored === null || parentsOfJob.length === 0) {
       yield stored;
-      if (stored?.job.dependentJobs != null) parents.push(stored.job.name);
+      if (stored?.dependentJobs != null) parents.push(stored.name);
       continue;
     }
-    parentsLeft.set(stored.job.name, parentsOfJob.length);
+    parentsLeft.set(stored.name, parentsOfJob.length);
     for (const parent of parentsOfJob) {
       const siblings = childrenOf.get(parent);
-      if (siblings === undefined) childrenOf.set(parent, [stored.job.name]);
-      else siblings.push(stored.job.name);
+      if (siblings === undefined) childrenOf.set(parent, [stored.name]);
+      else siblings.push(stored.name);
     }
   }
   // `parents` grows while it is iterated, because children may also be parents.
@@ -468,46 +486,38 @@ function* parentsFirst(snapshot: StoreSnapshot): Generator<StoredJob | null> {
       parentsLeft.set(name, left);
       if (left > 0) continue;
       parentsLeft.delete(name);
-      const bytes = snapshot.get(tableKey('jobs', name));
-      if (bytes !== undefined) yield { job: decodeJob(bytes), bytes };
+      yield jobOf(snapshot, name) ?? null;
       parents.push(name);
     }
     if (at % JOBS_PER_READ === 0) yield null;
   }
   // Jobs with missing parents come last. They can exist after an incomplete restore.
   for (const name of parentsLeft.keys()) {
-    const bytes = snapshot.get(tableKey('jobs', name));
-    if (bytes !== undefined) yield { job: decodeJob(bytes), bytes };
+    yield jobOf(snapshot, name) ?? null;
   }
 }
 
 /** Yields all jobs sorted by name, reading a limited number at a time. Yields null after each read. */
-function* eachJob(snapshot: StoreSnapshot): Generator<StoredJob | null> {
-  let range = tableRange('jobs');
-  for (;;) {
-    const read: StoredJob[] = [];
-    let last: Uint8Array | null = null;
-    snapshot.range({ ...range, limit: JOBS_PER_READ }, (key, bytes) => {
-      last = key;
-      read.push({ job: decodeJob(bytes), bytes });
-      return true;
-    });
-    if (last === null) return;
-    range = { ...range, from: after(last) };
-    yield* read;
-    yield null;
+function* eachJob(snapshot: StoreSnapshot): Generator<JobRecord | null> {
+  let read = 0;
+  for (const key of keysIn(snapshot, tableRange('jobs'))) {
+    yield jobOf(snapshot, keyText(key)) ?? null;
+    read += 1;
+    if (read % JOBS_PER_READ === 0) yield null;
   }
 }
 
-/** Returns the smallest key that is greater than `key`. */
-const after = (key: Uint8Array): Uint8Array => Buffer.concat([key, Uint8Array.of(0)]);
+/** Yields the planned runs of a job that aren't among its other runs. There can be a million of them. */
+function* plansOf(snapshot: StoreSnapshot, job: JobName): Generator<PlannedRecord> {
+  for (const key of keysIn(snapshot, prefixRange('runs', plansOfJob(recordOf(snapshot, 'jobIds', job) ?? '')))) {
+    const run = recordOf(snapshot, 'runs', keyText(key));
+    if (isPlanned(run)) yield { ...run, job };
+  }
+}
 
 /** Returns a function that finds the records that belong to a job. */
-function attachmentsIn(snapshot: StoreSnapshot): (job: JobName) => JobAttachments {
+function attachmentsIn(snapshot: StoreSnapshot, isPrevious: boolean): (job: JobName) => JobAttachments {
   const pauses = activePauses(snapshot);
-  const plans = new Map<JobName, PlannedRun[]>();
-  for (const run of recordsOf(snapshot, 'plannedRuns', plannedPrefix))
-    plans.set(run.job, [...(plans.get(run.job) ?? []), run]);
   return (job) => {
     const [id, firstName] = [recordOf(snapshot, 'jobIds', job), recordOf(snapshot, 'firstNames', job)];
     const dueInPauses = pauses.flatMap((pause) => {
@@ -519,29 +529,57 @@ function attachmentsIn(snapshot: StoreSnapshot): (job: JobName) => JobAttachment
       ...(firstName === undefined ? {} : { firstName }),
       ...ifAny(
         'plannedRuns',
-        plans.get(job)?.filter((run) => isPlannedFor(run, id)),
+        isPrevious
+          ? [...plansOf(snapshot, job)]
+              .filter(({ result }) => result === null)
+              .slice(0, PREVIOUS_PLANS)
+              .map(requestOfPlan)
+          : [],
       ),
       ...ifAny('dueInPauses', dueInPauses),
     };
   };
 }
 
-function* historyFrames(snapshot: StoreSnapshot, writer: FrameWriter, job: JobRecord): Generator<Uint8Array> {
-  const executions: Uint8Array[] = [];
-  if (job.executionsKept > 0) {
-    snapshot.range(jobRange('executions', job.name), (_, record) => executions.push(record) > 0);
-  }
-  for (const record of executions) {
-    const execution = decodeExecution(record);
-    const output = execution.outputBytes === 0 ? undefined : snapshot.get(tableKey('outputs', outputKey(execution)));
+/** Release 0.6 has at most this number of planned runs. */
+const PREVIOUS_PLANS = 1_000;
+
+const requestOfPlan = ({ job, scheduledAtMs, plan, input, startedBy }: PlannedRecord): PlannedRun => ({
+  atMs: scheduledAtMs,
+  job,
+  id: plan.id,
+  input: input ?? null,
+  by: startedBy?.who ?? '',
+  failure: '',
+});
+
+const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
+  writer.frame(frameKinds.run, [encodeRun({ ...run, attempts: [] })]);
+
+/** Each execution has its own frame, because outputs can be long. */
+function* historyFrames(
+  snapshot: StoreSnapshot,
+  writer: FrameWriter,
+  job: JobRecord,
+  isPrevious: boolean,
+): Generator<Uint8Array> {
+  const { name, executionsKept, notesKept, openRuns } = job;
+  const runs = executionsKept + openRuns === 0 ? [] : recordsOf(snapshot, 'runs', startedRuns(name));
+  const byStamp = new Map(runs.map((run) => [run.runStamp, run]));
+  const separate = runs.some(({ more }) => more !== undefined) ? recordsOf(snapshot, 'attempts', `${name}\0`) : [];
+  for (const attempt of [...runs.flatMap(({ attempts }) => attempts), ...separate].sort((a, b) =>
+    isEarlier(a, b) ? -1 : 1,
+  )) {
+    const { shortOutput, ...execution } = attempt;
+    const run = isPrevious ? byStamp.get(attempt.runStamp) : undefined;
+    const output =
+      shortOutput ?? (attempt.outputBytes === 0 ? undefined : snapshot.get(tableKey('outputs', outputKey(attempt))));
+    const record = encodeExecution(run === undefined ? execution : previousExecutionOf(attempt, run));
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }
-  const notes: Uint8Array[] = [];
-  if (job.notesKept > 0) {
-    snapshot.range(jobRange('notes', job.name), (key, note) => {
-      const [, at = '0'] = keyText(key).split('\0');
-      return notes.push(writer.frame(frameKinds.note, [BigInt(at), note])) > 0;
-    });
-  }
-  yield* notes;
+  for (const run of isPrevious ? [] : runs) yield runFrame(writer, run);
+  for (const run of notesKept === 0 ? [] : recordsOf(snapshot, 'runs', absentRuns(name)))
+    yield isPrevious
+      ? writer.frame(frameKinds.note, [run.runStamp, previousNote.encode(previousNoteOf(run))])
+      : runFrame(writer, run);
 }

@@ -13,23 +13,19 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { calendarRecord } from '../calendars/records.ts';
+import { type PreviousExecution, previousNote } from '../conversion/previous-records.ts';
 import { jobLevel, submittedJob } from '../jobs/command-fields.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release05Level, release06Level, release07Level } from '../machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../machine/command-levels.ts';
+import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
-import { levelOfDetails } from '../runs/execution-result.ts';
-import type { ExecutionRecord, RunNote, StartedBy } from '../runs/records.ts';
 import { secretRecord } from '../secrets/records.ts';
 import { backedUpSettings, jobAttachments } from './records.ts';
 
-const storedExecution: Shape<ExecutionRecord> = {
-  write: (value) => tables.executions.encode(value),
-  read: (plain, here) => tables.executions.decode(bytes.read(plain, here)),
-};
-const storedNote: Shape<RunNote> = {
-  write: (value) => tables.notes.encode(value),
-  read: (plain, here) => tables.notes.decode(bytes.read(plain, here)),
-};
+const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => ({
+  write: encode,
+  read: (plain, here) => decode(bytes.read(plain, here)),
+});
 
 /** A record from a backup. Executions in a backup are always finished. Codes must never be changed or reused. */
 export const importItem = tagged({
@@ -46,8 +42,9 @@ export const importItem = tagged({
       failuresInRow: later(count()),
     }),
   ],
-  execution: [2, record({ record: storedExecution, output: bytes })],
-  note: [3, record({ stamp: long<Stamp>(), note: storedNote })],
+  execution: [2, record({ record: stored<PreviousExecution>(tables.attempts), output: bytes })],
+  /** Only in the backups of release 0.6 and earlier. */
+  note: [3, record({ stamp: long<Stamp>(), note: stored(previousNote) })],
   /** Pools, calendars and secrets are restored before the jobs that use them. */
   pool: [4, record({ name: text(), size: count() })],
   calendar: [5, calendarRecord],
@@ -55,6 +52,8 @@ export const importItem = tagged({
   settings: [6, backedUpSettings],
   /** Existing secrets are not changed. */
   secret: [7, secretRecord],
+  /** A run without its attempts, which come before it. */
+  run: [8, record({ run: stored(tables.runs) })],
 });
 export type ImportItem = Static<typeof importItem>;
 
@@ -67,28 +66,18 @@ export const importFields = record({
 });
 export type Import = Static<typeof importFields>;
 
-function starterLevel(startedBy: StartedBy | undefined): number {
-  if (startedBy === undefined) return oldestLevel;
-  return startedBy.how === 'failed_nodes' ? release06Level : release05Level;
-}
-
 export function importLevel(item: ImportItem): number {
   switch (item.type) {
     case 'job':
       return (item.plannedRuns ?? item.dueInPauses ?? item.failuresInRow) === undefined
         ? jobLevel(item.job)
         : release07Level;
-    case 'execution': {
-      const { stoppedBy, nodeCounts, startedBy } = item.record;
-      if (stoppedBy !== undefined || nodeCounts !== undefined) return release06Level;
-      return Math.max(levelOfDetails(item.record), starterLevel(startedBy));
-    }
-    case 'note':
-      return item.note.runStamp === undefined ? starterLevel(item.note.startedBy) : release06Level;
+    case 'run':
+      return release07Level;
     case 'settings':
-      if ((item.pauses ?? item.cordons ?? item.acknowledgements ?? item.formerNames) !== undefined)
-        return release07Level;
-      return item.runSummaries === undefined && item.variables === undefined ? oldestLevel : release06Level;
+      return (item.pauses ?? item.cordons ?? item.acknowledgements ?? item.formerNames) === undefined
+        ? oldestLevel
+        : release07Level;
     default:
       return oldestLevel;
   }

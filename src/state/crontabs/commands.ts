@@ -1,4 +1,3 @@
-import { release06Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import {
   applyBeginCrontabSwitch,
@@ -12,7 +11,6 @@ export const crontabCommands = {
   beginCrontabSwitch: command({
     code: 49,
     fields: beginCrontabSwitchFields,
-    level: release06Level,
     purpose: 'change',
     jobs: ({ begun }) => (begun.to === 'cron' ? begun.jobs : []),
     audit: ({ begun: { to, node, jobs } }) => ({
@@ -24,7 +22,6 @@ export const crontabCommands = {
   endCrontabSwitch: command({
     code: 50,
     fields: endCrontabSwitchFields,
-    level: release06Level,
     purpose: 'end',
     jobs: ({ enabled }) => enabled.map(({ job }) => job),
     apply: applyEndCrontabSwitch,

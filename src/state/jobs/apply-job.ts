@@ -14,19 +14,17 @@ import {
 } from '../../common/units.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
-import { listIfPlanned } from '../reruns/earlier-requested-runs.ts';
-import { forgetSeries } from '../reruns/run-series.ts';
 import { findParentCycle, parentsOf } from '../runs/chains/after.ts';
 import { retainParentEnds } from '../runs/chains/apply-after.ts';
-import { keepLost } from '../runs/history/deleted-runs.ts';
+import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
 import { isExclusive, placementOf } from '../runs/launch-rules.ts';
-import type { ExecutionRecord, OpenRun, StopReason, UnplacedWork } from '../runs/records.ts';
+import type { ExecutionRecord, StopReason, UnplacedWork } from '../runs/records.ts';
 import { forgetRunKeys } from '../runs/run-keys.ts';
+import { lastAttempts } from '../runs/run-results.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { definitionChecksum } from './job-changes.ts';
@@ -46,7 +44,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   // an earlier release has deleted it, only its counters show that it isn't new.
   const isRestored = command.jobId !== undefined || submitted.successCount + submitted.errorCount > 0;
   const isNew = stored === undefined && !isRestored;
-  if (isNew) ledger.outcomes.forget(submitted.name);
+  if (isNew) ledger.runs.history.forget(submitted.name);
   const kept = keptOf(ledger, submitted, stored);
   const job = jobRecordOf(submitted, mergedFields(submitted, stored), timingFields(command, index, stored), {
     openRuns: stored?.openRuns ?? 0,
@@ -61,7 +59,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     quarantine: null,
   });
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
-  const isRepaired = stored === undefined ? hasOpenRuns(ledger, job.name) : stored.quarantine !== null;
+  const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
   putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, stored === undefined ? 'created' : 'updated', out);
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
@@ -88,15 +86,6 @@ function refuseFormerName(ledger: Ledger, { name }: SubmittedJob): Refused | nul
     return refused('job_renamed', formerNameInUse(name, current));
   releaseFormerName(ledger.overlay, name);
   return null;
-}
-
-function hasOpenRuns(ledger: Ledger, name: JobName): boolean {
-  let has = false;
-  ledger.visitOpenRuns(name, () => {
-    has = true;
-    return false;
-  });
-  return has;
 }
 
 /**
@@ -257,14 +246,14 @@ function removeChild(ledger: Ledger, parentName: string, child: JobName): void {
 /** Requests that a running execution is stopped. If this was already requested, the first reason is retained. */
 export function stopExecution(ledger: Ledger, record: ExecutionRecord, reason: StopReason, out: Change[]): void {
   if (record.stop !== null) return;
-  ledger.putExecution({ ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) }, record);
+  ledger.runs.putExecution({ ...record, stop: reason, ...(reason === 'request' ? stopRequester(ledger) : {}) });
   const { job, stamp, node, runStamp } = record;
   out.push({ type: 'executionStopping', id: executionId(stamp, node), job, runStamp, reason });
 }
 
-/** Who has requested to stop an execution. Servers of earlier releases don't store this. */
+/** Who has requested to stop an execution. */
 export const stopRequester = (ledger: Ledger): Pick<ExecutionRecord, 'stoppedBy'> =>
-  ledger.requester !== '' && ledger.hasRules(release06Level) ? { stoppedBy: ledger.requester } : {};
+  ledger.requester === '' ? {} : { stoppedBy: ledger.requester };
 
 /**
  * What happens to running executions when their job is deleted. `kept`: they continue, and remain listed until they
@@ -281,8 +270,11 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
     return refused('has_dependents', 'store: could not delete job with dependent jobs, delete children first');
   }
   const kept = new Map<Stamp, number>();
-  const executions = executionsOf(ledger, name);
-  keepLost(ledger, executions);
+  const executions = ledger.runs.executions(name);
+  for (const runStamp of new Set(executions.flatMap((one) => (one.outcome === 'lost' ? one.runStamp : [])))) {
+    const run = ledger.runs.get({ job: name, runStamp });
+    if (run !== undefined) keepLost(ledger, run, lastAttempts(ledger.runs.executionsOf(run)));
+  }
   for (const execution of executions) {
     const isRunning = execution.outcome === 'running';
     if (isRunning && running !== 'forgotten') {
@@ -290,23 +282,19 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
       if (running === 'stopped') stopExecution(ledger, execution, 'request', out);
       continue;
     }
-    ledger.deleteExecution(execution);
+    ledger.runs.deleteExecution(execution);
     if (isRunning) out.push({ type: 'executionDropped', id: executionId(execution.stamp, execution.node), job: name });
   }
   const work: UnplacedWork[] = [];
   ledger.visitWork(name, (item) => work.push(item) > 0);
-  for (const item of work) listIfPlanned(ledger, item, `there is no job ${name}`);
-  const launches: OpenRun[] = [];
-  ledger.visitOpenRuns(name, (run) => launches.push(run) > 0);
-  for (const run of launches) {
+  for (const run of ledger.runs.openRuns(name)) {
     const pending = kept.get(run.runStamp);
-    if (pending === undefined) ledger.deleteOpenRun(run);
-    else ledger.putOpenRun({ ...run, pending });
+    if (pending === undefined) endWithJob(ledger, run, ledger.lastStampNs);
+    else ledger.runs.put({ ...run, pending });
   }
   for (const item of work) ledger.deleteWork(item);
-  ledger.deleteNotes(name);
+  ledger.runs.deleteAbsences(name);
   forgetRunKeys(ledger.overlay, name);
-  forgetSeries(ledger.overlay, name);
   ledger.overlay.table('parentCycles').delete(name);
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
   ledger.deleteJob(name);
@@ -316,12 +304,6 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
 
 const isChildOf = (job: JobRecord | undefined, name: JobName): boolean =>
   job !== undefined && parentsOf(job).includes(name);
-
-function executionsOf(ledger: Ledger, name: JobName): ExecutionRecord[] {
-  const executions: ExecutionRecord[] = [];
-  ledger.visitExecutions(name, (record) => executions.push(record) > 0);
-  return executions;
-}
 
 /** Enables or disables a job. Due times from before it was enabled are not caught up on (guarantee P1). */
 export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Change[], index: LogIndex): CommandResult {
@@ -353,15 +335,15 @@ export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandRes
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
   let kept = 0;
-  for (const execution of executionsOf(ledger, name)) {
+  for (const execution of ledger.runs.executions(name)) {
     if (execution.outcome !== 'running') {
-      ledger.deleteExecution(execution);
+      ledger.runs.deleteExecution(execution);
       continue;
     }
     kept += 1;
-    ledger.putExecution({ ...execution, wiped: true }, execution);
+    ledger.runs.putExecution({ ...execution, wiped: true });
   }
-  ledger.deleteNotes(name);
+  ledger.runs.deleteAbsences(name);
   ledger.stats.forget(name);
   const job: JobRecord = {
     ...stored,

@@ -4,10 +4,9 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
-import { earlierBackfillOf } from '../reruns/earlier-requested-runs.ts';
 import { parentsOf } from '../runs/chains/after.ts';
-import { plannedPrefix, plannedRunKey } from '../runs/planned-runs.ts';
-import type { ParentEnd } from '../runs/records.ts';
+import { forgetLost } from '../runs/history/deleted-runs.ts';
+import type { ExecutionRecord, ParentEnd } from '../runs/records.ts';
 import { moveRunKeys } from '../runs/run-keys.ts';
 import { putAndNotify } from './apply-job.ts';
 import { isJobName } from './definition/job-rules.ts';
@@ -36,13 +35,7 @@ export function applyRenameJob(ledger: Ledger, { name, to, nowMs }: RenameJob, o
   const job = ledger.job(name);
   if (job === undefined) return refused('job_not_found', `there is no job ${name}`);
   if (ledger.job(to) !== undefined) return refused('job_exists', `there is already a job ${to}`);
-  if (earlierBackfillOf(ledger, name) !== undefined) return refused('backfill_running', '');
-  let isInUse = false;
-  ledger.visitOpenRuns(to, () => {
-    isInUse = true;
-    return false;
-  });
-  if (isInUse)
+  if (ledger.runs.openRuns(to, 1).length > 0)
     return refused('job_exists', `a run of the deleted job ${to} has not ended yet: wait for it, or stop it`);
   const rename = new Renaming(ledger, name, to);
   const descendants = rename.descendants(job);
@@ -101,24 +94,23 @@ class Renaming {
     const { overlay, pauses, reruns } = this.#ledger;
     const [from, to] = [this.#from, this.#to];
     // An earlier job with the new name may have left outcomes, and lost executions whose nodes still report a success.
-    this.#ledger.outcomes.forget(to);
-    const lost = overlay.table('lostExecutions');
-    lost.visit('', (id, { job }) => {
-      if (job === to) lost.delete(id);
-      return true;
-    });
-    this.#move(overlay.table('executions'), (run) => ({ ...run, job: to, startedAs: run.startedAs ?? from }));
+    this.#ledger.runs.history.forget(to);
+    forgetLost(this.#ledger, to);
+    this.#ledger.runs.plans.jobRenamed(overlay.table('jobIds').get(from) ?? '', to);
     this.#updateRuns(from);
-    this.#move(overlay.table('launches'), (open) => ({ ...open, job: to }));
-    this.#move(overlay.table('launchParents'));
+    const moved = (attempt: ExecutionRecord): ExecutionRecord => ({
+      ...attempt,
+      job: to,
+      startedAs: attempt.startedAs ?? from,
+    });
+    this.#move(overlay.table('runs'), (run) => ({ ...run, job: to, attempts: run.attempts.map(moved) }));
+    this.#move(overlay.table('attempts'), moved);
     this.#move(overlay.table('work'), (work) => ({ ...work, job: to }));
-    this.#move(overlay.table('notes'), (note) => ({ ...note, job: to }));
-    this.#move(overlay.table('jobMinutes'));
-    this.#move(overlay.table('outcomes'));
+    this.#move(overlay.table('history'));
     this.#move(overlay.table('jobChanges'));
     moveRunKeys(overlay, from, to);
     this.#moveOne(overlay.table('jobIds'));
-    this.#moveOne(overlay.table('runSeries'));
+    this.#moveOne(overlay.table('jobStats'));
     this.#moveOne(overlay.table('parentCycles'));
     const firstNames = overlay.table('firstNames');
     firstNames.put(to, firstNames.get(from) ?? from);
@@ -130,13 +122,6 @@ class Renaming {
       pauses.putPausedJob(pause, to, paused);
     }
     reruns.jobRenamed(from, to);
-    const plans = overlay.table('plannedRuns');
-    plans.visit(plannedPrefix, (key, run) => {
-      if (run.job !== from) return true;
-      plans.delete(key);
-      plans.put(plannedRunKey({ ...run, job: to }), { ...run, job: to });
-      return true;
-    });
   }
 
   /** Moves all records whose keys start with the job's name. */
@@ -179,15 +164,21 @@ class Renaming {
 
   /** Renames the job where unfinished runs of a job refer to the runs that led to them. */
   #updateRuns(name: JobName): void {
-    const launches = this.#ledger.overlay.table('launches');
-    const parents = this.#ledger.overlay.table('launchParents');
-    launches.visit(`${name}\0`, (key, run) => {
-      const runs = parents.get(key);
-      if (runs?.some(({ job }) => job === this.#from)) parents.put(key, this.#runs(runs));
-      if (run.origins?.some(({ job }) => job === this.#from))
-        launches.put(key, { ...run, origins: this.#runs(run.origins) });
-      return true;
-    });
+    const { runs } = this.#ledger;
+    for (const run of runs.openRuns(name, this.#ledger.job(name)?.openRuns)) {
+      const { origins, chain, startedBy } = run;
+      const trigger =
+        startedBy?.parents === undefined
+          ? undefined
+          : { startedBy: { ...startedBy, parents: this.#runs(startedBy.parents) } };
+      runs.put({
+        ...run,
+        ...trigger,
+        ...(origins && { origins: this.#runs(origins) }),
+        ...(chain && { chain: { ...chain, job: this.#name(chain.job) } }),
+        attempts: run.attempts.map((attempt) => ({ ...attempt, ...trigger })),
+      });
+    }
   }
 
   /** Renames the job in pauses, moves of crontab lines, acknowledged problems, waiting notifications and permissions. */

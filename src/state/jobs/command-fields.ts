@@ -1,8 +1,7 @@
 import { FieldReader } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Shape, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release05Level, release06Level, release07Level } from '../machine/command-levels.ts';
-import { hasNotificationFor } from '../notifications/notify-policy.ts';
+import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { plainSubmittedJob, readSubmittedJob } from './job-codec.ts';
 import type { SubmittedJob } from './records.ts';
@@ -58,16 +57,12 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export function jobLevel({ schedule, notify, pauseAfterFailures, priority }: SubmittedJob): number {
+export function jobLevel({ schedule }: SubmittedJob): number {
   // An older leader couldn't parse this schedule, so the job would never run.
-  if (schedule.includes('@after ')) return release07Level;
-  if ((notify?.fasterThan ?? notify?.afterFailures ?? pauseAfterFailures ?? priority ?? null) !== null)
-    return release06Level;
-  return hasNotificationFor(notify, 'stopped') ? release05Level : oldestLevel;
+  return schedule.includes('@after ') ? release07Level : oldestLevel;
 }
 
-export function bulkChangeItemLevel({ definition, problem, move }: BulkChangeItem): number {
+export function bulkChangeItemLevel({ definition, move }: BulkChangeItem): number {
   if (move !== undefined) return release07Level;
-  if (definition !== undefined) return Math.max(release06Level, jobLevel(definition));
-  return problem === undefined ? oldestLevel : release06Level;
+  return definition === undefined ? oldestLevel : jobLevel(definition);
 }

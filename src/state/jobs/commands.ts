@@ -1,6 +1,6 @@
 import { later, oneOf, record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release06Level, release07Level } from '../machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyBeginBulkChange, applyContinueBulkChange } from './apply-bulk-change.ts';
@@ -21,7 +21,7 @@ export const jobCommands = {
   setJob: command({
     code: 1,
     fields: setJobFields,
-    level: ({ job, jobId }) => Math.max(jobLevel(job), jobId === undefined ? oldestLevel : release06Level),
+    level: ({ job }) => jobLevel(job),
     purpose: 'change',
     jobs: ({ job }) => [job.name],
     audit: ({ job }) => ({ action: 'job_set', about: job.name }),
@@ -55,10 +55,7 @@ export const jobCommands = {
   beginBulkChange: command({
     code: 35,
     fields: record({ change: bulkChange }),
-    level({ change }) {
-      if (change.edit?.moves !== undefined) return release07Level;
-      return change.action === 'change' || change.action === 'revert' ? release06Level : oldestLevel;
-    },
+    level: ({ change }) => (change.edit?.moves === undefined ? oldestLevel : release07Level),
     purpose: 'change',
     audit: ({ change }) => ({
       action: change.undoes === '' ? bulkActions[change.action].audit : 'bulk_change_undone',
@@ -78,7 +75,6 @@ export const jobCommands = {
   renameJob: command({
     code: 60,
     fields: renameJobFields,
-    level: release06Level,
     purpose: 'change',
     jobs({ name }, ledger) {
       const job = ledger.job(name);
@@ -91,7 +87,6 @@ export const jobCommands = {
   releaseName: command({
     code: 61,
     fields: record({ name: job }),
-    level: release06Level,
     purpose: 'deletion',
     audit: ({ name }) => ({ action: 'job_name_released', about: name }),
     apply(ledger, { name }) {

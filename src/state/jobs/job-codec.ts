@@ -17,7 +17,14 @@ import type { TimeRange } from '../schedules/time-range.ts';
 import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
-import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from './records.ts';
+import {
+  isPausedByFailures,
+  type JobDefinition,
+  type JobRecord,
+  type JobSettings,
+  type Progress,
+  type SubmittedJob,
+} from './records.ts';
 
 const limits = {
   /** Number of characters at the start of each job's command that can be searched. They are held in memory. */
@@ -289,19 +296,15 @@ const FIELDS_TO_EXPIRY = 18;
 const FIELDS_TO_DAY_RULES = 27;
 /** Number of definition fields before `pauseAfterFailures`. */
 const FIELDS_TO_PAUSE = definitionFields.findIndex(({ property }) => property === 'pauseAfterFailures');
-/** Number of fields of a job record before `failuresInRow`, and up to `anchorMs`. */
-const FIELDS_TO_FAILURES = 23;
-const FIELDS_TO_ANCHOR = 11;
 const KEPT_BYTES = 256;
 const KEPT_PAIRS = 1_024;
 
 /** Decodes only the fields that lists need. This takes a third of the time that decoding the whole record takes. */
-export function decodeListedJob(bytes: Uint8Array): ListedJob {
+export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJob {
   const cursor = new PlainCursor(bytes);
   // The record begins with its version, which is skipped, followed by the definition.
   cursor.tuple();
   cursor.skip(1);
-  const recordFields = cursor.tuple();
   const fields = cursor.tuple();
   const name = jobName(cursor.string());
   const displayname = cursor.string();
@@ -329,17 +332,9 @@ export function decodeListedJob(bytes: Uint8Array): ListedJob {
   cursor.skip(Math.max(0, (hasPause ? FIELDS_TO_PAUSE : fields) - FIELDS_TO_DAY_RULES - 2));
   const pauseAfterFailures = !hasPause || cursor.isNull() ? null : cursor.number();
   cursor.skip(hasPause ? fields - FIELDS_TO_PAUSE - 1 : 0);
-  const [successCount, errorCount] = [cursor.number(), cursor.number()];
-  const [lastSuccess, lastError] = [readNullableInstant(cursor), readNullableInstant(cursor)];
-  const status = cursor.string();
-  const next = readInstant(cursor);
-  // Skips the children, the revision and `effectiveFromMs`.
-  cursor.skip(3);
+  const { successCount, errorCount, lastSuccess, lastError, status, next, failuresInRow } = progress;
   const anchorMs = wallMs(cursor.number());
   const timing = timingText({ parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars });
-  const hasFailures = pauseAfterFailures !== null && recordFields > FIELDS_TO_FAILURES;
-  if (hasFailures) cursor.skip(FIELDS_TO_FAILURES - FIELDS_TO_ANCHOR);
-  const failuresInRow = hasFailures ? cursor.number() : 0;
   // Lists all fields, because object spread makes reading all jobs 10 % slower.
   return {
     name,
@@ -413,5 +408,83 @@ function readInstant(cursor: PlainCursor): Instant {
   return [cursor.number(), cursor.number()];
 }
 
+export const encodeSettings = (job: JobSettings): Uint8Array =>
+  encodeFields([
+    plainDefinition(job),
+    job.anchorMs,
+    job.effectiveFromMs,
+    job.scheduleRevision,
+    job.movedUntilMs,
+    job.dependentJobs,
+    job.quarantine,
+  ]);
+
+export function decodeSettings(bytes: Uint8Array): JobSettings {
+  const reader = openFields(bytes, 'job');
+  return Object.assign(readDefinition(reader.tuple('definition')), {
+    anchorMs: wallMs(reader.number()),
+    effectiveFromMs: wallMs(reader.number()),
+    scheduleRevision: reader.number(),
+    movedUntilMs: wallMs(reader.number()),
+    dependentJobs: reader.nullable((field) => field.list((item) => item.string())),
+    quarantine: reader.nullable((field) => field.string()),
+  });
+}
+
+export const encodeProgress = (job: Progress): Uint8Array =>
+  encodeFields([
+    job.next,
+    job.highWaterMs,
+    job.status,
+    job.successCount,
+    job.errorCount,
+    job.lastSuccess,
+    job.lastError,
+    job.openRuns,
+    job.executionsKept,
+    job.executionsRunning,
+    job.notesKept,
+    job.failuresInRow,
+    job.runsWaiting,
+    job.executionsWaiting,
+    job.executionsWaitingForNode,
+    job.executionsWaitingForPool,
+    job.recordedAhead.map(({ fromMs, toMs }) => [fromMs, toMs]),
+    job.parentEnds.map(plainParentEnd),
+  ]);
+
+export function decodeProgress(bytes: Uint8Array): Progress {
+  const reader = openFields(bytes, 'progress');
+  return {
+    next: reader.instant(),
+    highWaterMs: wallMs(reader.number()),
+    status: reader.string(),
+    successCount: reader.number(),
+    errorCount: reader.number(),
+    lastSuccess: reader.nullable((field) => field.instant()),
+    lastError: reader.nullable((field) => field.instant()),
+    openRuns: reader.number(),
+    executionsKept: reader.number(),
+    executionsRunning: reader.number(),
+    notesKept: reader.number(),
+    failuresInRow: reader.number(),
+    runsWaiting: reader.number(),
+    executionsWaiting: reader.number(),
+    executionsWaitingForNode: reader.number(),
+    executionsWaitingForPool: reader.number(),
+    recordedAhead: reader.list(readTimeRange),
+    parentEnds: reader.list(readParentEnd),
+  };
+}
+
+/** Reads only the time of the next run from a progress record, in seconds. */
+export function nextSecondOf(progress: Uint8Array): number {
+  const cursor = new PlainCursor(progress);
+  cursor.tuple();
+  cursor.skip(1);
+  return readInstant(cursor)[0];
+}
+
+/** A job together with its progress, as backups contain it. */
 export const encodeJob = (job: JobRecord): Uint8Array => encodeFields([plainJobRecord(job)]);
 export const decodeJob = (bytes: Uint8Array): JobRecord => readJobRecord(openFields(bytes, 'job').tuple('record'));

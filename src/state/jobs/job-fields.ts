@@ -9,6 +9,8 @@ import {
   awaitedEnds,
   type JobDefinition,
   type JobRecord,
+  type JobSettings,
+  type Progress,
   placementRules,
   priorities,
   type SubmittedJob,
@@ -649,3 +651,18 @@ export function jobRecordOf(
  */
 export const changedJob = (job: JobRecord, changes: Partial<JobRecord>): JobRecord =>
   Object.assign(jobRecordOf(job, job, job, job), changes);
+
+export function withProgress(settings: JobSettings, progress: Progress): JobRecord {
+  const { dependentJobs, scheduleRevision, effectiveFromMs, anchorMs, movedUntilMs, quarantine } = settings;
+  const rest = { ...progress, dependentJobs, scheduleRevision, effectiveFromMs, anchorMs, movedUntilMs, quarantine };
+  return jobRecordOf(settings, rest, rest, rest);
+}
+
+const settingNames: readonly (keyof JobSettings)[] = [
+  ...definitionFields.map(({ property }) => property),
+  ...(['dependentJobs', 'scheduleRevision', 'effectiveFromMs', 'anchorMs', 'movedUntilMs', 'quarantine'] as const),
+];
+
+/** Objects only count as equal if they are the same object, as they are in a copy of the job. */
+export const hasSameSettings = (a: JobSettings, b: JobSettings): boolean =>
+  settingNames.every((name) => a[name] === b[name]);

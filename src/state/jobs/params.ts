@@ -55,12 +55,17 @@ export function declarationError(declared: readonly JobParameter[]): string | nu
   return null;
 }
 
-/** Returns why the job can't run on a schedule: a required parameter has no default. Null if it can. */
+/** Returns the name of a required parameter that has no default. Null if there is none. */
+export const findParameterWithoutValue = (declared: readonly JobParameter[]): string | null =>
+  declared.find((param) => param.required === true && (param.default ?? '') === '')?.name ?? null;
+
+export const describeMissingParameter = (name: string): string =>
+  `${name} is required and has no default, so that only who gives it can run the job: give it a default, or the job the schedule @manually`;
+
+/** Returns why the job can't run on a schedule. Null if it can. */
 export function unattendedError(declared: readonly JobParameter[]): string | null {
-  const needed = declared.find((param) => param.required === true && (param.default ?? '') === '');
-  return needed === undefined
-    ? null
-    : `${needed.name} is required and has no default, so that only who gives it can run the job: give it a default, or the job the schedule @manually`;
+  const name = findParameterWithoutValue(declared);
+  return name === null ? null : describeMissingParameter(name);
 }
 
 /** Whether the parameters of a run are short enough to be stored with its executions. */

@@ -165,7 +165,7 @@ export interface SubmittedJob extends JobDefinition {
 
 export type JobStatus = '' | (typeof endedStatuses)[number];
 
-/** A job as stored in the replicated state. */
+/** A job with its progress. They are stored separately, because each run changes the progress. */
 export interface JobRecord extends JobDefinition {
   readonly successCount: number;
   readonly errorCount: number;
@@ -232,3 +232,29 @@ export interface JobRecord extends JobDefinition {
    */
   readonly quarantine: string | null;
 }
+
+/** What changes when a job runs. */
+export type Progress = Pick<
+  JobRecord,
+  | 'next'
+  | 'highWaterMs'
+  | 'status'
+  | 'successCount'
+  | 'errorCount'
+  | 'lastSuccess'
+  | 'lastError'
+  | 'openRuns'
+  | 'executionsKept'
+  | 'executionsRunning'
+  | 'notesKept'
+  | 'failuresInRow'
+  | 'runsWaiting'
+  | 'executionsWaiting'
+  | 'executionsWaitingForNode'
+  | 'executionsWaitingForPool'
+  | 'recordedAhead'
+  | 'parentEnds'
+>;
+
+/** The definition of a job, and what only changes when somebody edits it or its children. */
+export type JobSettings = Omit<JobRecord, keyof Progress>;

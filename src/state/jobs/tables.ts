@@ -11,13 +11,15 @@ import {
   table,
   unfinishedWork,
   unhashed,
+  withChecksum,
 } from '../machine/table-row.ts';
 import { bulkChange } from './bulk-changes.ts';
 import { deletedJobRecord, deletedJobsSize, formerName, jobChangeRecord } from './history-records.ts';
-import { decodeJob, encodeJob } from './job-codec.ts';
+import { decodeProgress, decodeSettings, encodeProgress, encodeSettings } from './job-codec.ts';
 
 export const jobTables = {
-  jobs: table(2, { encode: encodeJob, decode: decodeJob }, inBackups),
+  jobs: table(100, withChecksum({ encode: encodeSettings, decode: decodeSettings }), inBackups),
+  progress: table(101, withChecksum({ encode: encodeProgress, decode: decodeProgress }), inBackups),
   /** The permanent ID of each job, which will not change if the job is renamed. */
   jobIds: table(56, field(text()), inBackups),
   /** Former names of renamed jobs. */
@@ -27,8 +29,6 @@ export const jobTables = {
    * the job remains due at the same times.
    */
   firstNames: table(71, field(text<JobName>()), inBackups),
-  /** Keys: time of the next run in seconds, and job. */
-  byNext: unhashed(22, keyOnly, derivedData),
   /** Jobs that were disabled automatically. See `JobRecord.quarantine`. */
   quarantinedJobs: unhashed(62, keyOnly, derivedData),
   jobChanges: table(25, fields(jobChangeRecord), pastActivity),

@@ -1,4 +1,5 @@
 import type { LogIndex } from '../../common/units.ts';
+import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { jobSchedule } from '../jobs/apply-job.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import type { Change } from './changes.ts';
@@ -38,8 +39,10 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   // Without a token, the name of the user is `local`.
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;
   const action = command.by === undefined ? null : audit(command, ledger);
+  const first = out.length;
   const result = apply(ledger, command, out, index);
   continueReruns(ledger, out);
+  if (ledger.hasUnknownRules) abandonRuns(ledger, out, first);
   if (command.by !== undefined && result.type !== 'refused') {
     for (const before of former)
       ledger.changes.changed(index, command.by, before, ledger.job(ledger.currentName(before.name)));

@@ -1,7 +1,5 @@
 import type { JobName } from '../../common/units.ts';
 import type { AuditRecord } from '../access/records.ts';
-import { release06Level } from './command-levels.ts';
-import type { Ledger } from './ledger.ts';
 
 /** Returns the name of the first job and the number of the others, such as `load and 3 more`. */
 export function nameJobs(names: Iterable<JobName>): string {
@@ -11,6 +9,4 @@ export function nameJobs(names: Iterable<JobName>): string {
 
 export type AuditedJobs = Pick<AuditRecord, 'jobs'>;
 
-/** Servers of earlier releases don't store the jobs, and all servers must have the same records. */
-export const auditedJobs = (ledger: Ledger, jobs: string): AuditedJobs =>
-  jobs !== '' && ledger.hasRules(release06Level) ? { jobs } : {};
+export const auditedJobs = (jobs: string): AuditedJobs => (jobs === '' ? {} : { jobs });

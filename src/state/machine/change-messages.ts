@@ -4,8 +4,7 @@ import type { AuditRecord } from '../access/records.ts';
 import type { JobStatus } from '../jobs/records.ts';
 import type { Cordon } from '../nodes/records.ts';
 import type { SchedulePause } from '../pauses/records.ts';
-import type { Cause, ExecutionState, RunNote, StopReason, UnplacedWork } from '../runs/records.ts';
-import type { RunResult } from '../runs/run-results.ts';
+import type { Cause, ExecutionState, RunNote, RunResult, StopReason, UnplacedWork } from '../runs/records.ts';
 import type { Change, JobChange } from './changes.ts';
 
 export const limits = {
@@ -66,7 +65,7 @@ export type EncodedChange =
       result: RunResult | null,
       isCorrection: boolean,
     ]
-  | readonly ['launchNoted', job: JobName, note: Omit<RunNote, 'startedBy' | 'runStamp'>]
+  | readonly ['launchNoted', job: JobName, note: Omit<RunNote, 'startedBy'>]
   | readonly ['parentEnded', job: JobName, parent: JobName, runStamp: Digits, status: JobStatus]
   | readonly ['audited', record: AuditRecord]
   | readonly ['cordonSet', node: NodeName, value: Cordon | null]
@@ -164,7 +163,7 @@ function encode(change: ObservedChange): EncodedChange {
       ];
     case 'launchNoted': {
       // The IDs of runs exceed the precision of JSON numbers.
-      const { startedBy: _, runStamp: __, ...note } = change.note;
+      const { startedBy: _, ...note } = change.note;
       return [change.type, note.job, note];
     }
     case 'parentEnded':

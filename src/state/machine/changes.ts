@@ -18,8 +18,16 @@ import type { FreedPool } from '../pools/pools.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
 import type { Measurements } from '../runs/execution-result.ts';
 import type { EarlierStart } from '../runs/outside-progress.ts';
-import type { Cause, ExecutionRecord, ExecutionState, RunNote, StopReason, UnplacedWork } from '../runs/records.ts';
-import { isStoppedResult, type RunResult } from '../runs/run-results.ts';
+import type {
+  Cause,
+  ExecutionRecord,
+  ExecutionState,
+  RunNote,
+  RunResult,
+  StopReason,
+  UnplacedWork,
+} from '../runs/records.ts';
+import { isStoppedResult } from '../runs/run-results.ts';
 import type { LateLaunches } from '../schedules/catchup.ts';
 import type { UntaggedRule } from '../settings/records.ts';
 

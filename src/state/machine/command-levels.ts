@@ -5,10 +5,16 @@
 export const commandLevel = 9;
 
 /**
- * The command level of release 0.4.0. All servers of a running cluster support it, because older ones are refused
- * (`oldestClusterRelease` in `src/common/version.ts`).
+ * The command level of the previous release, 0.6. All servers of a running cluster support it, because older ones are
+ * refused (`oldestClusterRelease` in `src/common/version.ts`).
  */
-export const oldestLevel = 6;
-export const release05Level = 7;
-export const release06Level = 8;
+export const oldestLevel = 8;
+
 export const release07Level = 9;
+
+/**
+ * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.
+ * The rules by which that release would have applied the rest of its log are not known here. See `origin` in `StateMeta`.
+ */
+export const hasUnknownRules = (origin: number | null, ruleLevel: number): boolean =>
+  origin !== 0 && ruleLevel < oldestLevel;

@@ -1,4 +1,4 @@
-import { count, record, type Static } from '../../encoding/shapes.ts';
+import { count, later, record, type Static } from '../../encoding/shapes.ts';
 import { accessCommands } from '../access/commands.ts';
 import type { Requester } from '../access/records.ts';
 import { backupCommands } from '../backups/commands.ts';
@@ -11,13 +11,11 @@ import { pauseCommands } from '../pauses/commands.ts';
 import { poolCommands } from '../pools/commands.ts';
 import { problemCommands } from '../problems/commands.ts';
 import { rerunCommands } from '../reruns/commands.ts';
-import { convertRequestedRuns } from '../reruns/earlier-requested-runs.ts';
 import { runCommands } from '../runs/commands.ts';
 import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
 import { settingCommands } from '../settings/commands.ts';
 import { variableCommands } from '../variables/commands.ts';
-import { release06Level } from './command-levels.ts';
 import { DONE } from './command-results.ts';
 import { command } from './command-row.ts';
 
@@ -34,7 +32,15 @@ export const commands = {
    */
   checkState: command({
     code: 11,
-    fields: record({ format: count(), markedIndex: count(), first: count(), second: count() }),
+    fields: record({
+      format: count(),
+      markedIndex: count(),
+      first: count(),
+      second: count(),
+      /** The origin of the leader's state, and its decisions before `markedIndex`. See `ConsistencyCheck`. */
+      origin: later(count(), 0),
+      decisions: later(count()),
+    }),
     purpose: 'change',
     isRequested: false,
     apply: () => DONE,
@@ -50,12 +56,14 @@ export const commands = {
     purpose: 'end',
     isRequested: false,
     apply(ledger, { level }) {
-      const isConverted = level > release06Level && ledger.hasRules(release06Level);
       ledger.adoptRules(level);
-      if (!isConverted) convertRequestedRuns(ledger);
       return DONE;
     },
   }),
+  /** Earlier releases have converted their data with these commands. Their logs can still contain them. */
+  recordPastResults: command({ code: 48, fields: record({}), purpose: 'end', isRequested: false, apply: () => DONE }),
+  continueBackfill: command({ code: 46, fields: record({}), purpose: 'end', isRequested: false, apply: () => DONE }),
+
   ...jobCommands,
   ...runCommands,
   ...rerunCommands,
@@ -99,7 +107,6 @@ export type MaintenanceCommand = Extract<
       | 'prune'
       | 'rewindClock'
       | 'adoptRules'
-      | 'recordPastResults'
       | 'setTimezone'
       | 'correctNextRuns'
       | 'resumeSchedules'

@@ -1,7 +1,7 @@
 import { type JobName, jobName } from '../../common/units.ts';
 import { pooledText } from '../../encoding/msgpack.ts';
 import type { StoreReads } from '../../store/port.ts';
-import type { JobRecord } from '../jobs/records.ts';
+import { decodeMeta } from './state-meta.ts';
 import { SINGLES_CODE, type Single, type Table, tables } from './tables.ts';
 
 const hashedCodes: ReadonlySet<number> = new Set([
@@ -103,20 +103,8 @@ export function* keysIn(store: Pick<StoreReads, 'range'>, { from, to }: KeyRange
   }
 }
 
-/** Within this range (years 2001 to 2286), Unix times in seconds have 10 digits and sort correctly as text. */
-const FIRST_SECOND = 1_000_000_000;
-const LAST_SECOND = 9_999_999_999;
-
-/** Returns the key of a job in the index by next run. Null if there is no next run. */
-export function nextRunKey({ next: [seconds], name }: Pick<JobRecord, 'next' | 'name'>): Uint8Array | null {
-  return seconds < FIRST_SECOND || seconds > LAST_SECOND ? null : tableKey('byNext', `${seconds}\0${name}`);
+/** Whether an earlier release has written this store, and its conversion hasn't ended. */
+export function needsConversion(store: StoreReads): boolean {
+  const counters = store.get(singleKey('counters'));
+  return counters !== undefined && decodeMeta(counters).origin === null;
 }
-
-/** Returns the range of jobs in this index whose next run is before `seconds` (Unix time), earliest first. */
-export function nextRunRange(seconds: number): KeyRange {
-  const key = (at: number): Uint8Array => tableKey('byNext', String(at));
-  return { from: key(FIRST_SECOND), to: key(Math.min(Math.max(seconds, FIRST_SECOND), LAST_SECOND)) };
-}
-
-/** Returns the job name from a key of the index by next run. */
-export const parseNextRunKey = (key: Uint8Array): string => keyText(key).slice(String(FIRST_SECOND).length + 1);

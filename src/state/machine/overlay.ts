@@ -319,12 +319,17 @@ export class OverlayTable<Value> {
     return isFound;
   }
 
+  /** Returns the changes of this batch so far. */
+  changes(): readonly RecordChange<Value>[] {
+    return [...this.#used.values()].filter(isChanged);
+  }
+
   /**
    * Returns the changes in the order in which the records were first used. They must be written to the store before the
    * table is used again.
    */
   drain(): readonly RecordChange<Value>[] {
-    const changes = [...this.#used.values()].filter(isChanged);
+    const changes = this.changes();
     for (const { key, after } of changes) this.#keep(key, after);
     this.#used.clear();
     this.#written.clear();

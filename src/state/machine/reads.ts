@@ -1,3 +1,4 @@
+import type { TimeSliced } from '../../common/time-slices.ts';
 import {
   type ExecutionId,
   type JobName,
@@ -13,8 +14,9 @@ import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { MinuteStats } from '../runs/history/stats-records.ts';
 import { runLimits } from '../runs/limits.ts';
-import type { ExecutionRecord, RunNote, UnplacedWork } from '../runs/records.ts';
+import type { ExecutionRecord, RunNote, RunRef, UnplacedWork } from '../runs/records.ts';
 import type { EndState } from '../runs/run-results.ts';
+import type { StoredRun } from '../runs/runs.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import type { TableReader } from './overlay.ts';
 import type { RecordOf, Table } from './tables.ts';
@@ -25,20 +27,18 @@ export interface TimeRange {
   readonly toMs: WallMs | null;
 }
 
-/** The lists of the index of runs by time. See src/state/runs/history/runs-by-time.ts. */
-export type RunList = 'started' | EndState | 'late' | RunNote['kind'];
+/** The lists of the timeline. See src/state/runs/history/timeline.ts. */
+export type RunList = 'all' | 'open' | EndState | 'late' | RunNote['result'];
 
-/** An entry of a list in this index. */
-export interface RunEntry {
-  readonly job: JobName;
-  /** The key of the execution or note. */
-  readonly record: string;
-  /** Increases with the time, also between different lists of the index. */
+/** An entry of such a list. */
+export interface RunEntry extends RunRef {
+  /** Null in lists of runs. */
+  readonly execution: ExecutionId | null;
+  /** The time by which the list is sorted, in ns. */
+  readonly at: bigint;
+  /** Increases with the time, also between different lists. */
   readonly position: string;
 }
-
-/** Returns the time of an entry, in ns. */
-export const timeOfEntry = ({ position }: RunEntry): bigint => BigInt(position.slice(0, position.indexOf('\0')));
 
 /** Selects the latest entries from the time `from` (inclusive) to `to` (exclusive), in ns. */
 export interface EntryQuery {
@@ -108,6 +108,8 @@ export interface BackupOrigin {
   readonly defaultUntagged: UntaggedRule;
   /** The agents of the cluster. When the backup is restored, the new cluster can wait for them to join. */
   readonly agents: readonly NodeName[];
+  /** Whether the previous release must be able to restore the backup. */
+  readonly hasPreviousFormat?: boolean;
 }
 
 /** A backup in progress (docs/api/backup.md). It contains the state at the time when it was started. */
@@ -146,7 +148,15 @@ export interface StateReads extends Pick<TableReader, 'get' | 'scan' | 'single'>
   /** Returns up to `limit` names after skipping the first `skipped`. */
   jobNames(skipped: number, limit: number, descending: boolean): readonly JobName[];
   /** Returns the names of jobs whose `next` is before `now`, earliest first. */
-  namesDueBefore(now: WallMs, limit: number): readonly JobName[];
+  namesDueBefore(now: WallMs, limit: number): TimeSliced<readonly JobName[]>;
+  /** Returns the last keys that start with `prefix`, in reverse order. */
+  lastKeys(table: Table, prefix: string, limit: number): readonly string[];
+  /** Returns a run that has begun. Undefined if it isn't stored, or didn't start. */
+  run(ref: RunRef): StoredRun | undefined;
+  /** Returns the runs of a job that have begun, oldest first. With `limit`, only the latest ones. */
+  runs(job: JobName, limit?: number): readonly StoredRun[];
+  /** Returns the unfinished runs of a job, oldest first. */
+  openRuns(job: JobName): readonly StoredRun[];
   /** Returns all stored executions of a job, sorted by stamp and then by node. */
   executions(job: JobName): readonly ExecutionRecord[];
   /**
@@ -156,11 +166,8 @@ export interface StateReads extends Pick<TableReader, 'get' | 'scan' | 'single'>
   latestExecutions(job: JobName, limit: number, before?: string): readonly ExecutionRecord[];
   /** Returns running executions, except for hidden ones. */
   openExecutions(job: JobName): readonly ExecutionRecord[];
-  /**
-   * Returns the names of jobs that have unfinished runs (`launches`) or attempts that wait for a node (`work`). They
-   * are sorted, and start with the first name after `after`.
-   */
-  jobsWith(what: 'launches' | 'work', after: string, limit: number): readonly JobName[];
+  /** Returns the names of jobs that have waiting attempts, or a history. They are sorted, and start after `after`. */
+  jobsWith(what: 'work' | 'history', after: string, limit: number): readonly JobName[];
   /**
    * Returns jobs that were due during a pause, sorted by name, and starting with the first one after `after`. `isOwed`:
    * whether the job runs once when the pause ends.
@@ -178,14 +185,13 @@ export interface StateReads extends Pick<TableReader, 'get' | 'scan' | 'single'>
   /** Returns a part of the output. */
   outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array;
   notes(job: JobName): readonly RunNote[];
-  recentNotes(kind: RunNote['kind'], query: RecentQuery): RecentPage<RunNote>;
-  /**
-   * Whether the index of runs by time is complete. After an upgrade from 0.5.0 or earlier, the server needs some minutes
-   * to create it.
-   */
-  hasRunIndex(): boolean;
-  /** Returns the latest entries of a list in this index, newest first. */
+  recentNotes(kind: RunNote['result'], query: RecentQuery): RecentPage<RunNote>;
+  /** Whether the state was written by an earlier release, and is being converted. Until then, it must not be read. */
+  isConverting(): boolean;
+  /** Returns the latest entries of a list in the timeline, newest first. */
   latestEntries(list: RunList, query: EntryQuery): readonly RunEntry[];
+  /** Returns the execution of an entry. Undefined if it was deleted in the meantime. */
+  executionOf(entry: RunEntry): ExecutionRecord | undefined;
   /** Returns executions that were recorded as lost. */
   recentLosses(query: RecentQuery): RecentPage<ExecutionRecord>;
   /** Returns the job's attempts that have no node yet. */
@@ -199,8 +205,7 @@ export interface StateReads extends Pick<TableReader, 'get' | 'scan' | 'single'>
   /**
    * Returns the statistics of each minute with activity, in no particular order. `from` (inclusive) and `to`
    * (exclusive) are Unix times in minutes. If `job` is null, these are the statistics of all jobs together, which cover
-   * the last week. For a single job, only its latest active minutes are stored, and a minute may be split into several
-   * records.
+   * the last week. For a single job, only its latest active minutes are stored.
    */
   minutesBetween(job: JobName | null, from: number, to: number): readonly MinuteStats[];
   /**

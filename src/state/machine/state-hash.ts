@@ -1,11 +1,13 @@
-import { type LogIndex, logIndex } from '../../common/units.ts';
-import { encodeFields, openFields } from './table-row.ts';
+import type { LogIndex } from '../../common/units.ts';
+import { count, listOf, nullable, record } from '../../encoding/shapes.ts';
+import type { Change } from './changes.ts';
+import { fields, type RecordCodec } from './table-row.ts';
 
 /**
  * Increase this if a release encodes the same state differently. Hashes of different formats are not compared. A new
  * field that is omitted while it has its default value doesn't require this.
  */
-export const STATE_HASH_FORMAT = 2;
+export const STATE_HASH_FORMAT = 3;
 
 /** The hash of all records in the state, as two independent unsigned 32-bit integers. */
 export interface StateHash {
@@ -17,6 +19,8 @@ export interface StateHash {
 export interface StateMark {
   readonly index: LogIndex;
   readonly hash: StateHash;
+  /** The digest of the decisions since the previous mark. Null if this server hasn't made all of them itself. */
+  readonly decisions: number | null;
 }
 
 export const sameHash = (a: StateHash, b: StateHash): boolean => a.first === b.first && a.second === b.second;
@@ -66,25 +70,6 @@ export class RecordSum {
  */
 let firstLane = 0;
 let secondLane = 0;
-
-/**
- * Returns the hash (8 bytes) of the record that was last added to or removed from a `RecordSum`. This avoids hashing
- * the record again, which would be the most expensive part of a run here.
- */
-export function latestRecordHash(): Uint8Array {
-  const [first, second] = [firstLane, secondLane];
-  // `Uint8Array` only stores the lowest byte of each value.
-  return Uint8Array.of(
-    first >>> 24,
-    first >>> 16,
-    first >>> 8,
-    first,
-    second >>> 24,
-    second >>> 16,
-    second >>> 8,
-    second,
-  );
-}
 
 /**
  * MurmurHash3 (x86, 32 bits) with two different seeds. The lengths of key and value are included, so that moving bytes
@@ -142,19 +127,29 @@ interface StateCheckRecord {
   readonly hash: StateHash;
   /** Hashes of the state after recent log entries, oldest first. */
   readonly marks: readonly StateMark[];
+  /** The digest of the decisions since the last mark. */
+  readonly decisions: number | null;
 }
 
-export const encodeStateCheck = ({ format, hash, marks }: StateCheckRecord): Uint8Array =>
-  encodeFields([format, hash.first, hash.second, marks.map((mark) => [mark.index, mark.hash.first, mark.hash.second])]);
+const hash = record({ first: count(), second: count() });
+const decisions = nullable(count());
 
-export function decodeStateCheck(bytes: Uint8Array): StateCheckRecord {
-  const reader = openFields(bytes, 'check');
-  return {
-    format: reader.number(),
-    hash: { first: reader.number(), second: reader.number() },
-    marks: reader.list((field) => {
-      const mark = field.tuple('mark');
-      return { index: logIndex(mark.number()), hash: { first: mark.number(), second: mark.number() } };
-    }),
+export const stateCheck: RecordCodec<StateCheckRecord> = fields(
+  record({ format: count(), hash, marks: listOf(record({ index: count<LogIndex>(), hash, decisions })), decisions }),
+);
+
+/** Adds the decisions among these changes to a digest: which attempts start or wait, which runs don't, and how runs end. */
+export function digestDecisions(digest: number, changes: readonly Change[]): number {
+  let sum = digest;
+  const add = (kind: number, value: bigint): void => {
+    sum = mix(sum, scramble(Number(BigInt.asUintN(32, value)) ^ kind));
   };
+  for (const change of changes) {
+    if (change.type === 'executionOpened') add(1 << 28, change.start.stamp);
+    else if (change.type === 'workOpened') add(2 << 28, change.work.stamp);
+    else if (change.type === 'launchNoted') add(3 << 28, BigInt(Math.trunc(change.note.toMs)));
+    else if (change.type === 'launchEnded' && change.isCorrection !== true)
+      add(change.status.length << 24, change.runStamp);
+  }
+  return sum >>> 0;
 }

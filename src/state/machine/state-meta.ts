@@ -23,11 +23,13 @@ export interface StateMeta {
   readonly rollback: Rollback | null;
   /** Number of jobs that use `after`. */
   readonly followers: number;
-  /**
-   * The default time zone. Null while the cluster has servers older than 0.4.0, which don't support it. Until then,
-   * each server uses its own time zone.
-   */
+  /** The default time zone. Null until the first leader has set it. */
   readonly timezone: DefaultTimezone | null;
+  /**
+   * 0 for a state that results from the log alone. A conversion chooses a random number, because states that were
+   * converted at different entries differ. Null while the state has the format of an earlier release.
+   */
+  readonly origin: number | null;
 }
 
 /**
@@ -44,6 +46,7 @@ export const EMPTY_META: StateMeta = {
   rollback: null,
   followers: 0,
   timezone: null,
+  origin: 0,
 };
 
 export const encodeMeta = (meta: StateMeta): Uint8Array =>
@@ -51,12 +54,12 @@ export const encodeMeta = (meta: StateMeta): Uint8Array =>
     meta.lastStamp,
     meta.jobCount,
     plainPairs(meta.statusCounts, (count) => count),
-    // These fields are omitted while they have their default values, so that the hash of the state doesn't change.
     ...withoutUnset([
       meta.untagged,
       plainRollback(meta.rollback),
       meta.followers === 0 ? null : meta.followers,
       plainNullable(meta.timezone, ({ name, isChosen, sinceMs, index }) => [name, isChosen, sinceMs, index]),
+      meta.origin,
     ]),
   ]);
 
@@ -90,6 +93,7 @@ export function decodeMeta(bytes: Uint8Array): StateMeta {
     untagged: reader.remaining === 0 ? null : reader.nullable((rule) => rule.oneOf(untaggedRules)),
     rollback: reader.remaining === 0 ? null : reader.nullable((field) => readRollback(field.tuple('rollback'))),
     followers: reader.remaining === 0 ? 0 : (reader.nullable((count) => count.number()) ?? 0),
-    timezone: reader.remaining === 0 ? null : readTimezone(reader.tuple('timezone')),
+    timezone: reader.remaining === 0 ? null : reader.nullable((field) => readTimezone(field.tuple('timezone'))),
+    origin: reader.remaining === 0 ? null : reader.number(),
   };
 }

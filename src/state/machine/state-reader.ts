@@ -1,3 +1,4 @@
+import type { TimeSliced } from '../../common/time-slices.ts';
 import {
   type ExecutionId,
   executionId,
@@ -5,45 +6,54 @@ import {
   jobName,
   type LogIndex,
   logIndex,
+  nodeOf,
   type Stamp,
+  stampOf,
   type WallMs,
   wallMsOf,
   wallNs,
   wallNsOf,
 } from '../../common/units.ts';
+import { compareBytewise } from '../../encoding/bytes.ts';
 import { storeLimits } from '../../store/limits.ts';
 import type { RangeOptions, Store } from '../../store/port.ts';
 import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
 import type { AccessToken, TokenRule } from '../access/records.ts';
 import { exportState } from '../backups/backup.ts';
-import { decodeListedJob } from '../jobs/job-codec.ts';
+import { decodeListedJob, nextSecondOf } from '../jobs/job-codec.ts';
+import { withProgress } from '../jobs/job-fields.ts';
 import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { PausedJob } from '../pauses/records.ts';
 import { extractLastLines, type ParentRun } from '../runs/chains/after.ts';
-import { minuteKey } from '../runs/history/minute-stats.ts';
-import { countEntries, isIndexComplete, jobOfStoredRun, latestEntries } from '../runs/history/runs-by-time.ts';
-import { decodeJobMinute, decodeMinute, type MinuteStats } from '../runs/history/stats-records.ts';
+import { minuteKey, statsOfExecution, statsOfRun, withMinute } from '../runs/history/minute-stats.ts';
+import { decodeMinute, type MinuteStats } from '../runs/history/stats-records.ts';
+import { latestEntries } from '../runs/history/timeline.ts';
 import { runLimits } from '../runs/limits.ts';
 import {
+  absentRuns,
   type ExecutionRecord,
   keyOfRun,
-  type OpenRun,
+  noteOf,
   outputKey,
   type Rollback,
+  type Run,
   type RunNote,
   type RunRef,
+  startedRuns,
   type UnplacedWork,
 } from '../runs/records.ts';
-import { endStateOf, hasSucceeded, lastAttempts, resultOfNote } from '../runs/run-results.ts';
+import { attemptsOf, findAttempt, isEarlier, visitExecutions } from '../runs/run-ledger.ts';
+import { endStateOf, hasSucceeded, isRunResult, lastAttempts } from '../runs/run-results.ts';
+import type { StoredRun } from '../runs/runs.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
+import { hasUnknownRules } from './command-levels.ts';
 import {
   jobRange,
   jobsWith,
   type KeyRange,
   keyText,
-  nextRunRange,
-  parseNextRunKey,
+  needsConversion,
   prefixRange,
   singleKey,
   tableKey,
@@ -63,7 +73,6 @@ import {
   type RunList,
   type StateReads,
 } from './reads.ts';
-import { isJobIntact } from './record-hashes.ts';
 import { EMPTY_META, type StateMeta } from './state-meta.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from './tables.ts';
 
@@ -73,8 +82,10 @@ const limits = {
    * system.
    */
   parentOutputBytes: 4_000,
-  /** Maximum number of a parent's executions that are read to find those that belong to a certain run. */
-  parentExecutionsRead: 1_000,
+  /** Number of jobs whose next run is read in one slice, which takes a few milliseconds. */
+  jobsPerSlice: 2_000,
+  /** The next runs of all jobs are only read again after this time for each job, so that this takes 1 % of a core. */
+  dueJobsMsPerJob: 0.2,
 } as const;
 
 /**
@@ -96,6 +107,10 @@ function cutNewestFirst<Value>(
 export class StateReader implements TableReader, StateReads {
   readonly access: AccessReads;
   readonly #store: Store;
+  readonly #scanTable: TableReader['scan'] = (table, prefix, visit, from) => this.scan(table, prefix, visit, from);
+  /** The jobs that can be due in a period, unless jobs are changed in it. */
+  #soonDue: { readonly fromMs: number; readonly toMs: number; readonly names: readonly JobName[] } | null = null;
+  #isConverted = false;
 
   constructor(store: Store) {
     this.#store = store;
@@ -151,18 +166,13 @@ export class StateReader implements TableReader, StateReads {
   }
 
   job(name: string): JobRecord | undefined {
-    return this.get('jobs', name);
-  }
-
-  /** Whether the job's record is undamaged. Also true if there is no such job. */
-  isJobIntact(name: string): boolean {
-    return isJobIntact(this.#store, name);
+    const settings = this.get('jobs', name);
+    const progress = settings && this.get('progress', name);
+    return progress && settings && withProgress(settings, progress);
   }
 
   jobsAfter(name: string, limit: number): readonly JobRecord[] {
-    const jobs: JobRecord[] = [];
-    this.#scan('jobs', { ...jobsRangeAfter(name), limit }, (_, job) => jobs.push(job) > 0);
-    return jobs;
+    return this.jobNamesAfter(name, limit).flatMap((each) => this.job(each) ?? []);
   }
 
   jobCount(): number {
@@ -170,11 +180,12 @@ export class StateReader implements TableReader, StateReads {
   }
 
   listedJob(name: JobName): ListedJob | undefined {
-    return this.#read('jobs', name, decodeListedJob);
+    const progress = this.get('progress', name);
+    return progress && this.#read('jobs', name, (bytes) => decodeListedJob(bytes, progress));
   }
 
   jobNamesAfter(name: string, limit: number): readonly JobName[] {
-    return this.#jobNames({ ...jobsRangeAfter(name), limit });
+    return this.#jobNames({ ...rangeAfter('jobs', name), limit });
   }
 
   jobNames(skipped: number, limit: number, descending: boolean): readonly JobName[] {
@@ -187,25 +198,49 @@ export class StateReader implements TableReader, StateReads {
     return names;
   }
 
-  /** Returns jobs whose `next` is before `now`, earliest first. */
-  jobsDueBefore(now: WallMs, limit: number): readonly JobRecord[] {
-    return this.namesDueBefore(now, limit)
-      .map((name) => this.job(name))
-      .filter((job) => job !== undefined);
+  *namesDueBefore(now: WallMs, limit: number): TimeSliced<readonly JobName[]> {
+    let soon = this.#soonDue;
+    if (soon === null || now < soon.fromMs || now >= soon.toMs) {
+      const jobs = this.jobCount();
+      const toMs = now + (jobs > limits.jobsPerSlice ? jobs * limits.dueJobsMsPerJob : 0);
+      soon = { fromMs: now, toMs, names: yield* this.#readDueJobs(toMs) };
+      this.#soonDue = soon;
+    }
+    const due: JobName[] = [];
+    for (const [at, name] of soon.names.entries()) {
+      if (due.length === limit) break;
+      if (isDueBy(this.#read('progress', name, nextSecondOf) ?? 0, now)) due.push(name);
+      if (at % limits.jobsPerSlice === limits.jobsPerSlice - 1) yield;
+    }
+    return due;
   }
 
-  namesDueBefore(now: WallMs, limit: number): readonly JobName[] {
-    const names: JobName[] = [];
-    const range = nextRunRange(Math.floor(now / 1_000) + 1);
-    this.#store.range({ ...range, limit, keysOnly: true }, (key) => names.push(jobName(parseNextRunKey(key))) > 0);
-    return names;
+  *#readDueJobs(untilMs: number): TimeSliced<readonly JobName[]> {
+    const due: (readonly [second: number, job: JobName])[] = [];
+    for (let after = ''; ; yield) {
+      let read = 0;
+      this.#store.range({ ...rangeAfter('progress', after), limit: limits.jobsPerSlice }, (key, bytes) => {
+        const second = nextSecondOf(bytes);
+        if (isDueBy(second, untilMs)) due.push([second, jobName(keyText(key))]);
+        read += 1;
+        if (read === limits.jobsPerSlice) after = keyText(key);
+        return true;
+      });
+      if (read < limits.jobsPerSlice) return due.sort(([a], [b]) => a - b).map(([, name]) => name);
+    }
+  }
+
+  lastKeys(table: Table, prefix: string, limit: number): readonly string[] {
+    const keys: string[] = [];
+    this.#store.range(
+      { ...prefixRange(table, prefix), reverse: true, keysOnly: true, limit },
+      (key) => keys.push(keyText(key)) > 0,
+    );
+    return keys;
   }
 
   eachJob(visit: (job: JobRecord) => void): void {
-    this.scan('jobs', '', (_, job) => {
-      visit(job);
-      return true;
-    });
+    for (const job of this.jobsAfter('', Number.MAX_SAFE_INTEGER)) visit(job);
   }
 
   statusCounts(): Readonly<Record<string, number>> {
@@ -213,28 +248,81 @@ export class StateReader implements TableReader, StateReads {
   }
 
   execution(job: JobName, id: ExecutionId): ExecutionRecord | undefined {
-    return this.get('executions', `${job}\0${id}`);
+    return findAttempt({ get: (table, key) => this.get(table, key) }, job, stampOf(id), nodeOf(id));
+  }
+
+  run({ job, runStamp }: RunRef): StoredRun | undefined {
+    const run = this.get('runs', keyOfRun(job, runStamp));
+    return run && this.#withAttempts(run);
+  }
+
+  #withAttempts(run: Run): StoredRun {
+    const executions = attemptsOf(this.#scanTable, run).filter(({ wiped }) => !wiped);
+    return { ...run, result: isRunResult(run.result) ? run.result : null, executions };
+  }
+
+  runs(job: JobName, limit = Number.POSITIVE_INFINITY): readonly StoredRun[] {
+    return this.#latestRuns(job, limit, () => true).map((run) => this.#withAttempts(run));
+  }
+
+  openRuns(job: JobName): readonly StoredRun[] {
+    // The running executions of a deleted job are still stored.
+    const most = this.get('progress', job)?.openRuns ?? Number.POSITIVE_INFINITY;
+    return this.#latestRuns(job, most, ({ result }) => result === null).map((run) => this.#withAttempts(run));
+  }
+
+  #latestRuns(job: JobName, limit: number, isWanted: (run: Run) => boolean): readonly Run[] {
+    const runs: Run[] = [];
+    const range = { ...prefixRange('runs', startedRuns(job)), reverse: true };
+    if (limit > 0) this.#scan('runs', range, (_, run) => !isWanted(run) || runs.push(run) < limit);
+    return runs.reverse();
   }
 
   executions(job: JobName): readonly ExecutionRecord[] {
-    return this.list('executions', `${job}\0`);
+    const executions: ExecutionRecord[] = [];
+    this.visitExecutions(job, (record) => executions.push(record) > 0);
+    return executions;
+  }
+
+  visitExecutions(job: JobName, visit: (record: ExecutionRecord) => boolean): void {
+    visitExecutions(this.#scanTable, job, visit);
   }
 
   latestExecutions(job: JobName, limit: number, before?: string): readonly ExecutionRecord[] {
-    const records: ExecutionRecord[] = [];
-    const end = before === undefined ? {} : { to: tableKey('executions', `${job}\0${before}`) };
-    const range = { ...jobRange('executions', job), ...end, reverse: true, limit };
-    this.#scan('executions', range, (_, record) => records.push(record) > 0);
-    return records;
+    const found: ExecutionRecord[] = [];
+    const end = before === undefined ? {} : { to: tableKey('attempts', `${job}\0${before}`) };
+    this.#scan(
+      'attempts',
+      { ...jobRange('attempts', job), ...end, reverse: true, limit },
+      (_, one) => found.push(one) > 0,
+    );
+    const oldest = found[limit - 1]?.stamp ?? 0n;
+    const last = before === undefined ? {} : { to: tableKey('runs', `${startedRuns(job)}${before}\0`) };
+    let left = limit;
+    this.#scan(
+      'runs',
+      { ...prefixRange('runs', startedRuns(job)), ...last, reverse: true },
+      (_, { runStamp, attempts }) => {
+        const wanted =
+          before === undefined
+            ? attempts
+            : attempts.filter(({ stamp, node }) => compareBytewise(executionId(stamp, node), before) < 0);
+        found.push(...wanted);
+        left -= wanted.length;
+        return left > 0 && runStamp > oldest;
+      },
+    );
+    return found.sort((a, b) => (isEarlier(a, b) ? 1 : -1)).slice(0, limit);
   }
 
   openExecutions(job: JobName): readonly ExecutionRecord[] {
-    const open: ExecutionRecord[] = [];
-    this.eachOpenExecution((record) => record.wiped || open.push(record), job);
-    return open;
+    const running = this.openRuns(job).flatMap(({ executions }) =>
+      executions.filter(({ outcome }) => outcome === 'running'),
+    );
+    return running.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
   }
 
-  jobsWith(table: 'launches' | 'work', after: string, limit: number): readonly JobName[] {
+  jobsWith(table: 'work' | 'history', after: string, limit: number): readonly JobName[] {
     return jobsWith(this.#store, { table, after, limit });
   }
 
@@ -249,20 +337,25 @@ export class StateReader implements TableReader, StateReads {
   }
 
   output(execution: ExecutionRecord): Uint8Array {
-    return this.#store.get(storedOutputKey(execution)) ?? new Uint8Array(0);
+    return execution.shortOutput ?? this.#store.get(storedOutputKey(execution)) ?? new Uint8Array(0);
   }
 
   outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array {
+    if (execution.shortOutput !== undefined) return execution.shortOutput.slice(start, end);
     return this.#store.read(storedOutputKey(execution), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
   }
 
   notes(job: JobName): readonly RunNote[] {
-    return this.list('notes', `${job}\0`);
+    return this.list('runs', absentRuns(job)).map(noteOf);
   }
 
-  recentNotes(kind: RunNote['kind'], query: RecentQuery): RecentPage<RunNote> {
-    if (query.job === null) return this.#recentIn(kind, 'notes', query);
-    const ofKind = this.notes(query.job).filter((note) => resultOfNote(note) === kind);
+  recentNotes(kind: RunNote['result'], query: RecentQuery): RecentPage<RunNote> {
+    if (query.job === null)
+      return this.#recentIn(kind, query, ({ job, runStamp }) => {
+        const run = this.get('runs', absentRuns(job) + runStamp);
+        return run && noteOf(run);
+      });
+    const ofKind = this.notes(query.job).filter(({ result }) => result === kind);
     return cutNewestFirst(ofKind, query, ({ toMs }) => toMs);
   }
 
@@ -271,33 +364,41 @@ export class StateReader implements TableReader, StateReads {
   }
 
   recentLosses(query: RecentQuery): RecentPage<ExecutionRecord> {
-    if (query.job === null) return this.#recentIn('lost', 'executions', query);
+    if (query.job === null) return this.#recentIn('lost', query, (entry) => this.executionOf(entry));
     const lost = this.executions(query.job).filter((execution) => endStateOf(execution) === 'lost');
     return cutNewestFirst(lost, query, ({ finishedAtNs }) => wallMsOf(finishedAtNs));
   }
 
   recentLates(query: RecentQuery): RecentPage<ExecutionRecord> {
-    if (query.job === null) return this.#recentIn('late', 'executions', query);
+    if (query.job === null) return this.#recentIn('late', query, (entry) => this.executionOf(entry));
     const late = this.executions(query.job).filter(isLateExecution);
     return cutNewestFirst(late, query, ({ stamp }) => wallMsOf(wallNs(stamp)));
   }
 
-  #recentIn<Name extends 'executions' | 'notes'>(
+  #recentIn<Value>(
     list: RunList,
-    table: Name,
     { start, end, prefix = '', fromMs = null, toMs = null }: Omit<RecentQuery, 'job'>,
-  ): RecentPage<RecordOf<Name>> {
+    read: (entry: RunEntry) => Value | undefined,
+  ): RecentPage<Value> {
     const query = { from: fromMs && wallNsOf(fromMs), to: toMs && wallNsOf(toMs), limit: runLimits.listedLaunches };
-    const read = (limit: number): readonly RunEntry[] => latestEntries(this.#store, list, { ...query, limit });
-    const own = prefix === '' ? null : read(query.limit).filter(({ job }) => job.startsWith(prefix));
-    const total = own?.length ?? countEntries(this.#store, list, query);
-    const entries = own ?? read(Math.min(end ?? total, total));
-    const records = entries.slice(start, end ?? total).map(({ record }) => this.get(table, record));
-    return { total, records: records.filter((record) => record !== undefined) };
+    const entries = this.latestEntries(list, query).filter(({ job }) => job.startsWith(prefix));
+    return {
+      total: entries.length,
+      records: entries.slice(start, end ?? entries.length).flatMap((entry) => read(entry) ?? []),
+    };
   }
 
-  hasRunIndex(): boolean {
-    return isIndexComplete(this.#store);
+  executionOf({ job, execution }: RunEntry): ExecutionRecord | undefined {
+    return execution === null ? undefined : this.execution(job, execution);
+  }
+
+  hasUnknownRules(): boolean {
+    return hasUnknownRules(this.meta().origin, this.single('ruleLevel') ?? 0);
+  }
+
+  isConverting(): boolean {
+    this.#isConverted ||= !needsConversion(this.#store);
+    return !this.#isConverted;
   }
 
   latestEntries(list: RunList, query: EntryQuery): readonly RunEntry[] {
@@ -311,7 +412,7 @@ export class StateReader implements TableReader, StateReads {
 
   /** Returns the parent runs that triggered an unfinished run, if they are still stored. */
   parentRuns(job: JobName, runStamp: Stamp): readonly ParentRun[] {
-    return (this.get('launchParents', keyOfRun(job, runStamp)) ?? []).map((parent) => {
+    return (this.get('runs', keyOfRun(job, runStamp))?.startedBy?.parents ?? []).map((parent) => {
       const executions = lastAttempts(this.executionsOfRun(parent));
       const told = executions.find((one) => !hasSucceeded(one)) ?? executions.at(-1);
       return {
@@ -328,27 +429,14 @@ export class StateReader implements TableReader, StateReads {
     return this.outputPart(execution, Math.max(0, execution.outputBytes - limits.parentOutputBytes));
   }
 
-  /** Returns the stored executions of a run. If the job has run very often since then, the latest ones may be missing. */
+  /** Returns the stored executions of a run, including hidden ones. */
   executionsOfRun({ job, runStamp }: RunRef): readonly ExecutionRecord[] {
-    const found: ExecutionRecord[] = [];
-    const range = { ...jobRange('executions', job), from: tableKey('executions', `${job}\0${runStamp}`) };
-    this.#scan('executions', { ...range, limit: limits.parentExecutionsRead }, (_, record) => {
-      if (record.runStamp === runStamp) found.push(record);
-      return true;
-    });
-    return found;
+    const run = this.get('runs', keyOfRun(job, runStamp));
+    return run === undefined ? [] : attemptsOf(this.#scanTable, run);
   }
 
   jobOfRun(runStamp: Stamp): JobName | undefined {
-    const job = jobOfStoredRun(this.#store, runStamp);
-    if (job !== undefined) return job;
-    // The run may still wait for its first execution. There are only a few unfinished runs.
-    const open: string[] = [];
-    this.#store.range({ ...tableRange('launches'), keysOnly: true }, (key) => {
-      const [name = '', at] = keyText(key).split('\0');
-      return at !== String(runStamp) || open.push(name) < 1;
-    });
-    return open.map(jobName)[0];
+    return this.latestEntries('all', { from: runStamp, to: runStamp + 1n, limit: 1 })[0]?.job;
   }
 
   untagged(): UntaggedRule | null {
@@ -395,33 +483,22 @@ export class StateReader implements TableReader, StateReads {
   }
 
   minutesBetween(job: JobName | null, from: number, to: number): readonly MinuteStats[] {
-    return minutesBetween(this.#store, job, from, to);
+    if (job === null) return minutesBetween(this.#store, from, to);
+    const runs = [...this.list('runs', absentRuns(job)), ...this.list('runs', startedRuns(job))];
+    const attempts = [...runs.flatMap((run) => run.attempts), ...this.list('attempts', `${job}\0`)];
+    const stored = [
+      ...runs.filter(({ result }) => result !== null).map(statsOfRun),
+      ...attempts.filter(({ outcome }) => outcome !== 'running').map((one) => statsOfExecution(one)),
+    ];
+    const minutes = stored.sort((a, b) => a.minute - b.minute).reduce(withMinute, this.get('jobStats', job) ?? []);
+    return minutes.filter(({ minute }) => minute >= from && minute < to);
   }
 
-  #openRuns(job: JobName | null, visit: (run: OpenRun) => void): void {
-    this.scan('launches', job === null ? '' : `${job}\0`, (_, run) => {
-      visit(run);
-      return true;
-    });
-  }
-
-  /** Visits the running executions of one job or of all jobs, until `visit` returns false. */
-  eachOpenExecution(visit: (record: ExecutionRecord) => unknown, only: JobName | null = null): void {
-    const open = new Map<JobName, Set<Stamp>>();
-    this.#openRuns(only, ({ job, runStamp }) => {
-      open.set(job, (open.get(job) ?? new Set()).add(runStamp));
-    });
-    let isWanted = true;
-    for (const [job, groups] of open) {
-      if (!isWanted) return;
-      // Reading starts at the earliest open run, because attempts have the same stamp as their run or a later one.
-      const [first = ''] = groups;
-      const range = { ...jobRange('executions', job), from: tableKey('executions', `${job}\0${first}`) };
-      this.#scan('executions', range, (_, record) => {
-        if (groups.has(record.runStamp) && record.outcome === 'running') isWanted = visit(record) !== false;
-        return isWanted;
-      });
-    }
+  /** Visits the running executions of all jobs, until `visit` returns false. */
+  eachOpenExecution(visit: (record: ExecutionRecord) => unknown): void {
+    for (const run of this.latestEntries('open', { limit: Number.POSITIVE_INFINITY }).toReversed())
+      for (const record of this.executionsOfRun(run))
+        if (record.outcome === 'running' && visit(record) === false) return;
   }
 
   eachWork(visit: (work: UnplacedWork) => void): void {
@@ -470,9 +547,9 @@ const storedOutputKey = (execution: ExecutionRecord): Uint8Array => tableKey('ou
 
 /**
  * Returns the statistics of the minutes with activity from `from` (inclusive) to `to` (exclusive), in no particular
- * order. If `job` is set, a minute may be split into several records.
+ * order.
  */
-function minutesBetween(store: Store, job: JobName | null, from: number, to: number): MinuteStats[] {
+function minutesBetween(store: Store, from: number, to: number): MinuteStats[] {
   // `to` can be before `from`: a caller that looks for activity between two outages passes such a range if the outages
   // overlap.
   if (to <= from) return [];
@@ -481,10 +558,6 @@ function minutesBetween(store: Store, job: JobName | null, from: number, to: num
     if (stats.minute >= from && stats.minute < to) found.push(stats);
     return true;
   };
-  if (job !== null) {
-    store.range(jobRange('jobMinutes', job), (_, bytes) => take(decodeJobMinute(bytes).stats));
-    return found;
-  }
   const ring = tableRange('minutes');
   const [first, end] = [tableKey('minutes', minuteKey(from)), tableKey('minutes', minuteKey(to))];
   const isWhole = to - from >= runLimits.statMinutes;
@@ -502,7 +575,11 @@ function minutesBetween(store: Store, job: JobName | null, from: number, to: num
 }
 
 /** Names contain no NUL, so the name followed by NUL is greater than the name and less than all following names. */
-const jobsRangeAfter = (name: string): KeyRange => ({
-  from: tableKey('jobs', name === '' ? '' : `${name}\0`),
-  to: tableRange('jobs').to,
+const rangeAfter = (table: 'jobs' | 'progress', name: string): KeyRange => ({
+  from: tableKey(table, name === '' ? '' : `${name}\0`),
+  to: tableRange(table).to,
 });
+
+/** Jobs that are never due have a time before 2001. */
+const isDueBy = (nextSecond: number, atMs: number): boolean =>
+  nextSecond >= 1_000_000_000 && nextSecond * 1_000 <= atMs;

@@ -1,8 +1,7 @@
 import type { LogIndex } from '../../common/units.ts';
 import type { StoreWrite } from '../../store/port.ts';
-import type { JobRecord } from '../jobs/records.ts';
-import { indexUpdated, pushExecutionEntries, pushNoteEntry } from '../runs/history/runs-by-time.ts';
-import { nextRunKey, singleKey, tableKey } from './keys.ts';
+import type { JobSettings } from '../jobs/records.ts';
+import { singleKey, tableKey } from './keys.ts';
 import type { OverlayChanges, RecordChange } from './overlay.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from './tables.ts';
 
@@ -10,16 +9,10 @@ const NOTHING = new Uint8Array(0);
 
 /** Returns all writes for a batch of log entries, including the index of the last one, as one transaction. */
 export function stateWrites({ tables, singles }: OverlayChanges, appliedIndex: LogIndex): StoreWrite[] {
-  const applied = singleWrite('applied', appliedIndex);
-  const writes: StoreWrite[] = [applied, indexUpdated(applied.value)];
+  const writes: StoreWrite[] = [singleWrite('applied', appliedIndex)];
   for (const name of Object.keys(singles) as Single[]) pushSingle(writes, name, singles);
   for (const name of Object.keys(tables) as Table[]) pushTable(writes, name, tables);
-  for (const { read, after } of tables.jobs ?? []) {
-    pushNextRun(writes, read, after);
-    pushQuarantine(writes, read, after);
-  }
-  for (const change of tables.executions ?? []) pushExecutionEntries(writes, change);
-  for (const change of tables.notes ?? []) pushNoteEntry(writes, change);
+  for (const { read, after } of tables.jobs ?? []) pushQuarantine(writes, read, after);
   return writes;
 }
 
@@ -41,16 +34,7 @@ function pushTable<Name extends Table>(writes: StoreWrite[], name: Name, tables:
   }
 }
 
-/** Updates the index by next run if the job's next run has changed. */
-function pushNextRun(writes: StoreWrite[], before: JobRecord | undefined, after: JobRecord | null): void {
-  if (before?.next[0] === after?.next[0]) return;
-  const left = before === undefined ? null : nextRunKey(before);
-  const taken = after === null ? null : nextRunKey(after);
-  if (left !== null) writes.push({ key: left, value: null });
-  if (taken !== null) writes.push({ key: taken, value: NOTHING });
-}
-
-function pushQuarantine(writes: StoreWrite[], before: JobRecord | undefined, after: JobRecord | null): void {
+function pushQuarantine(writes: StoreWrite[], before: JobSettings | undefined, after: JobSettings | null): void {
   const wasQuarantined = before?.quarantine != null;
   const isQuarantined = after?.quarantine != null;
   if (wasQuarantined === isQuarantined) return;

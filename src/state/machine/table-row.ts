@@ -1,3 +1,4 @@
+import { crc32c } from '../../encoding/crc32c.ts';
 import { DecodeError, decodePlain, encodeStored, FieldReader, type Plain } from '../../encoding/msgpack.ts';
 import { type Shape, wrong } from '../../encoding/shapes.ts';
 
@@ -5,6 +6,8 @@ import { type Shape, wrong } from '../../encoding/shapes.ts';
 export interface RecordCodec<Value> {
   readonly encode: (value: Value) => Uint8Array;
   readonly decode: (bytes: Uint8Array) => Value;
+  /** See `withChecksum`. */
+  readonly hasChecksum?: true;
 }
 
 /** Whether backups contain a kind of record. If not, this is the reason. */
@@ -76,6 +79,38 @@ export const unhashed = <Value>(code: number, codec: RecordCodec<Value>, backup:
 const NOTHING = new Uint8Array(0);
 export const keyOnly: RecordCodec<true> = { encode: () => NOTHING, decode: () => true };
 export const rawBytes: RecordCodec<Uint8Array> = { encode: (bytes) => bytes, decode: (bytes) => bytes.slice() };
+
+const [textEncoder, textDecoder] = [new TextEncoder(), new TextDecoder()];
+
+/** A list of texts without NUL that isn't empty. Decoding it takes a single call, however long it is. */
+export const textList: RecordCodec<readonly string[]> = {
+  encode: (texts) => textEncoder.encode(texts.join('\0')),
+  decode: (bytes) => textDecoder.decode(bytes).split('\0'),
+};
+
+const CHECKSUM_BYTES = 4;
+
+/**
+ * Appends a checksum to the records that determine what nodes run. It detects a damaged record before its job is
+ * launched, while the hash of the whole state is only verified after all records have been read.
+ */
+export const withChecksum = <Value>({ encode, decode }: RecordCodec<Value>): RecordCodec<Value> => ({
+  encode: (value) => appendChecksum(encode(value)),
+  decode: (bytes) => decode(withoutChecksum(bytes)),
+  hasChecksum: true,
+});
+
+export const withoutChecksum = (bytes: Uint8Array): Uint8Array => bytes.subarray(0, -CHECKSUM_BYTES);
+
+export function appendChecksum(body: Uint8Array): Uint8Array {
+  const bytes = Buffer.allocUnsafe(body.length + CHECKSUM_BYTES);
+  bytes.set(body);
+  bytes.writeInt32BE(crc32c(body) | 0, body.length);
+  return bytes;
+}
+
+export const hasValidChecksum = (bytes: Uint8Array): boolean =>
+  (crc32c(withoutChecksum(bytes)) | 0) === bytes.subarray(-CHECKSUM_BYTES).reduce((sum, byte) => (sum << 8) | byte, 0);
 
 export const encodeFields = (fields: readonly Plain[]): Uint8Array => encodeStored([VERSION, ...fields]);
 

@@ -16,17 +16,7 @@ import { secretTables } from '../secrets/tables.ts';
 import { variableTables } from '../variables/tables.ts';
 import { decodeRemembered, encodeRemembered } from './remembered-results.ts';
 import { decodeMeta, encodeMeta } from './state-meta.ts';
-import {
-  clusterInternals,
-  derivedData,
-  field,
-  inBackups,
-  type RecordCodec,
-  rawBytes,
-  single,
-  type TableRow,
-  unhashed,
-} from './table-row.ts';
+import { clusterInternals, field, inBackups, type RecordCodec, single, type TableRow, unhashed } from './table-row.ts';
 
 /**
  * The tables of the replicated state. Keys within a table are strings. For records that belong to a job, they start
@@ -39,10 +29,6 @@ export const tables = {
    * them.
    */
   remembered: unhashed(8, { encode: encodeRemembered, decode: decodeRemembered }, clusterInternals),
-  /**
-   * Hashes of individual records, by the keys of these records. See record-hashes.ts. Older releases don't store them.
-   */
-  recordHashes: unhashed(27, rawBytes, derivedData),
   ...jobTables,
   ...runTables,
   ...rerunTables,

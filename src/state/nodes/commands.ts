@@ -1,6 +1,5 @@
 import type { NodeName } from '../../common/units.ts';
 import { nullable, record, text } from '../../encoding/shapes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import { cordon } from './records.ts';
@@ -10,7 +9,6 @@ export const nodeCommands = {
   setCordon: command({
     code: 63,
     fields: record({ node: text<NodeName>(), value: nullable(cordon) }),
-    level: release06Level,
     // Counts as a deletion, because the node may need maintenance because its disk is full.
     purpose: 'deletion',
     audit: ({ node, value }) => ({ action: value === null ? 'node_uncordoned' : 'node_cordoned', about: node }),

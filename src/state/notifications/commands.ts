@@ -1,5 +1,4 @@
 import { record, text } from '../../encoding/shapes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Overlay } from '../machine/overlay.ts';
@@ -31,7 +30,6 @@ export const notificationCommands = {
   recordNotified: command({
     code: 70,
     fields: record({ mark: notifiedMark }),
-    level: release06Level,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { mark }) {
@@ -43,7 +41,6 @@ export const notificationCommands = {
   setRunSummary: command({
     code: 71,
     fields: record({ summary: runSummary }),
-    level: release06Level,
     purpose: 'change',
     audit: ({ summary }) => ({ action: 'summary_set', about: summary.name }),
     apply(ledger, { summary }) {
@@ -54,7 +51,6 @@ export const notificationCommands = {
   deleteRunSummary: command({
     code: 72,
     fields: record({ name: text() }),
-    level: release06Level,
     purpose: 'deletion',
     audit: ({ name }) => ({ action: 'summary_deleted', about: name }),
     apply(ledger, { name }) {
@@ -66,7 +62,6 @@ export const notificationCommands = {
   recordSentSummary: command({
     code: 73,
     fields: record({ sent: sentSummary }),
-    level: release06Level,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { sent }) {

@@ -8,14 +8,11 @@ import {
   wallMsOfInstant,
 } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
-import { earlierRunAfterPauseFailed } from '../reruns/earlier-requested-runs.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { settleRun } from '../runs/apply-finish.ts';
-import { startAfterPause } from '../runs/requested-runs.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { skipWaitingRuns } from './pause-rules.ts';
 import type { PausedJob, SchedulePause } from './records.ts';
@@ -57,11 +54,7 @@ export function applyResumeSchedules(
     // The record is read again, because skipping the waiting runs may have changed it.
     const paused = ledger.pauses.pausedJob(pause, name);
     const step = paused === undefined ? null : resumeJob(ledger, pause, name, paused, nowNs);
-    if (step !== null && ledger.hasRules(release06Level)) steps.push(step);
-    else if (step !== null) {
-      const begun = startAfterPause(ledger, step, { who: pause.by }, nowNs, out);
-      if (begun.type === 'refused') earlierRunAfterPauseFailed(ledger, step, begun.reason, nowNs, out);
-    }
+    if (step !== null) steps.push(step);
     ledger.reruns.jobChanged(name, nowNs);
   }
   if (steps.length > 0) {

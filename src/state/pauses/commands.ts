@@ -4,7 +4,6 @@ import { putAndNotify } from '../jobs/apply-job.ts';
 import { describeSelector } from '../jobs/job-selector.ts';
 import { type AuditedJobs, auditedJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -13,7 +12,7 @@ import { schedulePause } from './records.ts';
 
 export function jobsOfPause(ledger: Ledger, id: string): AuditedJobs {
   const pause = ledger.pauses.get(id);
-  return pause === undefined ? {} : auditedJobs(ledger, describeSelector(pause.selector));
+  return pause === undefined ? {} : auditedJobs(describeSelector(pause.selector));
 }
 
 export const pauseCommands = {
@@ -39,7 +38,6 @@ export const pauseCommands = {
   resumeJob: command({
     code: 62,
     fields: record({ name: job }),
-    level: release06Level,
     purpose: 'end',
     audit: ({ name }) => ({ action: 'job_resumed', about: name }),
     apply(ledger, { name }, out) {

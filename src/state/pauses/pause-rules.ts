@@ -1,18 +1,20 @@
-import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
+import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { recordAbsence } from '../runs/absences.ts';
 import { startedByParents } from '../runs/begin-launch.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { isFirstAttempt } from '../runs/launch-rules.ts';
-import { pausedReason } from '../runs/note-reasons.ts';
-import type { OpenRun, ParentEnd, RunNote, UnplacedWork } from '../runs/records.ts';
+import { because } from '../runs/reasons.ts';
+import type { ParentEnd, Run, UnplacedWork } from '../runs/records.ts';
 import type { SchedulePause } from './records.ts';
 
 interface PausedTimes extends DueTimes {
   /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */
   readonly follows?: readonly ParentEnd[];
+  /** The stamp of the run, if it had already begun. */
+  readonly runStamp?: Stamp;
 }
 
 /**
@@ -53,27 +55,20 @@ function recordPaused(
   const [pause] = pauses;
   if (pause === undefined) return;
   const before = ledger.pauses.pausedJob(pause, job.name);
-  const { fromMs, toMs, count } = due;
-  const startedBy = follows && startedByParents(follows);
-  const added: RunNote = {
-    job: job.name,
-    kind: 'skipped',
-    fromMs,
-    toMs,
-    count,
-    reason: pausedReason(pause),
-    ...ledger.startedBy(startedBy, release06Level),
-  };
+  const trigger =
+    follows === undefined
+      ? ({ cause: 'schedule' } as const)
+      : ({ cause: 'parent', startedBy: startedByParents(follows) } as const);
+  const reason = because('paused', pause.reason);
+  const absence = { ...due, ...trigger, job: job.name, kind: 'skipped', reason, isDue: follows === undefined } as const;
   // A run that was already waiting when the pause began may be recorded after later due times.
   const latest = before !== undefined && before.dueMs > due.toMs ? before : { dueMs: due.toMs, follows };
   ledger.pauses.putPausedJob(pause, job.name, {
-    note: before !== undefined && ledger.extendNote(before.note, added) ? before.note : addNote(ledger, added),
+    note: recordAbsence(ledger, absence, out, before?.note),
     dueMs: latest.dueMs,
     isOwed: before?.isOwed === true || pauses.some(({ onResume }) => onResume === 'run-once'),
     ...(latest.follows === undefined ? {} : { follows: latest.follows }),
   });
-  if (follows === undefined) ledger.outcomes.noted({ ...added, ...due });
-  out.push({ type: 'launchNoted', note: added });
 }
 
 export interface PauseRule {
@@ -89,10 +84,10 @@ export interface PauseRule {
  * and all servers must have the same state. So it is only set once the cluster has a default time zone, which requires
  * that all servers support pauses.
  */
-export const pauseRuleAfter = ({ timezone }: Ledger, run: OpenRun): PauseRule =>
+export const pauseRuleAfter = ({ timezone }: Ledger, run: Run): PauseRule =>
   timezone === null ? {} : { ignoresPauses: ignoresPauses(run) };
 
-const ignoresPauses = (run: OpenRun): boolean => run.ignoresPauses ?? run.cause === 'manual';
+const ignoresPauses = (run: Run): boolean => run.ignoresPauses ?? run.cause === 'manual';
 
 /**
  * Called when a waiting run could start. If its job is paused, removes all work of the run, records it as skipped, and
@@ -101,7 +96,7 @@ const ignoresPauses = (run: OpenRun): boolean => run.ignoresPauses ?? run.cause 
 export function skipWaitingIfPaused(
   ledger: Ledger,
   job: JobRecord,
-  run: OpenRun,
+  run: Run,
   work: UnplacedWork,
   nowNs: WallNs,
   out: Change[],
@@ -123,7 +118,7 @@ export function skipWaitingRuns(
   pause: SchedulePause,
   nowNs: WallNs,
   out: Change[],
-): readonly OpenRun[] {
+): readonly Run[] {
   const pauses = [pause, ...activePauses(ledger, job, wallMsOf(nowNs)).filter(({ id }) => id !== pause.id)];
   const launches = new Map<Stamp, UnplacedWork[]>();
   for (const work of waitingWorkOf(ledger, job.name)) {
@@ -132,7 +127,7 @@ export function skipWaitingRuns(
     else others.push(work);
   }
   return [...launches].flatMap(([runStamp, waiting]) => {
-    const run = ledger.openRun(job.name, runStamp);
+    const run = ledger.runs.open({ job: job.name, runStamp });
     if (run === undefined || run.scheduledAtMs >= pause.untilMs) return [];
     return skipWaiting(ledger, job, run, waiting, pauses, out) ? [run] : [];
   });
@@ -145,16 +140,16 @@ export function skipWaitingRuns(
 function skipWaiting(
   ledger: Ledger,
   job: JobRecord,
-  run: OpenRun,
+  run: Run,
   waiting: readonly UnplacedWork[],
   pauses: readonly SchedulePause[],
   out: Change[],
 ): boolean {
   if (ignoresPauses(run) || !dropIfWaiting(ledger, run, waiting)) return false;
-  ledger.reruns.setReason(run, 'the schedule was paused again');
-  const { scheduledAtMs } = run;
-  const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
-  recordPaused(ledger, job, run.cause === 'parent' ? { ...due, follows: parentEndsOf(ledger, run) } : due, pauses, out);
+  ledger.reruns.setReason(run, because('paused_again'));
+  const { scheduledAtMs, runStamp } = run;
+  const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1, runStamp };
+  recordPaused(ledger, job, run.cause === 'parent' ? { ...due, follows: parentEndsOf(run) } : due, pauses, out);
   return true;
 }
 
@@ -164,7 +159,7 @@ function skipWaiting(
  */
 export function dropIfWaiting(
   ledger: Ledger,
-  run: OpenRun,
+  run: Run,
   waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, run.job, run.runStamp),
 ): boolean {
   return !hasStarted(ledger, run, waiting) && dropWaiting(ledger, run, waiting);
@@ -173,7 +168,7 @@ export function dropIfWaiting(
 /** Whether a run has started on at least one node. */
 export const hasStarted = (
   ledger: Ledger,
-  run: OpenRun,
+  run: Run,
   waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, run.job, run.runStamp),
 ): boolean => run.succeeded + run.failed > 0 || waiting.length < run.pending;
 
@@ -183,11 +178,11 @@ export const hasStarted = (
  */
 export function dropWaiting(
   ledger: Ledger,
-  run: OpenRun,
+  run: Run,
   waiting: readonly UnplacedWork[] = waitingWorkOf(ledger, run.job, run.runStamp),
 ): boolean {
   for (const each of waiting) ledger.deleteWork(each);
-  ledger.putOpenRun({ ...run, pending: run.pending - waiting.length });
+  ledger.runs.put({ ...run, pending: run.pending - waiting.length });
   return waiting.length > 0;
 }
 
@@ -205,18 +200,11 @@ export function waitingWorkOf(ledger: Ledger, job: JobName, runStamp?: Stamp): r
  * Returns the parent runs that triggered this run, so that they can trigger it again when the pause ends. If the run
  * began before all servers supported pauses, only some of them may have stored its parent runs, so none are returned.
  */
-function parentEndsOf(ledger: Ledger, run: OpenRun): readonly ParentEnd[] {
+function parentEndsOf(run: Run): readonly ParentEnd[] {
   if (run.ignoresPauses === undefined) return [];
-  return ledger.launchParents(run).map((parent) => ({
+  return (run.startedBy?.parents ?? []).map((parent) => ({
     ...parent,
     endedAtMs: run.scheduledAtMs,
     origins: run.origins ?? [{ job: parent.job, runStamp: parent.runStamp }],
   }));
-}
-
-function addNote(ledger: Ledger, note: RunNote): Stamp {
-  const at = ledger.allotStamp(wallNsOf(note.toMs));
-  const job = ledger.job(note.job);
-  if (job !== undefined) ledger.putJob({ ...job, notesKept: ledger.addNote(note, job.notesKept, at) });
-  return at;
 }

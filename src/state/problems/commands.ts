@@ -1,6 +1,5 @@
 import { nullable, record, text } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
-import { oldestLevel, release06Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -33,7 +32,7 @@ export function jobsOfCause(ledger: Ledger, cause: string, value: Acknowledgemen
   const known = value ?? ledger.overlay.single('acknowledged')?.findLast((one) => one.cause === cause);
   if (known === undefined) return {};
   const { names = [], jobs } = known;
-  return auditedJobs(ledger, names.length > 0 ? nameJobs(names) : jobs > 0 ? `${jobs} jobs` : '');
+  return auditedJobs(names.length > 0 ? nameJobs(names) : jobs > 0 ? `${jobs} jobs` : '');
 }
 
 export const problemCommands = {
@@ -41,7 +40,6 @@ export const problemCommands = {
     code: 30,
     /** `value`: null removes the acknowledgement. */
     fields: record({ cause: text(), value: nullable(acknowledgement) }),
-    level: ({ value }) => (value?.state === undefined ? oldestLevel : release06Level),
     purpose: 'deletion',
     audit: ({ cause, value }, ledger) => ({
       action: (value?.jobs ?? 0) === 0 ? 'acknowledgement_deleted' : 'trouble_acknowledged',

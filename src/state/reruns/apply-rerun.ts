@@ -1,21 +1,19 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting } from '../pauses/pause-rules.ts';
+import { recordNotRepeated, recordSkippedRun } from '../runs/absences.ts';
 import { settleRun } from '../runs/apply-finish.ts';
 import { checkRun, type RunReads } from '../runs/apply-launch.ts';
 import type { Begun } from '../runs/begin-launch.ts';
-import { recordNotRepeated } from '../runs/dropped-runs.ts';
-import { hasTooManyRuns, recordSkippedRun, tooManyRuns } from '../runs/launch-rules.ts';
-import { isRunStoppedReason } from '../runs/note-reasons.ts';
+import { hasTooManyRuns, tooManyRuns } from '../runs/launch-rules.ts';
+import { because } from '../runs/reasons.ts';
 import type { RunInput } from '../runs/records.ts';
 import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
 import type { StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
-import { beginEarlierBackfill, earlierBackfillOf, restLeftOut, stopEarlierBackfill } from './earlier-requested-runs.ts';
 import type { PlannedStep, Rerun } from './records.ts';
-import { inputOfStep, isRerunActive, type NewRerun, stoppedReason } from './reruns.ts';
+import { inputOfStep, isRerunActive, type NewRerun } from './reruns.ts';
 
 export const limits = {
   /** Maximum number of unfinished reruns. */
@@ -45,7 +43,7 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
 /**
  * Starts a backfill, which runs past due times of a job again. Its input is checked now, and again when each run starts.
  */
-export function applyBackfill(ledger: Ledger, command: StartBackfill, out: Change[]): CommandResult {
+export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandResult {
   const { name, nowNs, dueTimes, atOnce, input, ownParams = [] } = command;
   const checked = checkRun(ledger, name, input);
   if (!checked.ok) return checked.refusal;
@@ -53,16 +51,12 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill, out: Chang
     const each = checkRun(ledger, name, { ...input, params: { ...input?.params, ...own } });
     if (!each.ok) return each.refusal;
   }
-  if ((ledger.reruns.backfillOf(name) ?? earlierBackfillOf(ledger, name)) !== undefined)
+  if (ledger.reruns.backfillOf(name) !== undefined)
     return refused(
       'backfill_running',
       `a backfill of job ${name} is already in progress: wait until it ends, or stop it`,
     );
   if (hasTooManyRuns(checked.job)) return refused('limit_reached', tooManyRuns);
-  if (!ledger.hasRules(release06Level)) {
-    beginEarlierBackfill(ledger, command, checked.input.input ?? { params: {} }, out);
-    return DONE;
-  }
   const steps = dueTimes.map((scheduledAtMs, at): PlannedStep => {
     const params = ownParams[at] ?? {};
     const own = Object.keys(params).length === 0 ? {} : { input: { params } };
@@ -96,9 +90,8 @@ export function applyStopRerun(ledger: Ledger, { id, nowNs }: StopRerun, out: Ch
 export function applyStopBackfill(ledger: Ledger, name: JobName, out: Change[]): CommandResult {
   const backfill = ledger.reruns.backfillOf(name);
   const isWaiting = backfill !== undefined && isRerunActive(backfill) && backfill.next < backfill.total;
-  if (isWaiting) stop(ledger, backfill, ledger.lastStampNs, out);
-  else if (!stopEarlierBackfill(ledger, name))
-    return refused('backfill_not_found', `job ${name} has no backfill in progress`);
+  if (!isWaiting) return refused('backfill_not_found', `job ${name} has no backfill in progress`);
+  stop(ledger, backfill, ledger.lastStampNs, out);
   return DONE;
 }
 
@@ -106,13 +99,14 @@ function stop(ledger: Ledger, rerun: Rerun, nowNs: WallNs, out: Change[]): void 
   const { reruns } = ledger;
   const stoppedAtMs = wallMsOf(nowNs);
   reruns.put({ ...rerun, stoppedAtMs, endedAtMs: rerun.running === 0 ? stoppedAtMs : null });
-  // In earlier releases, runs continue to wait for a node.
-  for (let at = 0; at < rerun.total && ledger.hasRules(release06Level); at += 1) {
+  for (let at = 0; at < rerun.total; at += 1) {
     const { state, runStamp, planned } = reruns.step(rerun, at) ?? {};
-    const run = state === 'running' && runStamp && planned ? ledger.openRun(planned.job, runStamp) : undefined;
+    const run =
+      state === 'running' && runStamp && planned ? ledger.runs.open({ job: planned.job, runStamp }) : undefined;
     const drop = rerun.kind === 'failed_nodes' ? dropWaiting : dropIfWaiting;
     if (run === undefined || !drop(ledger, run)) continue;
-    reruns.setReason(run, stoppedReason);
+    reruns.setReason(run, because('rerun_stopped'));
+    ledger.runs.change(run, (open) => ({ ...open, reason: because('rerun_stopped') }));
     settleRun(ledger, run, nowNs, out);
   }
 }
@@ -160,7 +154,14 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
   }
   const stoppedAtMs = isActive && isHopeless() ? nowMs : before.stoppedAtMs;
   if (stoppedAtMs !== before.stoppedAtMs && next < total)
-    recordSkippedRun(ledger, before.jobsPrefix as JobName, nowMs, restLeftOut(total - next), out, 'manual');
+    recordSkippedRun(
+      ledger,
+      before.jobsPrefix as JobName,
+      nowMs,
+      { ...because('rest_left_out', total - next), request: 'manual' },
+      out,
+      'manual',
+    );
   const isOver = running === 0 && (stoppedAtMs !== null || next === total);
   reruns.put({ ...before, next, running, cancelled, stoppedAtMs, endedAtMs: isOver ? nowMs : null });
 }
@@ -168,7 +169,7 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
 /** Returns how many runs users have stopped before they could start. */
 function countStoppedSteps({ reruns }: Ledger, rerun: Rerun): number {
   const steps = Array.from({ length: rerun.next }, (_, at) => reruns.step(rerun, at));
-  return steps.filter((step) => step?.state === 'cancelled' && isRunStoppedReason(step.reason)).length;
+  return steps.filter((step) => step?.state === 'cancelled' && step.reason?.code === 'run_stopped').length;
 }
 
 function hasEnded({ reruns }: Ledger, rerun: Rerun, step: number): boolean {
@@ -196,7 +197,7 @@ function beginStep(ledger: Ledger, rerun: Rerun, at: number, step: PlannedStep, 
   // past.
   const input = inputOfStep(rerun, step) ?? { params: {} };
   const obstacle = findStepObstacle(ledger, job, input);
-  if (obstacle !== null) return { type: 'refused', reason: obstacle };
+  if (obstacle !== null) return { type: 'refused', reason: because('refused', obstacle) };
   const request = { rerun: ref, startedBy: { how: kind, who }, waitsForOthers: kind !== 'plan' };
   return startRequestedRun(ledger, { job, scheduledAtMs, input, ...request }, nowNs, out);
 }

@@ -10,16 +10,13 @@ interface BackfillProgress {
 }
 
 /** Returns the progress of a job's backfill. Null if there is none. */
-export function readBackfill(state: Pick<StateReads, 'get' | 'list'>, job: JobName): BackfillProgress | null {
+export function readBackfill(state: Pick<StateReads, 'list'>, job: JobName): BackfillProgress | null {
   const rerun = state
     .list('reruns')
     .find(({ kind, endedAtMs, jobsPrefix }) => kind === 'backfill' && endedAtMs === null && jobsPrefix === job);
-  if (rerun !== undefined) {
-    const { running, total, next } = rerun;
-    const steps = isRerunActive(rerun) ? state.list('rerunSteps', stepsPrefix(rerun)) : [];
-    const left = steps.filter((step) => step.state === 'waiting').map(({ planned }) => planned.scheduledAtMs);
-    return { total: steps.length === 0 ? next : total, left, running };
-  }
-  const earlier = state.get('backfills', job);
-  return earlier === undefined ? null : { ...earlier, running: earlier.open.length };
+  if (rerun === undefined) return null;
+  const { running, total, next } = rerun;
+  const steps = isRerunActive(rerun) ? state.list('rerunSteps', stepsPrefix(rerun)) : [];
+  const left = steps.filter((step) => step.state === 'waiting').map(({ planned }) => planned.scheduledAtMs);
+  return { total: steps.length === 0 ? next : total, left, running };
 }

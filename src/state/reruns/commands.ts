@@ -1,13 +1,10 @@
-import type { WallNs } from '../../common/units.ts';
-import { long, record } from '../../encoding/shapes.ts';
+import { record } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyBackfill, applyStartRerun, applyStopBackfill, applyStopRerun } from './apply-rerun.ts';
 import { backfillFields, startRerunFields, stopRerunFields } from './command-fields.ts';
-import { earlierBackfillOf, openNextEarlierRun } from './earlier-requested-runs.ts';
 import type { PlannedStep } from './records.ts';
 
 export const jobsOfSteps = (steps: readonly PlannedStep[]): string => nameJobs(steps.map(({ job }) => job));
@@ -16,7 +13,7 @@ export function jobsOfRerun(ledger: Ledger, id: number): AuditedJobs {
   const rerun = ledger.reruns.get(id);
   if (rerun === undefined) return {};
   const steps = Array.from({ length: rerun.total }, (_, at) => ledger.reruns.step(rerun, at)?.planned ?? []).flat();
-  return auditedJobs(ledger, jobsOfSteps(steps));
+  return auditedJobs(jobsOfSteps(steps));
 }
 
 export const rerunCommands = {
@@ -34,17 +31,6 @@ export const rerunCommands = {
     purpose: 'end',
     audit: ({ name }) => ({ action: 'job_backfill_stopped', about: name }),
     apply: (ledger, { name }, out) => applyStopBackfill(ledger, name, out),
-  }),
-  /** Sent by releases before 0.6. */
-  continueBackfill: command({
-    code: 46,
-    fields: record({ name: job, nowNs: long<WallNs>() }),
-    purpose: 'launch',
-    isRequested: false,
-    apply(ledger, { name, nowNs }, out) {
-      if (earlierBackfillOf(ledger, name)?.open.length === 0) openNextEarlierRun(ledger, name, nowNs, out);
-      return DONE;
-    },
   }),
   /** Starts a rerun, which repeats past runs of several jobs. */
   startRerun: command({

@@ -2,15 +2,15 @@ import { instantOfMs, type JobName, type WallMs, wallMs, wallMsOf, wallMsOfInsta
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/reads.ts';
-import type { DueOutcome, OutcomeRange } from '../runs/history/outcome-ranges.ts';
-import { isTrial, StoredOutcomes } from '../runs/history/outcomes.ts';
-import type { RunInput } from '../runs/records.ts';
-import { groupRuns, isRepetition, isTrialRun, type StoredRun } from '../runs/runs.ts';
+import type { OutcomeRange } from '../runs/history/history-records.ts';
+import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
+import type { DueOutcome, RunInput } from '../runs/records.ts';
+import { isRepetition, isTrialRun, type StoredRun } from '../runs/runs.ts';
 import { rerunLimits } from './limits.ts';
 import type { RerunCause, RerunRequest } from './records.ts';
 
 export interface PastRunSources {
-  readonly state: Pick<StateReads, 'executions' | 'list' | 'get'>;
+  readonly state: OutcomeReads & Pick<StateReads, 'runs'>;
   readonly rules: Pick<JobRules, 'preview' | 'dueTimes'>;
   /** Called if the due times in a period can't be determined, because the schedule has changed since then. */
   readonly onUnknownTimes: (job: JobName, period: MissedPeriod) => void;
@@ -55,33 +55,36 @@ export function findPastRuns(sources: PastRunSources, job: PastJob, request: Rer
   for (const range of outcomes.between(request.fromMs, wallMs(request.toMs + 1))) {
     const cause = causeOfResult[range.kind];
     // A trial run is only repeated if the request selects a single due time.
-    const isLeftOut = isTrial(range) && request.fromMs !== request.toMs;
+    const isLeftOut = range.isTrial === true && request.fromMs !== request.toMs;
     if (cause === null || !request.causes.includes(cause) || isLeftOut) continue;
     for (const atMs of timesOfRange(sources, job, range, request)) {
       // Another range may contain the final result of this due time.
-      if (outcomes.of(atMs)?.kind === range.kind) found.set(atMs, range.kind);
+      if (range.isEven || outcomes.of(atMs)?.kind === range.kind) found.set(atMs, range.kind);
     }
   }
   if (found.size === 0) return [];
-  const runs = groupRuns(state.executions(job.name).filter(({ wiped }) => !wiped));
-  const open = job.openRuns === 0 ? [] : state.list('launches', `${job.name}\0`);
-  const isOpen = ({ runStamp }: StoredRun): boolean => open.some((run) => run.runStamp === runStamp);
+  const runs = state.runs(job.name);
   const repeated = repeatedManually(found, runs);
   const lastSuccessMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
   return [...found]
     .sort(([a], [b]) => a - b)
     .map(([scheduledAtMs, result]) => {
-      const own = runs.filter(({ dueMs }) => dueMs === scheduledAtMs);
+      const own = runs.filter((run) => run.scheduledAtMs === scheduledAtMs);
       const ends = own.flatMap(({ executions }) => executions).map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
       const hasRecovered = request.skipsRecovered && lastSuccessMs > Math.max(scheduledAtMs, ...ends);
       const settled =
         (outcomes.isRepeated(scheduledAtMs) ? 'has succeeded since' : null) ??
-        (own.some(isOpen) ? 'is running now' : null) ??
+        (own.some((run) => run.result === null) ? 'is running now' : null) ??
         (result === 'stopped' ? 'was stopped by a user' : null) ??
         (result === 'replaced' ? 'was replaced by a newer run' : null) ??
         (repeated.has(scheduledAtMs) ? 'was repeated manually, and succeeded' : null) ??
         (hasRecovered ? 'the job has succeeded since' : null);
-      return { scheduledAtMs, cause: causeOfResult[result] ?? 'failed', input: own[0]?.executions[0]?.input, settled };
+      return {
+        scheduledAtMs,
+        cause: causeOfResult[result] ?? 'failed',
+        input: (own.find((run) => run.result === result) ?? own[0])?.input,
+        settled,
+      };
     });
 }
 
@@ -90,18 +93,17 @@ export function findPastRuns(sources: PastRunSources, job: PastJob, request: Rer
  * parameters later on, and succeeded. Each success only counts for the last failure before it.
  */
 function repeatedManually(found: ReadonlyMap<WallMs, DueOutcome>, runs: readonly StoredRun[]): ReadonlySet<WallMs> {
-  const textOf = (run: StoredRun | undefined): string => JSON.stringify(run?.executions[0]?.input ?? { params: {} });
+  const textOf = (run: StoredRun | undefined): string => JSON.stringify(run?.input ?? { params: {} });
   const successes = runs.filter(
-    (run) =>
-      run.cause === 'manual' && run.result === 'succeeded' && !isRepetition(run) && !run.executions.some(isTrialRun),
+    (run) => run.cause === 'manual' && run.result === 'succeeded' && !isRepetition(run) && !isTrialRun(run),
   );
   const repeated = new Set<WallMs>();
   const open = [...found]
     .filter(([, result]) => result !== 'skipped')
-    .map(([atMs]) => ({ atMs, text: textOf(runs.find(({ dueMs }) => dueMs === atMs)) }))
+    .map(([atMs]) => ({ atMs, text: textOf(runs.find((run) => run.scheduledAtMs === atMs)) }))
     .sort((a, b) => a.atMs - b.atMs);
   for (const success of successes) {
-    const at = open.findLastIndex(({ atMs, text }) => atMs < success.dueMs && text === textOf(success));
+    const at = open.findLastIndex(({ atMs, text }) => atMs < success.scheduledAtMs && text === textOf(success));
     for (const { atMs } of at < 0 ? [] : open.splice(at, 1)) repeated.add(atMs);
   }
   return repeated;

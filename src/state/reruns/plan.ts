@@ -153,7 +153,6 @@ function* readPlannedSteps(state: PlanSources['state']): TimeSliced<ReadonlyMap<
       else if (step === 'waiting') owners.set(runKey(planned.job, planned.scheduledAtMs), owner);
     yield;
   }
-  for (const { job, left } of state.list('backfills')) for (const at of left) owners.set(runKey(job, at), 'a backfill');
   return owners;
 }
 

@@ -1,4 +1,4 @@
-import type { JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
+import type { JobName, Stamp, WallMs } from '../../common/units.ts';
 import {
   absentAsNull,
   amount,
@@ -11,10 +11,10 @@ import {
   oneOf,
   record,
   type Static,
-  sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
+import { reasonShape } from '../runs/reasons.ts';
 import { parentEnd, runInput } from '../runs/records.ts';
 
 /** Outcomes of runs that a rerun can repeat. */
@@ -57,7 +57,7 @@ export const rerunStepRecord = record({
   runStamp: nullable(long<Stamp>()),
   endedAtMs: nullable(amount<WallMs>()),
   /** Why the step was cancelled. */
-  reason: text(),
+  reason: later(reasonShape),
 });
 export type RerunStep = Static<typeof rerunStepRecord>;
 
@@ -96,48 +96,3 @@ export const rerunRecord = record({
   input: later(runInput),
 });
 export type Rerun = Static<typeof rerunRecord>;
-
-/** A backfill as releases before 0.6 store it. See `src/state/reruns/earlier-requested-runs.ts`. */
-export const backfillRecord = record({
-  job: text<JobName>(),
-  total: count(),
-  /** Due times for which no run has started yet, in the order in which they will run. */
-  left: listOf(amount<WallMs>()),
-  /** IDs (stamps) of the runs that have started but not finished. */
-  open: listOf(long<Stamp>()),
-  /**
-   * The parameters and other input that all runs have in common. Each run stores its input, even if it is empty. This
-   * is how `applyRewind` recognises manual runs whose due time may be in the past.
-   */
-  input: runInput,
-  /** For each due time in `left`, the parameters whose values differ from `input`. */
-  ownParams: later(listOf(sortedStringMap)),
-  /** The name of the user who has requested the backfill. Empty if it is unknown. */
-  who: later(text(), ''),
-});
-export type Backfill = Static<typeof backfillRecord>;
-
-const seriesFields = {
-  /** Stamp of the run with which the series began. */
-  first: long<Stamp>(),
-  /** The nodes on which the job has succeeded since the series began. */
-  succeeded: listOf(text<NodeName>()),
-};
-
-/** The part of a series that a rerun on failed nodes continues. */
-export const seriesSoFar = record(seriesFields);
-export type SeriesSoFar = Static<typeof seriesSoFar>;
-
-/**
- * A series consists of a run and its reruns on failed nodes, which must not repeat the job where it has succeeded. Each
- * run begins a new series and ends the previous one. There are two exceptions: reruns on failed nodes continue the
- * series, and runs on a node that the user has selected don't affect it.
- *
- * Older servers don't store this table. So for jobs without `rollout`, which these servers support, a series is only
- * stored when its first rerun begins. Until then, its successes are known from the executions.
- */
-export const runSeries = record({
-  ...seriesFields,
-  /** Stamp of the latest run in the series. If the job has run again since, the series has ended. */
-  latest: long<Stamp>(),
-});

@@ -1,7 +1,8 @@
 import { type JobName, type Stamp, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { everyJob } from '../jobs/job-selector.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-import type { OpenRun, RerunRef, RunInput } from '../runs/records.ts';
+import { because, type Reason } from '../runs/reasons.ts';
+import type { RerunRef, Run, RunInput } from '../runs/records.ts';
 import { rerunLimits } from './limits.ts';
 import type { PlannedStep, Rerun, RerunRequest, RerunStep } from './records.ts';
 
@@ -43,11 +44,8 @@ export function inputOfStep({ input: common }: Rerun, { input: own }: PlannedSte
     : { ...common, ...own, params: { ...common.params, ...own.params } };
 }
 
-/** The reason of a step if the rerun was stopped before the step had started on all its nodes. */
-export const stoppedReason = 'the rerun was stopped';
-
 /** The run of a step. */
-type StepRun = Pick<OpenRun, 'job' | 'runStamp'> & { readonly rerun?: RerunRef };
+type StepRun = Pick<Run, 'job' | 'runStamp'> & { readonly rerun?: RerunRef };
 
 /** Stores reruns, and keeps track of which ones can continue after a run has ended. */
 export class RerunLedger {
@@ -121,9 +119,8 @@ export class RerunLedger {
   }
 
   /**
-   * Stores a new rerun with its last steps, and deletes the oldest finished ones of its kind if there are too many.
-   * `steps` contains all steps, unless some have already ended. `begun`: the runs of the first steps, if they have already
-   * begun.
+   * Stores a new rerun, and deletes the oldest finished ones of its kind if there are too many. `steps`: its last steps,
+   * if the first ones have already ended. `begun`: the runs of the first of these steps, if they have already begun.
    */
   begin(given: NewRerun, steps: readonly PlannedStep[], nowNs: WallNs, begun: readonly Stamp[] = []): Rerun {
     const total = given.total ?? steps.length;
@@ -146,7 +143,7 @@ export class RerunLedger {
     for (const [at, planned] of steps.entries()) {
       const runStamp = begun[at] ?? null;
       const state = runStamp === null ? 'waiting' : 'running';
-      this.putStep(rerun, first + at, { planned, state, runStamp, endedAtMs: null, reason: '' });
+      this.putStep(rerun, first + at, { planned, state, runStamp, endedAtMs: null });
     }
     for (const job of new Set(steps.map(({ job }) => job))) addId(this.#active, job, rerun.id);
     this.put(rerun);
@@ -173,23 +170,23 @@ export class RerunLedger {
   }
 
   /** Called when a run has ended. `isIdle`: whether the job has no other unfinished run. */
-  runEnded(run: OpenRun, isIdle: boolean, nowNs: WallNs): void {
+  runEnded(run: Run, isIdle: boolean, nowNs: WallNs): void {
     if (run.rerun !== undefined) this.#endStep(run, nowNs);
     // A step may have waited for this run, because runs of the job must not overlap.
     if (isIdle) this.jobChanged(run.job, nowNs);
   }
 
-  /** Called when a run is deleted with its job. Earlier releases don't store its result (`hasResult`). */
-  runDeleted(run: OpenRun, nowNs: WallNs, hasResult: boolean): void {
-    this.setReason(run, 'the job was deleted during the run');
-    this.#endStep(hasResult ? run : { ...run, succeeded: 0, failed: 0 }, nowNs);
+  /** Called when a run is deleted with its job. */
+  runDeleted(run: Run, nowNs: WallNs): void {
+    this.setReason(run, because('job_deleted_during_run'));
+    this.#endStep(run, nowNs);
   }
 
   /**
    * Records why the run of a step can't start. Users see this reason if the run ends without an execution. Returns false
    * if the run doesn't belong to a step.
    */
-  setReason(run: StepRun | undefined, reason: string): boolean {
+  setReason(run: StepRun | undefined, reason: Reason): boolean {
     const found = run === undefined ? null : this.#runningStep(run);
     if (found !== null) this.putStep(found.rerun, found.at, { ...found.step, reason });
     return found !== null;
@@ -197,7 +194,7 @@ export class RerunLedger {
 
   /** Whether the rerun to which the run belongs was stopped before the run had started on all its nodes. */
   wasStopped(run: StepRun): boolean {
-    return run.rerun !== undefined && this.#runningStep(run)?.step.reason === stoppedReason;
+    return run.rerun !== undefined && this.#runningStep(run)?.step.reason?.code === 'rerun_stopped';
   }
 
   /**
@@ -236,14 +233,18 @@ export class RerunLedger {
   }
 
   /** Records the result of a running step. */
-  #endStep(run: OpenRun, nowNs: WallNs): void {
+  #endStep(run: Run, nowNs: WallNs): void {
     const found = this.#runningStep(run);
     if (found === null) return;
     const { rerun, at, step } = found;
-    const isIncomplete = run.pending > 0 || step.reason === stoppedReason;
+    const isIncomplete = run.pending > 0 || step.reason?.code === 'rerun_stopped';
     const state = stateOf(run, isIncomplete);
-    const reason = state === 'cancelled' || isIncomplete ? step.reason : '';
-    this.putStep(rerun, at, { ...step, state, endedAtMs: wallMsOf(nowNs), reason });
+    const { reason: _, ...complete } = step;
+    this.putStep(rerun, at, {
+      ...(state === 'cancelled' || isIncomplete ? step : complete),
+      state,
+      endedAtMs: wallMsOf(nowNs),
+    });
     this.put({ ...rerun, running: rerun.running - 1, ...countStep(rerun, state) });
     this.#toContinue.set(rerun.id, nowNs);
   }
@@ -293,8 +294,8 @@ export function countStep(rerun: Rerun, state: RerunStep['state']): Pick<Rerun, 
   return { succeeded, failed: failed + 1, cancelled };
 }
 
-function stateOf({ succeeded, failed }: OpenRun, isIncomplete: boolean): RerunStep['state'] {
-  if (succeeded + failed === 0) return 'cancelled';
-  if (failed === 0 && !isIncomplete) return 'succeeded';
-  return succeeded === 0 ? 'failed' : 'partially_failed';
+function stateOf(run: Run, isIncomplete: boolean): RerunStep['state'] {
+  if (run.succeeded + run.failed === 0) return 'cancelled';
+  if (isIncomplete) return run.succeeded === 0 ? 'failed' : 'partially_failed';
+  return run.result === 'succeeded' || run.result === 'partially_failed' ? run.result : 'failed';
 }

@@ -1,8 +1,8 @@
 import type { TimeSliced } from '../../common/time-slices.ts';
 import type { JobName, NodeName } from '../../common/units.ts';
-import type { StateReads } from '../machine/reads.ts';
+import type { RunEntry, StateReads } from '../machine/reads.ts';
 import { runLimits } from './limits.ts';
-import type { ExecutionRecord, UnplacedWork } from './records.ts';
+import type { ExecutionRecord, RunRef, UnplacedWork } from './records.ts';
 
 /** Number of jobs whose running and waiting executions are read in one slice, which takes a few milliseconds. */
 export const JOBS_PER_SLICE = 100;
@@ -25,12 +25,13 @@ export interface Running {
 export function* readRunning(state: StateReads): TimeSliced<Running> {
   const executions: ExecutionRecord[] = [];
   const loads = new Map<NodeName, { running: number; readonly jobs: JobName[] }>();
-  for (const jobs of slicesOf((after) => state.jobsWith('launches', after, JOBS_PER_SLICE))) {
-    if (jobs === null) {
+  for (const runs of openRunsInSlices(state)) {
+    if (runs === null) {
       yield;
       continue;
     }
-    for (const record of jobs.flatMap((job) => state.openExecutions(job))) {
+    for (const record of runs.flatMap((run) => state.run(run)?.executions ?? [])) {
+      if (record.outcome !== 'running') continue;
       if (executions.length < runLimits.listedLaunches) executions.push(record);
       const load = loads.get(record.node) ?? { running: 0, jobs: [] };
       loads.set(record.node, load);
@@ -39,6 +40,16 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
     }
   }
   return { executions: latestFirst(executions), loads };
+}
+
+/** Yields the unfinished runs page by page, latest first. Between two pages, yields null, so that the caller can pause. */
+export function* openRunsInSlices(state: Pick<StateReads, 'latestEntries'>): Generator<readonly RunRef[] | null, void> {
+  for (let before: RunEntry | undefined; ; yield null) {
+    const entries = state.latestEntries('open', { before, limit: JOBS_PER_SLICE });
+    yield entries;
+    if (entries.length < JOBS_PER_SLICE) return;
+    before = entries.at(-1);
+  }
 }
 
 export function* readWaiting(state: StateReads): TimeSliced<readonly UnplacedWork[]> {

@@ -3,80 +3,70 @@ import {
   executionId,
   type Instant,
   instantOfNs,
-  type JobName,
+  nodeOf,
+  stamp,
+  stampOf,
   type WallNs,
   wallMsOf,
 } from '../../common/units.ts';
 import { applyDeleteJob, stopExecution } from '../jobs/apply-job.ts';
 import { changedJob } from '../jobs/job-fields.ts';
-import type { JobRecord, JobStatus } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release05Level, release06Level } from '../machine/command-levels.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
-import { hasStarted, type PauseRule, pauseRuleAfter, skipIfPaused } from '../pauses/pause-rules.ts';
-import { continueEarlierBackfill } from '../reruns/earlier-requested-runs.ts';
+import { hasStarted, type PauseRule, pauseRuleAfter, skipIfPaused, waitingWorkOf } from '../pauses/pause-rules.ts';
 import { addSuccess } from '../reruns/run-series.ts';
+import { recordAbsence, recordDroppedWork, recordSkippedRun, skippedAt } from './absences.ts';
 import { type Begun, type NewRun, openUnplacedRun, openUnplacedWork, startedByParents } from './begin-launch.ts';
 import { parentsOf } from './chains/after.ts';
 import { takeParentEnds } from './chains/apply-after.ts';
 import { originsOf } from './chains/parent-cycles.ts';
 import type { Finish, FinishItem } from './command-fields.ts';
-import { recordDroppedWork } from './dropped-runs.ts';
+import { endRun } from './end-run.ts';
 import { detailsOf } from './execution-result.ts';
-import { correctDeletedRun, finishDeleted, forgetExecution } from './history/deleted-runs.ts';
-import { countNodes, recordPastRun, wasStoppedEarly } from './history/past-results.ts';
+import { correctDeletedRun, finishDeleted } from './history/deleted-runs.ts';
+import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
-import {
-  addRunNote,
-  defaultInput,
-  findRunObstacle,
-  isFirstAttempt,
-  isWorkDisabled,
-  noRetry,
-  recordSkippedRun,
-  replacedReason,
-} from './launch-rules.ts';
+import { defaultInput, findRunObstacle, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { disabledDuringRunReason, rolloutStoppedReason } from './note-reasons.ts';
-import type { ExecutionRecord, OpenRun, ParentEnd, RunNote, RunRef, UnplacedWork, WaitCause } from './records.ts';
+import { isRepeatedAsBefore, statusAsBefore } from './previous-rules.ts';
+import { because, type Reason } from './reasons.ts';
+import type { ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
+import { isEarlier } from './run-ledger.ts';
 import {
+  countLateSuccess,
+  countNode,
   isFailedResult,
+  isRunResult,
   isStoppedResult,
-  lastAttempts,
-  type RunResult,
-  resultOf,
-  resultOfCounts,
   statusOfResult,
+  withStop,
 } from './run-results.ts';
-import { groupRuns, isRepetition, isTrialRun } from './runs.ts';
+import { isTrialRun } from './runs.ts';
 
 /**
- * Ends a run once none of its executions is pending. This sets the job's status, triggers its children, and deletes an
- * ephemeral job after a success. Only the last attempt on each node determines the status, while Dkron also counts
- * failures that were retried. `last`: the execution that has just finished. Undefined if the run ends for another
- * reason.
+ * Ends a run once none of its attempts is pending. Its result determines the job's status, triggers its children, and
+ * deletes an ephemeral job after a success.
  */
-export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[], last?: ExecutionRecord): void {
+export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]): void {
   const { job: name, runStamp } = of;
-  const run = ledger.openRun(name, runStamp);
+  const open = ledger.runs.open(of);
   const stored = ledger.job(name);
-  if (run === undefined || stored === undefined || run.pending > 0) return;
+  if (open === undefined || stored === undefined || open.pending > 0) return;
   // If a user has stopped a rerun on failed nodes before it had started on all of them, the job keeps its status.
-  const status = run.failed === 0 && ledger.reruns.wasStopped(run) ? null : statusOf(run);
+  const isAbandoned = open.failed === 0 && ledger.reruns.wasStopped(open);
+  const run = endRun(ledger, isAbandoned ? withStop(open, 'request') : open, wallMsOf(atNs));
+  const result = isRunResult(run.result) && !isAbandoned ? run.result : null;
+  const status =
+    result === null ? null : ledger.hasRules(release07Level) ? statusOfResult(result) : statusAsBefore(open);
   const isTrial = isTrialRun(run);
-  const keepsStatus = status === null || (isTrial && ledger.hasRules(release05Level));
-  const job = changedJob(stored, {
-    openRuns: stored.openRuns - 1,
-    status: keepsStatus ? stored.status : status,
-  });
+  const keepsStatus = status === null || isTrial;
+  const job = changedJob(stored, { openRuns: stored.openRuns - 1, status: keepsStatus ? stored.status : status });
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
-  ledger.deleteOpenRun(run);
-  ledger.stats.runEnded(name, atNs);
-  const result = status === null ? null : resultOfOpenRun(ledger, run, last);
-  const mayBeCorrected = run.failed > 0 && run.succeeded + run.failed > 1;
-  if (mayBeCorrected && ledger.hasRules(release06Level)) countNodes(ledger, run, run);
+  ledger.stats.add(statsOfRun(run));
   ledger.putJob(countFailure(job, result, isTrial));
   const isReported = status === 'success' && hasNotificationFor(job.notify, 'success');
   out.push({
@@ -88,24 +78,17 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
     result,
     ...(isReported ? { isReported } : {}),
   });
-  if (result !== null) {
-    const { cause, startedBy, scheduledAtMs: dueMs } = run;
-    const isRepeated = isRepetition({ job: name, runStamp, dueMs, cause, startedBy });
-    ledger.outcomes.ended({ job: name, dueMs, isRepetition: isRepeated, isTrial }, result, wallMsOf(atNs));
-  }
-  continueEarlierBackfill(ledger, job, run, atNs, out);
-  if (status === null || status === '') return;
+  if (status === null) return;
   if (job.dependentJobs !== null) {
     const end: ParentEnd = { job: name, runStamp, status, endedAtMs: wallMsOf(atNs), origins: originsOf(run) };
     const start = { atNs, ...pauseRuleAfter(ledger, run) };
     // A run that was stopped or replaced has not failed, even though the job's status is `failed`.
-    const hasEndedRegularly = !isStoppedResult(result) || !ledger.hasRules(release05Level);
     for (const child of new Set(job.dependentJobs))
-      if (hasEndedRegularly || ledger.job(child)?.after?.on !== 'failure') parentEnded(ledger, child, end, start, out);
+      if (!isStoppedResult(result) || ledger.job(child)?.after?.on !== 'failure')
+        parentEnded(ledger, child, end, start, out);
   }
   // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
-  if (status === 'success' && job.ephemeral && !keepsStatus)
-    applyDeleteJob(ledger, name, ledger.hasRules(release05Level) ? 'kept' : 'forgotten', out);
+  if (status === 'success' && job.ephemeral && !keepsStatus) applyDeleteJob(ledger, name, 'kept', out);
 }
 
 /** Counts the failed runs in a row. Runs that were stopped or replaced don't count. */
@@ -113,21 +96,6 @@ const countFailure = (job: JobRecord, result: RunResult | null, isTrial: boolean
   job.pauseAfterFailures === null || result === null || isTrial || isStoppedResult(result)
     ? job
     : changedJob(job, { failuresInRow: result === 'succeeded' ? 0 : job.failuresInRow + 1 });
-
-/** Returns the job's new status, or null if no execution of the run was started. */
-const statusOf = (run: OpenRun): JobStatus | null =>
-  run.succeeded + run.failed === 0 ? null : statusOfResult(resultOfCounts(run));
-
-/** Returns how a run ended. `last`: the execution that finished last. */
-function resultOfOpenRun(ledger: Ledger, run: OpenRun, last: ExecutionRecord | undefined): RunResult {
-  // Most runs have a single execution.
-  const isSingle = last?.attempt === 1 && run.succeeded + run.failed === 1;
-  const executions = isSingle ? [last] : ledger.executionsOf(run);
-  const result = resultOf(executions, run) ?? resultOfCounts(run);
-  const isStoppedEarly =
-    result === 'succeeded' && !isSingle && wasStoppedEarly(ledger, { ...run, dueMs: run.scheduledAtMs });
-  return isStoppedEarly ? 'partially_failed' : result;
-}
 
 interface ChildStart extends PauseRule {
   readonly atNs: WallNs;
@@ -163,9 +131,9 @@ function launchChild(
  */
 export function startByRules(ledger: Ledger, given: Omit<NewRun, 'input'>, out: Change[]): Begun {
   const stored = ledger.job(given.job);
-  if (stored === undefined) return { type: 'refused', reason: `there is no job ${given.job}` };
+  if (stored === undefined) return { type: 'refused', reason: because('job_missing', given.job) };
   const job = ledger.withVariables(stored);
-  const obstacle = findRunObstacle(job, wallMsOf(given.nowNs), ledger.describeMissingVariable(stored.params));
+  const obstacle = findRunObstacle(job, wallMsOf(given.nowNs), ledger.findMissingVariable(stored.params));
   if (obstacle !== null) return { type: 'refused', reason: obstacle };
   const admission = admitRun(ledger, given, out);
   if ('reason' in admission) return { type: 'refused', reason: admission.reason };
@@ -174,7 +142,7 @@ export function startByRules(ledger: Ledger, given: Omit<NewRun, 'input'>, out: 
 }
 
 /** What a run has to wait for, or the reason why it is skipped. */
-type Admission = { readonly waitsFor: WaitCause | null } | { readonly reason: string };
+type Admission = { readonly waitsFor: WaitCause | null } | { readonly reason: Reason };
 
 /** Applies the job's `concurrency` setting to a run that should start now. With `replace`, current runs are stopped. */
 export function admitRun(
@@ -183,53 +151,60 @@ export function admitRun(
   out: Change[],
 ): Admission {
   const job = ledger.job(name);
-  const gone = { reason: `there is no job ${name}` };
+  const gone = { reason: because('job_missing', name) };
   if (job === undefined) return gone;
   if (job.openRuns === 0) return { waitsFor: null };
   if (job.concurrency === 'replace') {
-    replaceOpen(ledger, name, nowNs, out);
+    replaceOpen(ledger, job, nowNs, out);
     // Replaced runs that were only waiting have ended immediately. If the job is ephemeral, this may have deleted it.
     const left = ledger.job(name);
     return left === undefined ? gone : { waitsFor: left.openRuns === 0 ? null : 'replace' };
   }
   if (job.concurrency !== 'queue') return { waitsFor: null };
   const most = job.queueLimit ?? 1;
-  return job.runsWaiting < most
-    ? { waitsFor: 'queue' }
-    : { reason: `as many launches wait as may (queue_limit ${most})` };
+  return job.runsWaiting < most ? { waitsFor: 'queue' } : { reason: because('queue_limit', most) };
 }
 
 /** Stops all running executions of a job, and drops its waiting attempts. */
-function replaceOpen(ledger: Ledger, name: JobName, nowNs: WallNs, out: Change[]): void {
-  const executions: ExecutionRecord[] = [];
-  ledger.visitExecutions(name, (record) => executions.push(record) > 0);
-  for (const record of executions) {
+function replaceOpen(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs, out: Change[]): void {
+  const executions = ledger.runs.openRuns(name, openRuns).flatMap((run) => ledger.runs.executionsOf(run));
+  for (const record of executions.sort((a, b) => (isEarlier(a, b) ? -1 : 1))) {
     if (record.outcome === 'running') stopExecution(ledger, record, 'replaced', out);
   }
   const waiting: UnplacedWork[] = [];
   ledger.visitWork(name, (work) => waiting.push(work) > 0);
   for (const work of waiting) {
     ledger.deleteWork(work);
-    if (isFirstAttempt(work.reason)) recordDroppedWork(ledger, work, replacedReason, nowNs, out);
+    if (isFirstAttempt(work.reason)) recordDroppedWork(ledger, work, because('replaced'), nowNs, out);
     // Marks the previous attempt as replaced, to explain why it wasn't retried.
-    const before = executions.find((record) => follows(work, record));
-    if (before !== undefined) ledger.putExecution({ ...before, stop: 'replaced' }, before);
+    const before = repeatedBy(ledger, work);
+    if (before !== undefined) ledger.runs.putExecution({ ...before, stop: 'replaced' });
+    ledger.runs.change(work, (run) => withStop(run, 'replaced'));
     dropUnplacedWork(ledger, work, nowNs, out);
   }
 }
 
-const follows = ({ runStamp, attempt, node }: UnplacedWork, before: ExecutionRecord): boolean =>
-  before.runStamp === runStamp && before.attempt === attempt - 1 && (node === null || node === before.node);
+/** Returns the attempt that the work repeats. Undefined for first attempts, and if retention has deleted it. */
+const repeatedBy = ({ runs }: Ledger, { job, repeats }: UnplacedWork): ExecutionRecord | undefined =>
+  repeats === undefined ? undefined : runs.execution(job, stampOf(repeats), nodeOf(repeats));
 
 /**
- * Updates a run after one of its waiting attempts was dropped. This may end the run. A dropped retry counts as a
- * failure, because the previous attempt has failed. A dropped first attempt doesn't count.
+ * Updates a run after one of its waiting attempts was dropped. This may end the run. If it was a retry, the previous
+ * attempt is now the last one on its node. A dropped first attempt doesn't count.
  */
 export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallNs, out: Change[]): void {
-  const run = ledger.openRun(work.job, work.runStamp);
+  const run = ledger.runs.open(work);
   if (run === undefined) return;
-  if (isFirstAttempt(work.reason)) ledger.putOpenRun({ ...run, pending: run.pending - 1 });
-  else nodeFailed(ledger, run, out);
+  if (isFirstAttempt(work.reason)) ledger.runs.put({ ...run, pending: run.pending - 1 });
+  else {
+    const last = repeatedBy(ledger, work) ?? {
+      outcome: work.reason === 'rerun' ? 'lost' : 'failed',
+      late: null,
+      stop: null,
+    };
+    // Release 0.6 counts a lost attempt as failed here, even if its node has reported a success in the meantime.
+    nodeEnded(ledger, run, ledger.hasRules(release07Level) ? last : { ...last, late: null }, out);
+  }
   settleRun(ledger, work, atNs, out);
 }
 
@@ -240,34 +215,35 @@ export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallN
  */
 export function applyFinish(ledger: Ledger, command: Finish, out: Change[]): CommandResult {
   for (const item of command.items) finishOne(ledger, item, command.nowNs, out);
+  const nowMs = wallMsOf(command.nowNs);
+  ledger.runs.history.removeExpired(nowMs);
+  ledger.runs.plans.removeExpired(nowMs, command.items.length);
   return DONE;
 }
 
 function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[]): void {
-  const record = ledger.execution(item.job, item.stamp, item.node);
+  const record = ledger.runs.execution(item.job, item.stamp, item.node);
   const job = ledger.job(item.job);
   if (record === undefined) {
     const renamed = ledger.renamed(item);
-    if (renamed === null) correctDeletedRun(ledger, item, nowNs, out);
+    if (renamed === null) correctDeletedRun(ledger, item, out);
     else finishOne(ledger, renamed, nowNs, out);
     return;
   }
   if (job === undefined) {
-    if (ledger.hasRules(release05Level)) finishDeleted(ledger, endOf(record, item), item.output, nowNs, out);
-    else forgetExecution(ledger, record, out);
+    finishDeleted(ledger, endOf(record, item), item.output, nowNs, out);
     return;
   }
   if (record.outcome !== 'running') {
-    if (record.outcome === 'lost' && record.late === null) correctLostExecution(ledger, job, record, item, nowNs, out);
+    if (record.outcome === 'lost' && record.late === null) correctLostExecution(ledger, job, record, item, out);
     return;
   }
-  const ended = endOf(record, item);
-  ledger.putExecution(ended, record);
-  ledger.stats.ended(ended, nowNs);
-  if (item.output.length > 0) ledger.putOutput(ended, item.output);
+  const ended = ledger.runs.withOutput(endOf(record, item), item.output);
+  ledger.runs.putExecution(ended);
+  ledger.stats.add(statsOfExecution(ended, wallMsOf(nowNs)));
   const counted = countEnd(job, item);
   ledger.putJob(counted);
-  if (item.outcome === 'success') addSuccess(ledger.overlay, job, record);
+  if (item.outcome === 'success') addSuccess(ledger.runs, job, record);
   const again = nextAttempt(ledger, counted, ended, item, nowNs);
   out.push({
     type: 'executionEnded',
@@ -322,83 +298,48 @@ function correctLostExecution(
   job: JobRecord,
   lost: ExecutionRecord,
   item: FinishItem,
-  nowNs: WallNs,
   out: Change[],
 ): void {
   const { outcome } = item;
   if (outcome === 'lost') return;
   const corrected: ExecutionRecord = { ...lost, late: outcome };
-  ledger.putExecution(corrected, lost);
+  ledger.runs.putExecution(corrected);
   if (outcome !== 'success') return;
-  addSuccess(ledger.overlay, job, corrected);
-  const hasRules = ledger.hasRules(release05Level);
-  if (hasRules) ledger.putJob({ ...job, ...successOf(job, item) });
-  const executions = ledger.executionsOf(corrected);
-  const open = ledger.openRun(job.name, corrected.runStamp);
-  const isRepeated = !lastAttempts(executions).includes(corrected) || isAwaitingRetry(ledger, corrected);
-  if (open !== undefined) {
-    if (hasRules && !isRepeated) ledger.putOpenRun({ ...open, failed: open.failed - 1, succeeded: open.succeeded + 1 });
+  addSuccess(ledger.runs, job, corrected);
+  const stored = ledger.putJob({ ...job, ...successOf(job, item) });
+  const before = ledger.runs.get(corrected);
+  if (before === undefined || isRepeated(ledger, corrected)) return;
+  if (before.result === null) {
+    ledger.runs.put(countLateSuccess(before));
     return;
   }
-  if (isRepeated) return;
-  const { nodeCounts: nodes } = corrected;
-  if (nodes !== undefined) countNodes(ledger, corrected, { succeeded: nodes.succeeded + 1, failed: nodes.failed - 1 });
-  const [run] = groupRuns(ledger.executionsOf(corrected));
-  if (run === undefined || run.result === null) return;
-  const { result } = run;
-  recordPastRun(ledger, run, wallMsOf(nowNs));
-  if (!hasRules || isTrialRun(corrected)) return;
-  const stored = ledger.job(job.name) ?? job;
-  if (hasEndedSince(ledger, corrected)) {
-    const isCounted = stored.failuresInRow > 0 && result === 'succeeded';
-    const failures = isCounted ? countFailuresSince(ledger, corrected) : stored.failuresInRow;
-    if (failures < stored.failuresInRow) ledger.putJob({ ...stored, failuresInRow: failures });
+  const { result, runStamp } = endRun(ledger, countLateSuccess(before), before.endedAtMs);
+  if (!isRunResult(result) || isTrialRun(corrected)) return;
+  const later: Run[] = [];
+  ledger.runs.visit(
+    job.name,
+    (run) => run.result === null || isTrialRun(run) || later.push(run) > 0,
+    stamp(runStamp + 1n),
+  );
+  // The status of the job no longer depends on this run if a later one has ended.
+  if (later.length > 0) {
+    const failures = later.filter((run) => isFailedResult(run.result)).length;
+    if (result === 'succeeded' && failures < stored.failuresInRow)
+      ledger.putJob({ ...stored, failuresInRow: failures });
     return;
   }
   const status = statusOfResult(result);
   ledger.putJob({ ...stored, status, failuresInRow: status === 'success' ? 0 : stored.failuresInRow });
-  out.push({
-    type: 'launchEnded',
-    job: job.name,
-    runStamp: corrected.runStamp,
-    status,
-    before: stored.status,
-    result,
-    isCorrection: true,
-  });
+  out.push({ type: 'launchEnded', job: job.name, runStamp, status, before: stored.status, result, isCorrection: true });
 }
 
-const isAwaitingRetry = (ledger: Ledger, { job, runStamp, attempt }: ExecutionRecord): boolean => {
-  let isAwaiting = false;
-  ledger.visitWork(job, (work) => {
-    isAwaiting = work.runStamp === runStamp && work.attempt === attempt + 1;
-    return !isAwaiting;
-  });
-  return isAwaiting;
-};
-
-/** Whether a later run of the job has ended, so that the job's status no longer depends on this one. */
-function hasEndedSince(ledger: Ledger, { job, runStamp }: ExecutionRecord): boolean {
-  const hasRules = ledger.hasRules(release06Level);
-  let hasEnded = false;
-  ledger.visitExecutions(
-    job,
-    (record) => {
-      const mayCount = record.runStamp > runStamp && record.outcome !== 'running' && !(hasRules && isTrialRun(record));
-      hasEnded = mayCount && ledger.openRun(job, record.runStamp) === undefined;
-      return !hasEnded;
-    },
-    runStamp,
-  );
-  return hasEnded;
-}
-
-/** Returns how many later runs of the job have failed. They are all stored, because the oldest ones are deleted first. */
-function countFailuresSince(ledger: Ledger, { job, runStamp }: ExecutionRecord): number {
-  const later: ExecutionRecord[] = [];
-  ledger.visitExecutions(job, (record) => record.runStamp <= runStamp || later.push(record) > 0, runStamp);
-  const ended = groupRuns(later).filter((run) => ledger.openRun(job, run.runStamp) === undefined);
-  return ended.filter(({ result, executions }) => isFailedResult(result) && !executions.some(isTrialRun)).length;
+/** Whether another attempt has repeated this one, or is waiting to do so. */
+function isRepeated(ledger: Ledger, lost: ExecutionRecord): boolean {
+  const attempts = ledger.runs.executionsOf(lost);
+  const waiting: UnplacedWork[] = [];
+  ledger.visitWork(lost.job, (work) => work.runStamp !== lost.runStamp || waiting.push(work) > 0);
+  if (!ledger.hasRules(release07Level)) return isRepeatedAsBefore(lost, attempts, waiting);
+  return [...attempts, ...waiting].some(({ repeats }) => repeats === executionId(lost.stamp, lost.node));
 }
 
 /** Updates the counters of a job after an execution has ended. */
@@ -444,68 +385,47 @@ function nextAttempt(
     // Each node of a rollout has to run the job itself, so another node can't repeat a lost execution.
     node: reason === 'retry' || job.rollout !== null ? ended.node : (ended.input?.node ?? null),
     waits: null,
+    repeats: executionId(ended.stamp, ended.node),
   };
 }
 
 function endOfNode(ledger: Ledger, ended: ExecutionRecord, nowNs: WallNs, out: Change[]): void {
-  const run = ledger.openRun(ended.job, ended.runStamp);
+  const run = ledger.runs.open(ended);
   if (run === undefined) return;
-  if (ended.outcome === 'success')
-    ledger.putOpenRun({ ...run, pending: run.pending - 1, succeeded: run.succeeded + 1 });
-  else nodeFailed(ledger, run, out);
-  settleRun(ledger, ended, nowNs, out, ended);
+  nodeEnded(ledger, run, ended, out);
+  settleRun(ledger, ended, nowNs, out);
 }
 
-/** Updates a run after its last attempt on a node has failed. If too many nodes have failed, stops the rollout. */
-function nodeFailed(ledger: Ledger, run: OpenRun, out: Change[]): void {
-  const failed = run.failed + 1;
-  const stopAfter = ledger.job(run.job)?.rollout?.stopAfter ?? null;
-  const isStopped = stopAfter !== null && failed >= stopAfter;
-  const leftOut = isStopped ? leaveOutNodes(ledger, run, (left) => rolloutStoppedReason(failed, left), out) : 0;
-  // If the failed node was lost, it may still report a success. The run must not succeed without the remaining nodes.
-  const counted = ledger.hasRules(release06Level) ? leftOut : 0;
-  ledger.putOpenRun({ ...run, pending: run.pending - 1 - leftOut, failed: failed + counted });
+/** Updates a run after its last attempt on a node has ended. If too many nodes have failed, stops the rollout. */
+function nodeEnded(ledger: Ledger, before: Run, last: Parameters<typeof countNode>[1], out: Change[]): void {
+  const run = countNode(before, last);
+  const { failed } = run;
+  ledger.runs.put(run);
+  if (failed > before.failed && failed >= (ledger.job(run.job)?.rollout?.stopAfter ?? Number.POSITIVE_INFINITY))
+    leaveOutNodes(ledger, run, (nodes) => because('rollout_stopped', failed, nodes), out);
 }
 
 /**
- * Called when a node could start a run, but the job was disabled. If the run has already started on other nodes, the
- * remaining ones count as failed, because the run must not succeed without them. Returns false if it hasn't started yet.
+ * Called when a node could start a run, but the job was disabled. If the run has already started on other nodes, it
+ * leaves out the remaining ones. Returns false if it hasn't started yet.
  */
 export function endDisabledRun(ledger: Ledger, work: UnplacedWork, nowNs: WallNs, out: Change[]): boolean {
-  const run = ledger.openRun(work.job, work.runStamp);
-  if (run === undefined || !ledger.hasRules(release06Level) || !hasStarted(ledger, run)) return false;
-  const leftOut = leaveOutNodes(ledger, run, disabledDuringRunReason, out);
-  ledger.putOpenRun({ ...run, pending: run.pending - leftOut, failed: run.failed + leftOut });
+  const run = ledger.runs.open(work);
+  if (run === undefined || !hasStarted(ledger, run)) return false;
+  leaveOutNodes(ledger, run, (nodes) => because('disabled_during_run', nodes), out);
   settleRun(ledger, work, nowNs, out);
   return true;
 }
 
-/** Cancels the start of a run on all nodes on which it hasn't started, and records the reason. Returns their number. */
-function leaveOutNodes(
-  ledger: Ledger,
-  { job: name, runStamp, scheduledAtMs }: OpenRun,
-  reasonOf: (leftOut: number) => string,
-  out: Change[],
-): number {
-  const remaining: UnplacedWork[] = [];
-  ledger.visitWork(name, (work) => {
-    if (work.runStamp === runStamp && isFirstAttempt(work.reason)) remaining.push(work);
-    return true;
-  });
+/**
+ * Cancels the start of a run on all nodes on which it hasn't started, and records the reason. These nodes count as failed,
+ * because the run must not succeed without them, even if a node that was lost reports a success.
+ */
+function leaveOutNodes(ledger: Ledger, run: Run, reasonOf: (nodes: number) => Reason, out: Change[]): void {
+  const remaining = waitingWorkOf(ledger, run.job, run.runStamp);
+  if (remaining.length === 0) return;
   for (const work of remaining) ledger.deleteWork(work);
-  const job = ledger.job(name);
-  if (job !== undefined && remaining.length > 0) {
-    const reason = reasonOf(remaining.length);
-    const note: RunNote = {
-      job: name,
-      kind: 'skipped',
-      fromMs: scheduledAtMs,
-      toMs: scheduledAtMs,
-      count: 1,
-      reason,
-      ...(ledger.hasRules(release06Level) ? { runStamp } : {}),
-    };
-    ledger.putJob(addRunNote(ledger, job, note, out));
-  }
-  return remaining.length;
+  const reason = reasonOf(remaining.length);
+  ledger.runs.put({ ...run, pending: run.pending - remaining.length, failed: run.failed + remaining.length, reason });
+  recordAbsence(ledger, { ...skippedAt(run.job, run.scheduledAtMs, reason), isDue: false }, out);
 }

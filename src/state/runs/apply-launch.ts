@@ -14,14 +14,16 @@ import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
-import { release05Level, release06Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { skipIfPaused, skipWaitingIfPaused, skipWaitingRuns } from '../pauses/pause-rules.ts';
-import { beginSeries, continueSeries } from '../reruns/run-series.ts';
+import { withSeries } from '../reruns/run-series.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
+import { missedReason } from '../schedules/catchup.ts';
 import { currentSchedule } from '../schedules/past-schedules.ts';
+import { missingVariableReason } from '../variables/variables.ts';
+import { recordAbsence, recordDroppedWork, recordSkippedRun } from './absences.ts';
 import { admitRun, dropUnplacedWork, endDisabledRun, settleRun } from './apply-finish.ts';
 import { beginRun, type NewRun, openUnplacedRun, openUnplacedWork } from './begin-launch.ts';
 import { queueFull, waitOf } from './capacity.ts';
@@ -36,14 +38,12 @@ import type {
   ReassignItem,
   RunRequest,
 } from './command-fields.ts';
-import { recordDroppedWork } from './dropped-runs.ts';
+import { reasonText } from './explanations/reason-texts.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
-import type { DueTimes, LateStartCause } from './history/outcome-ranges.ts';
+import type { DueTimes } from './history/outcome-ranges.ts';
 import { dropSurplus, hasSurplusExecutions } from './history/retention.ts';
 import {
-  addRunNote,
   defaultInput,
-  disabledReason,
   findRunObstacle,
   hasTooManyRuns,
   isCapacityWait,
@@ -51,15 +51,13 @@ import {
   isFirstAttempt,
   isLimited,
   isWorkDisabled,
-  recordSkippedRun,
   retryPauses,
-  rolledBackReason,
   tooManyRuns,
 } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { cordonedReason, manualRunWords, movedReason, noTargets } from './note-reasons.ts';
-import type { ExecutionRecord, OpenRun, RunInput, RunNote, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
-import { findRunOfKey, storeRunKey } from './run-keys.ts';
+import { because, type Reason } from './reasons.ts';
+import type { ExecutionRecord, RunInput, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
+import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
 import { earlyLaunchMs } from './start-delay.ts';
 
 /**
@@ -96,7 +94,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const { name, scheduledAtMs, targets } = item;
   const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
   if (scheduledAtMs <= job.movedUntilMs) {
-    recordSkippedRun(ledger, name, scheduledAtMs, movedReason, out);
+    recordSkippedRun(ledger, name, scheduledAtMs, because('schedule_moved'), out);
     return;
   }
   if (skipIfPaused(ledger, job, due, out, wallMsOf(nowNs))) return;
@@ -104,8 +102,8 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const hasNode = targets.length + absent.length > 0 || item.awaitsNode === true;
   const filled = ledger.withVariables(job);
   const reason =
-    findRunObstacle(filled, scheduledAtMs, ledger.describeMissingVariable(job.params)) ??
-    (hasNode ? null : noTargets(name));
+    findRunObstacle(filled, scheduledAtMs, ledger.findMissingVariable(job.params)) ??
+    (hasNode ? null : because('no_targets', name));
   if (reason !== null) {
     recordSkippedRun(ledger, name, scheduledAtMs, reason, out);
     return;
@@ -122,8 +120,8 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     stampAtNs,
     nowNs,
     ...defaultInput(filled),
+    ...(isLate(scheduledAtMs, nowNs) ? { waitedFor: 'launch' } : undefined),
   };
-  noteLateLaunch(ledger, planned, 'launch');
   const admission = admitRun(ledger, planned, out);
   if ('reason' in admission) {
     recordSkippedRun(ledger, name, scheduledAtMs, admission.reason, out);
@@ -138,16 +136,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   else recordSkippedRun(ledger, name, scheduledAtMs, full, out);
 }
 
-/** Records what a scheduled run had to wait for, if it starts late. */
-function noteLateLaunch(
-  { outcomes }: Ledger,
-  { job, cause, scheduledAtMs, nowNs }: Pick<NewRun, 'job' | 'cause' | 'scheduledAtMs' | 'nowNs'>,
-  waitedFor: LateStartCause,
-): void {
-  const nowMs = wallMsOf(nowNs);
-  if (cause !== 'schedule' || nowMs - scheduledAtMs <= runLimits.lateStartThresholdMs) return;
-  outcomes.waited(job, scheduledAtMs, waitedFor, nowMs);
-}
+const isLate = (dueMs: WallMs, nowNs: WallNs): boolean => wallMsOf(nowNs) - dueMs > runLimits.lateStartThresholdMs;
 
 function openRun(
   ledger: Ledger,
@@ -156,27 +145,13 @@ function openRun(
   out: Change[],
   absent: readonly NodeName[] = [],
 ): Stamp {
-  const { job: name, cause, scheduledAtMs, stampAtNs, nowNs, input, series } = planned;
+  const { job: name, cause, scheduledAtMs, stampAtNs, nowNs } = planned;
   const job = ledger.job(name);
   const runStamp = ledger.allotStamp(stampAtNs);
   if (job === undefined) return runStamp;
-  const pending = targets.length + absent.length;
-  const run: OpenRun = {
-    job: name,
-    runStamp,
-    scheduledAtMs,
-    cause,
-    pending,
-    succeeded: 0,
-    failed: 0,
-    ...(input === undefined ? {} : { input }),
-    ...ledger.startedBy(planned.startedBy),
-  };
-  beginRun(ledger, job, run);
-  if (series !== undefined) continueSeries(ledger.overlay, name, runStamp, series);
-  out.push({ type: 'launchBegan', job: name, runStamp, cause, scheduledAtMs });
+  beginRun(ledger, job, planned, runStamp, targets.length + absent.length, out);
   const opening: Opening = { stamp: runStamp, runStamp, job: name, attempt: 1, scheduledAtMs, cause };
-  for (const target of targets) openOrQueue(ledger, opening, run, target, nowNs, out);
+  for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);
   for (const node of absent) {
     const work = { ...opening, stamp: ledger.allotStamp(nowNs), reason: 'start', dueAtMs: wallMsOf(nowNs) } as const;
     openUnplacedWork(ledger, { ...work, node, waits: null }, job, out);
@@ -184,23 +159,14 @@ function openRun(
   return runStamp;
 }
 
-/** The details of a run that are stored in each of its executions. */
-type RunDetails = Pick<OpenRun, 'input' | 'startedBy'>;
-type Opening = Pick<ExecutionRecord, 'stamp' | 'runStamp' | 'job' | 'attempt' | 'scheduledAtMs' | 'cause'>;
+type Opening = Pick<ExecutionRecord, 'stamp' | 'runStamp' | 'job' | 'attempt' | 'scheduledAtMs' | 'cause' | 'repeats'>;
 
 /** Starts the first attempt on one node, or queues it. */
-function openOrQueue(
-  ledger: Ledger,
-  opening: Opening,
-  run: RunDetails,
-  target: Target,
-  nowNs: WallNs,
-  out: Change[],
-): void {
+function openOrQueue(ledger: Ledger, opening: Opening, target: Target, nowNs: WallNs, out: Change[]): void {
   const job = ledger.job(opening.job);
   const waitsFor = job === undefined ? null : waitOf(ledger, job, target, { reason: 'start', waits: null });
   if (job === undefined || waitsFor === null) {
-    openExecution(ledger, opening, run, target, nowNs, out);
+    openExecution(ledger, opening, target, nowNs, out);
     return;
   }
   const sinceMs = wallMsOf(nowNs);
@@ -214,16 +180,10 @@ function openOrQueue(
   );
 }
 
-function openExecution(
-  ledger: Ledger,
-  opening: Opening,
-  run: RunDetails,
-  target: Target,
-  nowNs: WallNs,
-  out: Change[],
-): void {
+function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: WallNs, out: Change[]): void {
   const job = ledger.job(opening.job);
-  if (job === undefined) return;
+  const run = ledger.runs.open(opening);
+  if (job === undefined || run === undefined) return;
   // Lists all fields, because object spread took 5 % of the time for applying commands.
   const plain: ExecutionRecord = {
     stamp: opening.stamp,
@@ -244,17 +204,17 @@ function openExecution(
     stop: null,
   };
   const { input, startedBy } = run;
-  const isPlain = (input ?? startedBy) === undefined;
-  const details = { ...(input === undefined ? {} : { input }), ...(startedBy === undefined ? {} : { startedBy }) };
-  const record = isPlain ? plain : { ...plain, ...details };
-  ledger.putExecution(record, undefined);
-  beginSeries(ledger.overlay, job, record);
+  const { repeats } = opening;
+  const isPlain = (input ?? startedBy ?? repeats) === undefined;
+  const record = isPlain
+    ? plain
+    : { ...plain, ...(input && { input }), ...(startedBy && { startedBy }), ...(repeats && { repeats }) };
+  ledger.runs.addExecution(withSeries(job, run), record);
   const { retention } = job;
   const executionsKept = job.executionsKept + 1;
   const executionsRunning = job.executionsRunning + 1;
   const kept = { executionsKept, executionsRunning, retention };
-  const hasSurplus = hasSurplusExecutions(kept) || !ledger.hasRules(release06Level);
-  const dropped = hasSurplus ? dropSurplus(ledger, job.name, kept) : 0;
+  const dropped = hasSurplusExecutions(kept) ? dropSurplus(ledger, job.name, kept) : 0;
   ledger.putJob(changedJob(job, { executionsKept: executionsKept - dropped, executionsRunning }));
   const start = executionStart(job, record, ledger.pools.of(job));
   const change = { type: 'executionOpened', start } as const;
@@ -329,7 +289,7 @@ export function applyRun(ledger: Ledger, command: RunRequest, out: Change[]): Co
   const { name, key, input, nowNs } = command;
   if (key === undefined) return launchManually(ledger, command, out);
   const known = findRunOfKey(ledger.overlay, name, key, input, wallMsOf(nowNs));
-  if (known === 'reused') return refused('run_invalid', 'this Idempotency-Key belongs to a run with other parameters');
+  if (known === 'reused') return refused('run_invalid', reusedKeyMessage);
   if (known !== null) return { type: 'launched', runStamp: known };
   const result = launchManually(ledger, command, out);
   if (result.type === 'launched')
@@ -342,16 +302,16 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   if (!checked.ok) return checked.refusal;
   const { job, input } = checked;
   if (command.targets.length === 0) {
-    const reason = `${manualRunWords}: ${missingNodeReason(job.name, command)}`;
+    const reason = { ...missingNodeReason(job.name, command), request: 'manual' } as const;
     if (command.notesRefusal === true)
       recordSkippedRun(ledger, job.name, wallMsOf(command.nowNs), reason, out, 'manual');
-    return refused('no_targets', noTargets(job.name));
+    return refused('no_targets', reasonText(because('no_targets', job.name)));
   }
   if (hasTooManyRuns(job)) return refused('limit_reached', tooManyRuns);
   const full = queueFull(ledger, job, command.targets);
-  if (full !== null) return refused('limit_reached', full);
+  if (full !== null) return refused('limit_reached', reasonText(full));
   const { name, nowNs, targets, series } = command;
-  const isRerun = series !== undefined && ledger.hasRules(release06Level);
+  const isRerun = series !== undefined;
   const scheduledAtMs = earlyLaunchDueMs(job, nowNs) ?? wallMsOf(nowNs);
   const planned: NewRun = {
     job: name,
@@ -370,13 +330,13 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
 
 /** Lists a run on failed nodes as a rerun with one step, so that users can see its progress and stop it. */
 function listAsRerun(ledger: Ledger, { job, runStamp }: RunRef, nowNs: WallNs): void {
-  const run = ledger.openRun(job, runStamp);
+  const run = ledger.runs.open({ job, runStamp });
   if (run === undefined) return;
   const { scheduledAtMs, input } = run;
   const step = { job, scheduledAtMs, cause: null, after: [], ...(input === undefined ? {} : { input }) };
   const given = { kind: 'failed_nodes', who: ledger.requester, atOnce: 1 } as const;
   const { id } = ledger.reruns.begin(given, [step], nowNs, [runStamp]);
-  ledger.putOpenRun({ ...run, rerun: { rerun: id, step: 0 } });
+  ledger.runs.put({ ...run, rerun: { rerun: id, step: 0 } });
 }
 
 export type CheckedRun =
@@ -385,7 +345,7 @@ export type CheckedRun =
 
 /** The job to run. Without the other functions, variables in parameters are not replaced. */
 export type RunReads = Pick<Ledger, 'job'> &
-  Partial<Pick<Ledger, 'withVariables' | 'fillParams' | 'describeMissingVariable'>>;
+  Partial<Pick<Ledger, 'withVariables' | 'fillParams' | 'findMissingVariable'>>;
 
 /** Checks whether a job can be run manually with this input, and adds the default parameters. */
 export function checkRun(ledger: RunReads, name: JobName, given: RunInput | undefined): CheckedRun {
@@ -399,9 +359,10 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
   const resolved = resolveParams(declared ?? [], values);
   if (!resolved.ok) {
     const defaults = (job.params ?? []).filter((param) => !Object.hasOwn(values, param.name));
+    const missing = ledger.findMissingVariable?.(defaults) ?? null;
     return {
       ok: false,
-      refusal: refused('run_invalid', ledger.describeMissingVariable?.(defaults) ?? resolved.message),
+      refusal: refused('run_invalid', missing === null ? resolved.message : missingVariableReason(missing)),
     };
   }
   const isGiven = job.params !== null || given !== undefined;
@@ -419,6 +380,9 @@ export function earlyLaunchDueMs(job: JobRecord, nowNs: WallNs): WallMs | null {
   return isEarly ? job.highWaterMs : null;
 }
 
+/** The command `missed` contains the reason as a text, because servers of release 0.6 store that. */
+const rolledBackText = reasonText(because('rolled_back'));
+
 /** Records due times that were missed, or skipped because of a pause (guarantee P1). */
 export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): CommandResult {
   for (const item of command.items) {
@@ -427,16 +391,13 @@ export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): Com
     const stored = plannedJob(ledger, item, item.fromMs);
     if (stored === null) continue;
     const { name, fromMs, toMs, count, reason, next, gapsMs } = item;
-    const schedule = ledger.hasRules(release05Level) ? currentSchedule(stored, ledger.timezone) : undefined;
+    const schedule = currentSchedule(stored, ledger.timezone);
     const dueTimes: DueTimes = { fromMs, toMs, count, gapsMs, schedule };
     const job = changedJob(stored, { highWaterMs: raiseHighWater(stored, toMs), next: next ?? ZERO_INSTANT });
-    if (ledger.pauses.covering(stored, fromMs).length > 0) {
-      ledger.putJob(job);
-      skipIfPaused(ledger, stored, dueTimes, out);
-      continue;
-    }
-    const note: RunNote = { job: name, kind: 'missed', fromMs, toMs, count, reason };
-    ledger.putJob(addRunNote(ledger, job, note, out, 'schedule', dueTimes));
+    ledger.putJob(job);
+    if (skipIfPaused(ledger, stored, dueTimes, out)) continue;
+    const why = reason === rolledBackText ? because('rolled_back') : missedReason(job.catchup);
+    recordAbsence(ledger, { ...dueTimes, job: name, kind: 'missed', reason: why, cause: 'schedule', isDue: true }, out);
   }
   return DONE;
 }
@@ -453,7 +414,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
     const job = ledger.job(item.job);
     if (work === undefined || job === undefined) continue;
     if (work.stamp <= (ledger.rollback?.stamp ?? 0n)) {
-      dropUnplaced(ledger, work, rolledBackReason, command.nowNs, out);
+      dropUnplaced(ledger, work, because('rolled_back'), command.nowNs, out);
       continue;
     }
     const stops = isWorkDisabled(job, work.reason);
@@ -468,18 +429,24 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       continue;
     }
     if (stops && isFirstAttempt(work.reason) && endDisabledRun(ledger, work, command.nowNs, out)) continue;
-    const reason = stops ? disabledReason : missingNodeReason(job.name, item);
+    const reason = stops ? because('disabled') : missingNodeReason(job.name, item);
     if (!stops || isFirstAttempt(work.reason)) dropUnplaced(ledger, work, reason, command.nowNs, out);
     else dropUnplaced(ledger, work, null, command.nowNs, out);
   }
   return DONE;
 }
 
-const missingNodeReason = (job: JobName, { cordonedNode }: Pick<AssignItem | RunRequest, 'cordonedNode'>): string =>
-  cordonedNode === undefined ? noTargets(job) : cordonedReason(cordonedNode);
+const missingNodeReason = (job: JobName, { cordonedNode }: Pick<AssignItem | RunRequest, 'cordonedNode'>): Reason =>
+  cordonedNode === undefined ? because('no_targets', job) : because('node_cordoned', cordonedNode);
 
 /** Drops a waiting attempt and records the reason. If `reason` is null, nothing is recorded. */
-function dropUnplaced(ledger: Ledger, work: UnplacedWork, reason: string | null, nowNs: WallNs, out: Change[]): void {
+export function dropUnplaced(
+  ledger: Ledger,
+  work: UnplacedWork,
+  reason: Reason | null,
+  nowNs: WallNs,
+  out: Change[],
+): void {
   ledger.deleteWork(work);
   if (reason !== null) recordDroppedWork(ledger, work, reason, nowNs, out);
   dropUnplacedWork(ledger, work, nowNs, out);
@@ -494,7 +461,7 @@ function place(
   nowNs: WallNs,
   out: Change[],
 ): void {
-  const run = ledger.openRun(work.job, work.runStamp);
+  const run = ledger.runs.open(work);
   if (run === undefined) {
     ledger.deleteWork(work);
     return;
@@ -516,29 +483,23 @@ function place(
     return;
   }
   ledger.deleteWork(work);
-  ledger.putOpenRun({ ...run, pending: run.pending + targets.length - 1 });
   const { reason, dueAtMs, node, waits: waited, ...opening } = work;
-  if (isFirstAttempt(reason)) noteLateLaunch(ledger, { ...opening, nowNs }, waited?.for ?? 'nodes');
+  const hasWaited = isFirstAttempt(reason) && work.cause === 'schedule' && isLate(work.scheduledAtMs, nowNs);
+  const placed = { ...run, pending: run.pending + targets.length - 1 };
+  ledger.runs.put(hasWaited ? { ...placed, waitedFor: waited?.for ?? 'nodes' } : placed);
   const [only, ...others] = targets;
-  if (only !== undefined && others.length === 0) placeOne(ledger, work, run, only, nowNs, out);
-  else for (const target of targets) openOrQueue(ledger, opening, run, target, nowNs, out);
+  if (only !== undefined && others.length === 0) placeOne(ledger, work, only, nowNs, out);
+  else for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);
 }
 
 /** Assigns the attempt to one node. If it still has to wait, it keeps its position in the queue. */
-function placeOne(
-  ledger: Ledger,
-  work: UnplacedWork,
-  run: RunDetails,
-  target: Target,
-  nowNs: WallNs,
-  out: Change[],
-): void {
+function placeOne(ledger: Ledger, work: UnplacedWork, target: Target, nowNs: WallNs, out: Change[]): void {
   const job = ledger.job(work.job);
   if (job === undefined) return;
   const { reason, dueAtMs, node, waits, ...opening } = work;
   const waitsFor = waitOf(ledger, job, target, work);
   if (waitsFor === null) {
-    openExecution(ledger, opening, run, target, nowNs, out);
+    openExecution(ledger, opening, target, nowNs, out);
     return;
   }
   const sinceMs = waits?.sinceMs ?? wallMsOf(nowNs);
@@ -561,7 +522,7 @@ export function applyReassign(ledger: Ledger, command: Reassign, out: Change[]):
 }
 
 function reassignOne(ledger: Ledger, item: ReassignItem, nowNs: WallNs, out: Change[]): void {
-  const record = ledger.execution(item.job, item.stamp, item.node);
+  const record = ledger.runs.execution(item.job, item.stamp, item.node);
   const job = ledger.job(item.job);
   if (record === undefined) {
     const renamed = ledger.renamed(item);
@@ -570,10 +531,10 @@ function reassignOne(ledger: Ledger, item: ReassignItem, nowNs: WallNs, out: Cha
   }
   if (record.outcome !== 'running' || record.epoch >= item.epoch) return;
   if (job === undefined) {
-    forgetExecution(ledger, record, out);
+    forgetExecution(ledger, record, nowNs, out);
     return;
   }
   const moved: ExecutionRecord = { ...record, epoch: item.epoch, startedAtNs: nowNs };
-  ledger.putExecution(moved, record);
+  ledger.runs.putExecution(moved);
   out.push({ type: 'executionOpened', start: executionStart(job, moved, ledger.pools.of(job)), isMoved: true });
 }

@@ -1,83 +1,106 @@
-import type { WallNs } from '../../common/units.ts';
+import { type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release06Level } from '../machine/command-levels.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { beginRerun } from '../reruns/apply-rerun.ts';
-import { earlierPlanFailed, requestOfEarlierPlan, withJobId } from '../reruns/earlier-requested-runs.ts';
-import {
-  isPlannedFor,
-  jobDeletedReason,
-  plannedPrefix,
-  plannedRunKey,
-  rerunOfPlan,
-  storeFailedPlan,
-} from './planned-runs.ts';
-import type { PlannedRun, PlannedRunRef } from './records.ts';
+import { recordNotRepeated } from './absences.ts';
+import type { Begun } from './begin-launch.ts';
+import { runLimits } from './limits.ts';
+import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
+import { limitPlansAsBefore, listPlanAsBefore } from './previous-rules.ts';
+import { because } from './reasons.ts';
+import type { PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
+import { reusedKeyMessage } from './run-keys.ts';
 
-export const limits = {
-  /** Maximum number of runs that are planned for a later time. All of them are counted when another one is added. */
-  plannedRuns: 1_000,
+const limits = {
+  /** How long a planned run is put off if its job has as many unfinished runs as may wait. */
+  postponedMs: 5_000,
 } as const;
 
-/** Plans a run for a later time. The job and the parameters are checked now, and again when the run is due. */
-export function applyPlanRun(ledger: Ledger, { run }: { readonly run: PlannedRun }): CommandResult {
-  const checked = checkRequestedRun(ledger, run.job, run.input ?? undefined);
-  if (!checked.ok) return checked.refusal;
-  const runs = ledger.overlay.table('plannedRuns');
-  const stored: PlannedRun[] = [];
-  runs.visit(plannedPrefix, (_, other) => stored.push(other) > 0);
-  if (stored.length >= limits.plannedRuns) {
-    const cancelled = stored.find((other) => !isCurrent(ledger, other));
-    if (cancelled === undefined)
-      return refused('limit_reached', `there are already ${limits.plannedRuns} planned runs: cancel one of them first`);
-    runs.delete(plannedRunKey(cancelled));
-    storeCancelled(ledger, cancelled, ledger.lastStampNs);
-  }
-  runs.put(plannedRunKey(run), withJobId(ledger, run));
-  return DONE;
-}
-
-/** A planned run whose job was deleted remains listed, with this reason. */
-const storeCancelled = ({ reruns }: Ledger, run: PlannedRun, nowNs: WallNs): void =>
-  storeFailedPlan(reruns, { ...run, failure: jobDeletedReason }, nowNs);
-
-const isCurrent = (ledger: Ledger, run: PlannedRun): boolean =>
-  isPlannedFor(run, ledger.overlay.table('jobIds').get(run.job));
-
-export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef): CommandResult {
-  const runs = ledger.overlay.table('plannedRuns');
-  const key = plannedRunKey(ref);
-  if (runs.get(key) === undefined) return refused('planned_run_not_found', '');
-  runs.delete(key);
-  return DONE;
-}
+/** Number of expired keys that are removed with each new one. It is more than one, so that they can't accumulate. */
+const EXPIRED_PER_PLAN = 4;
 
 /**
- * Starts planned runs that are due, each as a rerun with one step. The plan is deleted in the same command, so that each
- * run starts exactly once, even if a new leader sends the command again.
+ * Plans a run for a later time. The job and the parameters are checked now, and again when the run is due. If the job
+ * already has a run with this key, the request is a repetition, and has no effect.
  */
+export function applyPlanRun(ledger: Ledger, { run: given }: { readonly run: PlannedRun }): CommandResult {
+  const { plans } = ledger.runs;
+  const checked = checkRequestedRun(ledger, given.job, given.input ?? undefined);
+  if (!checked.ok) return checked.refusal;
+  const known = findPlan(plans.reads, given.job, given.id);
+  if (known !== undefined) return isSamePlan(known, given.input) ? DONE : refused('run_invalid', reusedKeyMessage);
+  const refusal = ledger.hasRules(release07Level) ? null : limitPlansAsBefore(ledger);
+  if (refusal !== null) return refusal;
+  plans.add(recordOfPlan(given, ledger.overlay.table('jobIds').get(given.job) ?? ''));
+  plans.removeExpired(wallMsOf(ledger.lastStampNs), EXPIRED_PER_PLAN);
+  return DONE;
+}
+
+/** Whether a repeated request has the same parameters. When a run begins, it gets the defaults of the others. */
+export function isSamePlan({ input, runStamp }: Run, given: RunInput | null): boolean {
+  const [stored, params] = [input?.params ?? {}, Object.entries(given?.params ?? {})];
+  // Variables were replaced, too.
+  const isSame = ([name, value]: readonly [string, string]): boolean =>
+    stored[name] === value || (runStamp !== 0n && value.includes('${var.'));
+  return params.every(isSame) && (runStamp !== 0n || params.length === Object.keys(stored).length);
+}
+
+function findDue({ runs }: Ledger, ref: PlannedRunRef): PlannedRecord | undefined {
+  let found: PlannedRecord | undefined;
+  runs.plans.visitDue((run) => {
+    if (run.job === ref.job) found = run;
+    return found === undefined;
+  }, ref);
+  return found;
+}
+
+export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef): CommandResult {
+  const { plans } = ledger.runs;
+  // The run may have been put off since the client read it.
+  const run = findDue(ledger, ref) ?? findPlan(plans.reads, ref.job, ref.id);
+  if (run === undefined) return refused('planned_run_not_found', '');
+  if (run.reason?.code === 'cancelled') return DONE;
+  if (run.result !== null || run.runStamp !== 0n) return refused('planned_run_started', '');
+  plans.take(run);
+  // The command has no time. The key must not expire before the run would have been due.
+  const atMs = wallMs(Math.max(run.scheduledAtMs, wallMsOf(ledger.lastStampNs)));
+  plans.addEnded(withoutStart(run, because('cancelled', ledger.requester), atMs));
+  return DONE;
+}
+
+/** Starts planned runs that are due. Each run starts exactly once, even if a new leader sends the command again. */
 export function applyStartPlannedRuns(
   ledger: Ledger,
   { nowNs, runs: due }: { readonly nowNs: WallNs; readonly runs: readonly PlannedRunRef[] },
   out: Change[],
 ): CommandResult {
-  const runs = ledger.overlay.table('plannedRuns');
   for (const ref of due) {
-    const run = runs.get(plannedRunKey(ref));
-    if (run === undefined) continue;
-    runs.delete(plannedRunKey(ref));
-    if (!isCurrent(ledger, run)) {
-      storeCancelled(ledger, run, nowNs);
-      continue;
-    }
-    if (ledger.hasRules(release06Level)) {
-      beginRerun(ledger, ...rerunOfPlan(run), nowNs, out);
-      continue;
-    }
-    const begun = startRequestedRun(ledger, requestOfEarlierPlan(run), nowNs, out);
-    if (begun.type === 'refused') earlierPlanFailed(ledger, run, begun.reason, nowNs, out);
+    const run = findDue(ledger, ref);
+    if (run !== undefined) startPlannedRun(ledger, run, nowNs, out);
   }
   return DONE;
+}
+
+function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out: Change[]): void {
+  const { plans } = ledger.runs;
+  const { job, scheduledAtMs, plan, input = { params: {} }, startedBy = { how: 'plan', who: '' } } = run;
+  const nowMs = wallMsOf(nowNs);
+  const isCurrent = hasJob(plans.reads, run);
+  const hasRules = ledger.hasRules(release07Level);
+  plans.take(run);
+  // Thousands of runs can be planned for the same time. They must not be dropped because the queue of the job is full.
+  if (hasRules && isCurrent && (ledger.job(job)?.openRuns ?? 0) >= runLimits.queuedExecutionsPerJob) {
+    plans.add({ ...run, plan: { ...plan, startsAtMs: wallMs(nowMs + limits.postponedMs) } });
+    return;
+  }
+  const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
+  const begun: Begun = isCurrent
+    ? startRequestedRun(ledger, request, nowNs, out)
+    : { type: 'refused', reason: because('job_deleted') };
+  if (!hasRules) listPlanAsBefore(ledger, run, begun, nowNs);
+  if (begun.type !== 'refused') return;
+  plans.addEnded(withoutStart(run, begun.reason, nowMs));
+  if (isCurrent) recordNotRepeated(ledger, job, scheduledAtMs, begun.reason, nowNs, out);
 }

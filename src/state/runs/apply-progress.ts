@@ -11,10 +11,11 @@ export function applyProgress(
   out: Change[],
 ): CommandResult {
   for (const { job, stamp, node, progress } of items) {
-    const record = ledger.execution(job, stamp, node) ?? ledger.execution(ledger.currentName(job), stamp, node);
+    const record =
+      ledger.runs.execution(job, stamp, node) ?? ledger.runs.execution(ledger.currentName(job), stamp, node);
     if (record?.outcome !== 'running') continue;
     const known = record.progress ?? noProgress;
-    ledger.putExecution({ ...record, progress: mergeProgress(known, progress) }, record);
+    ledger.runs.putExecution({ ...record, progress: mergeProgress(known, progress) });
     if (progress.waitingFor === known.waitingFor) continue;
     const id = executionId(stamp, node);
     out.push({ type: 'executionWaiting', id, job: record.job, runStamp: record.runStamp, reason: progress.waitingFor });

@@ -1,14 +1,17 @@
 import { executionId } from '../../common/units.ts';
 import { stopExecution, stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting, waitingWorkOf } from '../pauses/pause-rules.ts';
+import { recordDroppedWork } from './absences.ts';
 import { dropUnplacedWork, settleRun } from './apply-finish.ts';
 import type { Stop, StopRun } from './command-fields.ts';
-import { recordDroppedWork } from './dropped-runs.ts';
-import { runStoppedReason } from './note-reasons.ts';
+import { mayRepeat } from './previous-rules.ts';
+import { because } from './reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
+import { withStop } from './run-results.ts';
 
 /**
  * Stops an execution at a client's request. If it has already ended, its pending retry is dropped, which ends the run.
@@ -16,7 +19,7 @@ import type { ExecutionRecord, UnplacedWork } from './records.ts';
  */
 export function applyStop(ledger: Ledger, command: Stop, out: Change[]): CommandResult {
   const { job, stamp, node } = command;
-  const record = ledger.execution(job, stamp, node);
+  const record = ledger.runs.execution(job, stamp, node);
   if (record === undefined && ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
   const id = executionId(stamp, node);
   if (record === undefined) return refused('execution_not_found', `job ${job} has no execution ${id}`);
@@ -26,7 +29,7 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
   }
   const next = nextAttemptOf(ledger, record);
   if (next === null) return refused('execution_ended', `execution ${id} has ended, and nothing follows it`);
-  ledger.putExecution({ ...record, stop: 'request', ...stopRequester(ledger) }, record);
+  ledger.runs.putExecution({ ...record, stop: 'request', ...stopRequester(ledger) });
   // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.
   out.push({ type: 'executionStopping', id, job, runStamp: record.runStamp, reason: 'request' });
   ledger.deleteWork(next);
@@ -40,15 +43,15 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
  */
 export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, out: Change[]): CommandResult {
   if (ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
-  const run = ledger.openRun(job, runStamp);
+  const run = ledger.runs.open({ job, runStamp });
   if (run === undefined) return refused('execution_ended', 'the run has already ended');
-  const executions = ledger.executionsOf(run);
+  const executions = ledger.runs.executionsOf(run);
   const waiting = waitingWorkOf(ledger, job, runStamp);
   const [first] = waiting;
   if (first !== undefined) {
     if (dropIfWaiting(ledger, run, waiting))
-      recordDroppedWork(ledger, first, runStoppedReason(ledger.requester), nowNs, out);
-    else dropWaiting(ledger, run, waiting);
+      recordDroppedWork(ledger, first, because('run_stopped', ledger.requester), nowNs, out);
+    else dropWaiting(ledger, withStop(run, 'request'), waiting);
     settleRun(ledger, run, nowNs, out);
   }
   // Those that have ended and are not retried are refused, which has no effect.
@@ -56,15 +59,13 @@ export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, 
   return DONE;
 }
 
-/**
- * Returns the attempt that will follow this one. A lost execution may be repeated on any node. If a run has several
- * lost executions, it doesn't matter which repetition is returned for which execution.
- */
+/** Returns the waiting attempt that repeats this one. */
 function nextAttemptOf(ledger: Ledger, ended: ExecutionRecord): UnplacedWork | null {
+  const id = executionId(ended.stamp, ended.node);
+  const hasRules = ledger.hasRules(release07Level);
   let next: UnplacedWork | null = null;
   ledger.visitWork(ended.job, (work) => {
-    const follows = work.runStamp === ended.runStamp && work.attempt === ended.attempt + 1;
-    if (follows && (work.node === null || work.node === ended.node)) next = work;
+    if (hasRules ? work.repeats === id : mayRepeat(work, ended)) next = { ...work, repeats: id };
     return next === null;
   });
   return next;

@@ -1,23 +1,27 @@
-import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
+import { type JobName, type Stamp, stamp, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
-import type { SeriesSoFar } from '../reruns/records.ts';
 import { lateLaunches } from '../schedules/catchup.ts';
 import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
-import type {
-  Cause,
-  OpenRun,
-  ParentEnd,
-  RerunRef,
-  RunInput,
-  RunPlan,
-  StartedBy,
-  UnplacedWork,
-  WaitCause,
+import { isPlanned } from './plan-ledger.ts';
+import type { Reason } from './reasons.ts';
+import {
+  type Cause,
+  type LateStartCause,
+  newRun,
+  type ParentEnd,
+  type RerunRef,
+  type Run,
+  type RunInput,
+  type RunPlan,
+  type RunSeries,
+  type StartedBy,
+  type UnplacedWork,
+  type WaitCause,
 } from './records.ts';
 
 /** What has become of a run that should start now. */
@@ -25,7 +29,7 @@ export type Begun =
   | { readonly type: 'started'; readonly runStamp: Stamp }
   /** Another run of the job has to end first. */
   | { readonly type: 'blocked' }
-  | { readonly type: 'refused'; readonly reason: string };
+  | { readonly type: 'refused'; readonly reason: Reason };
 
 /** A run that is about to begin. */
 export interface NewRun {
@@ -36,17 +40,17 @@ export interface NewRun {
   readonly nowNs: WallNs;
   readonly input?: RunInput;
   /** The series that the run continues, if it is a rerun on failed nodes. */
-  readonly series?: SeriesSoFar;
+  readonly series?: RunSeries;
   /** The parent runs that triggered this run. */
   readonly follows?: readonly ParentEnd[];
-  /** See `OpenRun`. */
+  /** See `Run`. */
   readonly ignoresPauses?: boolean;
   /** The step of a rerun that starts this run. */
   readonly rerun?: RerunRef;
-  /** The plan of a planned run, while a server may run an earlier release. */
   readonly plan?: RunPlan;
   /** Undefined for scheduled runs. */
   readonly startedBy?: StartedBy;
+  readonly waitedFor?: LateStartCause;
 }
 
 export const startedByParents = (parents: readonly ParentEnd[]): StartedBy => ({
@@ -62,7 +66,7 @@ export function openUnplacedRun(
   waitsFor: WaitCause | null,
   out: Change[],
 ): Stamp | null {
-  const { job: name, cause, scheduledAtMs, stampAtNs, nowNs, input, ignoresPauses, follows = [], rerun } = planned;
+  const { job: name, cause, scheduledAtMs, stampAtNs, nowNs, input } = planned;
   const job = ledger.job(name);
   if (job === undefined) return null;
   const runStamp = ledger.allotStamp(stampAtNs);
@@ -81,28 +85,56 @@ export function openUnplacedRun(
     node: input?.node ?? null,
     waits: waitsFor === null ? null : { for: waitsFor, sinceMs },
   };
-  const origins = follows.length === 0 ? undefined : originsAfter(ledger, job, follows, { job: name, runStamp });
-  const run: OpenRun = { job: name, runStamp, scheduledAtMs, cause, pending: 1, succeeded: 0, failed: 0 };
-  beginRun(ledger, job, {
-    ...run,
-    ...(input === undefined ? {} : { input }),
-    ...(origins === undefined ? {} : { origins }),
-    ...(ignoresPauses === undefined ? {} : { ignoresPauses }),
-    ...(rerun === undefined ? {} : { rerun }),
-    ...(planned.plan === undefined ? {} : { plan: planned.plan }),
-    ...ledger.startedBy(planned.startedBy),
-  });
-  if (follows.length > 0) ledger.putRunParents(run, follows);
-  out.push({ type: 'launchBegan', job: name, runStamp, cause, scheduledAtMs });
+  beginRun(ledger, job, planned, runStamp, 1, out);
   openUnplacedWork(ledger, work, job, out);
   return runStamp;
 }
 
-/** Stores a new run and updates the job's number of unfinished runs. */
-export function beginRun(ledger: Ledger, job: JobRecord, run: OpenRun): void {
-  ledger.putOpenRun(run);
+/** Stores a new run with this number of pending attempts, and updates the job's number of unfinished runs. */
+export function beginRun(
+  ledger: Ledger,
+  job: JobRecord,
+  given: NewRun,
+  runStamp: Stamp,
+  pending: number,
+  out: Change[],
+): void {
+  const { cause, scheduledAtMs, input, startedBy, ignoresPauses, rerun, plan, series, waitedFor, follows } = given;
+  const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
+  const origins = follows?.length ? originsAfter(ledger, job, follows, { job: job.name, runStamp }) : undefined;
+  const chain = cause === 'schedule' ? undefined : chainOf(ledger, job, given);
+  const details = { input, startedBy, origins, chain, ignoresPauses, rerun, plan, series, waitedFor };
+  const set = Object.entries(details).filter(([, value]) => value !== undefined);
+  const run = set.length === 0 ? plain : { ...plain, ...Object.fromEntries(set) };
+  ledger.runs.put(run);
+  if (isPlanned(run)) ledger.runs.plans.begun(run);
   ledger.putJob(changedJob(job, { openRuns: job.openRuns + 1 }));
   dropEarlierEnds(ledger, job, run);
+  out.push({ type: 'launchBegan', job: job.name, runStamp, cause, scheduledAtMs });
+}
+
+/**
+ * Returns the date of a run in a chain. If several runs began the chain, the earliest one counts. A run that repeats another
+ * one has the same date.
+ */
+function chainOf(
+  { runs }: Ledger,
+  { name, parentJob }: JobRecord,
+  { follows = [], scheduledAtMs, rerun }: NewRun,
+): Run['chain'] {
+  if (parentJob === '') return undefined;
+  const dates = follows.flatMap((parent) => {
+    const run = runs.get(parent);
+    return run === undefined ? [] : (run.chain ?? { job: run.job, dueMs: run.scheduledAtMs });
+  });
+  if (follows.length === 0 && rerun !== undefined) {
+    const addOriginal = (run: Run): boolean => {
+      if (run.scheduledAtMs === scheduledAtMs && run.chain !== undefined) dates.push(run.chain);
+      return run.scheduledAtMs <= scheduledAtMs && dates.length === 0;
+    };
+    runs.visit(name, addOriginal, stamp(wallNsOf(scheduledAtMs)));
+  }
+  return dates.sort((a, b) => a.dueMs - b.dueMs)[0];
 }
 
 /** Stores an attempt that has no node yet, and notifies the dispatcher. */
@@ -115,7 +147,7 @@ export function openUnplacedWork(ledger: Ledger, work: UnplacedWork, job: JobRec
     retry: retryPauses(job.retry),
     ...placementOf(job),
     ...poolOf(job),
-    ...boundToNode(job, work, ledger.openRun(work.job, work.runStamp)),
+    ...boundToNode(job, work, ledger.runs.open(work)),
     late: lateLaunches(job.catchup),
   });
 }

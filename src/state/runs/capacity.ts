@@ -3,6 +3,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { getFreeCapacity } from '../pools/pools.ts';
 import { isCapacityWait, isFirstAttempt } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
+import { because, type Reason } from './reasons.ts';
 import type { Target, UnplacedWork } from './records.ts';
 
 type Capacity = Pick<Ledger, 'pools' | 'visitWork'>;
@@ -55,14 +56,14 @@ function freeInPool({ pools }: Capacity, job: JobRecord, isNew: boolean): number
 }
 
 /**
- * Returns an error if too many executions of the job are waiting. Null if there is space in the queue. A rollout can
+ * Returns a reason if too many executions of the job are waiting. Null if there is space in the queue. A rollout can
  * include any number of nodes, so only the executions of earlier launches count for it.
  */
-export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Target[]): string | null {
+export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Target[]): Reason | null {
   const free = Math.min(freeOfJob(ledger, job, true), freeInPool(ledger, job, true));
   const waiting = targets.filter((target, index) => target.waits === true || index >= free).length;
   const most = runLimits.queuedExecutionsPerJob;
   const queued = job.executionsWaiting + job.executionsWaitingForNode + job.executionsWaitingForPool;
   const counted = job.rollout === null ? queued + waiting : queued;
-  return waiting > 0 && counted > most ? `${most} executions of the job wait: no more may` : null;
+  return waiting > 0 && counted > most ? because('too_many_executions') : null;
 }

@@ -13,11 +13,9 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
-import { oldestLevel, release06Level } from '../machine/command-levels.ts';
-import { seriesSoFar } from '../reruns/records.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
-import { runInput } from './records.ts';
+import { runInput, runSeries } from './records.ts';
 
 /** If there are no targets: a suitable node that is online, but cordoned. */
 const cordonedNode = later(text<NodeName>());
@@ -60,7 +58,7 @@ export const runFields = record({
   /** The client's `Idempotency-Key`. */
   key: later(text()),
   /** The series that the run continues, if it is a rerun on failed nodes. */
-  series: later(seriesSoFar),
+  series: later(runSeries),
   cordonedNode,
 });
 export type RunRequest = Static<typeof runFields>;
@@ -147,6 +145,3 @@ export type Stop = Static<typeof stopFields>;
 
 export const stopRunFields = record({ nowNs: wallNs, job, runStamp: long<Stamp>() });
 export type StopRun = Static<typeof stopRunFields>;
-
-export const cordonLevel = (items: readonly Pick<AssignItem | RunRequest, 'cordonedNode'>[]): number =>
-  items.some(({ cordonedNode }) => cordonedNode !== undefined) ? release06Level : oldestLevel;

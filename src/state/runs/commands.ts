@@ -1,8 +1,8 @@
 import type { Stamp, WallMs, WallNs } from '../../common/units.ts';
-import { amount, listOf, long, record, text } from '../../encoding/shapes.ts';
+import { amount, constant, later, listOf, long, record } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release05Level, release06Level, release07Level } from '../machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyFinish } from './apply-finish.ts';
@@ -12,7 +12,6 @@ import { applyProgress } from './apply-progress.ts';
 import { applyStop, applyStopRun } from './apply-stop.ts';
 import {
   assignFields,
-  cordonLevel,
   finishFields,
   launchFields,
   missedFields,
@@ -24,7 +23,6 @@ import {
   stopRunFields,
 } from './command-fields.ts';
 import { levelOfDetails } from './execution-result.ts';
-import { applyRecordPastResults } from './history/past-results.ts';
 import { applyPrune } from './history/retention.ts';
 import { plannedRun, plannedRunRef } from './records.ts';
 
@@ -49,7 +47,6 @@ export const runCommands = {
   run: command({
     code: 6,
     fields: runFields,
-    level: (run) => cordonLevel([run]),
     purpose: 'change',
     audit: ({ name }) => ({ action: 'job_run', about: name }),
     apply: applyRun,
@@ -57,7 +54,6 @@ export const runCommands = {
   missed: command({
     code: 7,
     fields: missedFields,
-    level: ({ items }) => (items.some(({ gapsMs }) => gapsMs !== undefined) ? release05Level : oldestLevel),
     purpose: 'end',
     isRequested: false,
     apply: applyMissed,
@@ -66,7 +62,6 @@ export const runCommands = {
   assign: command({
     code: 8,
     fields: assignFields,
-    level: ({ items }) => cordonLevel(items),
     purpose: 'launch',
     isRequested: false,
     apply: applyAssign,
@@ -106,7 +101,6 @@ export const runCommands = {
   stopRun: command({
     code: 82,
     fields: stopRunFields,
-    level: release06Level,
     purpose: 'end',
     audit: ({ job }) => ({ action: 'execution_stopped', about: job }),
     apply: applyStopRun,
@@ -126,7 +120,9 @@ export const runCommands = {
   /** Plans a run of a job for a later time. */
   planRun: command({
     code: 39,
-    fields: record({ run: plannedRun }),
+    /** `hasKey`: whether the ID is the client's `Idempotency-Key`. */
+    fields: record({ run: plannedRun, hasKey: later(constant(true)) }),
+    level: ({ hasKey }) => (hasKey === true ? release07Level : oldestLevel),
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
     apply: applyPlanRun,
@@ -145,13 +141,5 @@ export const runCommands = {
     purpose: 'launch',
     isRequested: false,
     apply: applyStartPlannedRuns,
-  }),
-  recordPastResults: command({
-    code: 48,
-    fields: record({ after: text(), nowMs: amount<WallMs>() }),
-    level: release05Level,
-    purpose: 'end',
-    isRequested: false,
-    apply: applyRecordPastResults,
   }),
 };

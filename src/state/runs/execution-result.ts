@@ -9,7 +9,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { oldestLevel, release06Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
 export const measurements = record({
@@ -61,7 +61,7 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   outputTimes: oldestLevel,
   droppedLines: oldestLevel,
   measured: oldestLevel,
-  pod: release06Level,
+  pod: oldestLevel,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

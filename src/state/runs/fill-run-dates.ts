@@ -2,8 +2,11 @@ import type { StringMap } from '../../common/string-map.ts';
 import { type WallMs, wallMs } from '../../common/units.ts';
 import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
+import { currentName } from '../jobs/former-names.ts';
 import type { TimedDefinition } from '../jobs/job-changes.ts';
+import type { StateReads } from '../machine/reads.ts';
 import { isDueInDefaultZone, type Zone, zoneOfJob } from '../schedules/local-time.ts';
+import { keyOfRun, type Run } from './records.ts';
 import {
   type bases,
   conversions,
@@ -86,4 +89,30 @@ export function fillRunDates(
     return format(shifted(wallMs(startMs), offsets, { name: '', offsetMs: () => 0 }), layout);
   };
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.replace(found, fill)]));
+}
+
+/**
+ * Returns the time from which the dates of a run are counted, and the definition with their time zone and schedule. A chain
+ * has one date: that of the run that began it, in its time zone, unless the job has its own.
+ */
+export function dateOfRun(
+  state: Pick<StateReads, 'get' | 'job'>,
+  { job: name, runStamp, scheduledAtMs }: Pick<Run, 'job' | 'runStamp' | 'scheduledAtMs'>,
+  job: TimedDefinition | undefined,
+): { readonly job: TimedDefinition | undefined; readonly dueMs: WallMs } {
+  const chain = state.get('runs', keyOfRun(name, runStamp))?.chain;
+  if (chain === undefined) return { job, dueMs: scheduledAtMs };
+  const first = state.job(currentName(state, chain.job));
+  if (first === undefined || job === undefined) return { job, dueMs: chain.dueMs };
+  const { schedule, anchorMs, startsAt, clockChange, calendars } = first;
+  const timing = {
+    name: first.name,
+    schedule,
+    anchorMs,
+    startsAt,
+    clockChange,
+    calendars,
+    timezone: job.timezone || first.timezone,
+  };
+  return { job: { ...job, ...timing }, dueMs: chain.dueMs };
 }

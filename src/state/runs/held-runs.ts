@@ -53,7 +53,7 @@ export function* readOverdueRuns<Run extends Pick<HeldRun, 'dueAtMs'>>(
 ): TimeSliced<readonly Run[]> {
   // Launches that were due after `beforeMs` don't count as late yet.
   const beforeMs = wallMs(nowMs() - runLimits.lateStartThresholdMs);
-  const names = only === null ? state.namesDueBefore(beforeMs, runLimits.listedLaunches) : [only];
+  const names = only === null ? yield* state.namesDueBefore(beforeMs, runLimits.listedLaunches) : [only];
   const runs: Run[] = [];
   for (const [index, name] of names.entries()) {
     const job = state.job(name);

@@ -1,40 +1,30 @@
-import { compareInstants, instantOfMs, type JobName, type WallMs, wallMs } from '../../common/units.ts';
+import { compareInstants, instantOfMs, type WallMs, wallMs } from '../../common/units.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
-import { changedJob } from '../jobs/job-fields.ts';
-import { resolveParams, unattendedError } from '../jobs/params.ts';
+import { findParameterWithoutValue, resolveParams } from '../jobs/params.ts';
 import { isPausedByFailures, type JobRecord, type RetryPolicy } from '../jobs/records.ts';
-import type { Change, PlacementWish, RetryPauses } from '../machine/changes.ts';
-import { release06Level } from '../machine/command-levels.ts';
-import type { Ledger } from '../machine/ledger.ts';
+import type { PlacementWish, RetryPauses } from '../machine/changes.ts';
 import { neededTags, parseTags, UNLIMITED } from '../nodes/targets.ts';
 import type { PoolRecord } from '../pools/records.ts';
-import type { DueTimes } from './history/outcome-ranges.ts';
+import { reasonText } from './explanations/reason-texts.ts';
 import { runLimits } from './limits.ts';
-import { pausedReason } from './note-reasons.ts';
-import type { Cause, OpenRun, RunInput, RunNote, StartedBy, UnplacedWork, WaitCause } from './records.ts';
+import { because, type Reason } from './reasons.ts';
+import type { Run, RunInput, UnplacedWork, WaitCause } from './records.ts';
 
-export const disabledReason = 'job is disabled';
-export const notStartedReason = 'job is not due to start yet';
-export const expiredReason = 'job is expired';
-export const overlapReason = 'concurrent execution (forbid)';
-
-/** Reason for dropping work that may already have run, because the state was restored from an older copy. */
-export const rolledBackReason = 'may have run: the cluster came back from an older copy of its data';
-
-export const replacedReason = 'a newer launch takes its place (replace)';
-
-/** Returns why a due job isn't run now, or null if it is. `missingVariable`: the result of `describeMissingVariable`. */
-export function findRunObstacle(job: JobRecord, scheduledAtMs: WallMs, missingVariable: string | null): string | null {
+/** Returns why a due job isn't run now, or null if it is. `missingVariable`: the result of `findMissingVariable`. */
+export function findRunObstacle(job: JobRecord, scheduledAtMs: WallMs, missingVariable: string | null): Reason | null {
   const at = instantOfMs(scheduledAtMs);
-  if (job.quarantine !== null) return `job is quarantined: ${job.quarantine}`;
-  if (job.disabled) return disabledReason;
-  if (isPausedByFailures(job)) return pausedReason({ reason: `${job.failuresInRow} failures in a row` });
-  if (job.startsAt !== null && compareInstants(at, job.startsAt) < 0) return notStartedReason;
-  if (job.expiresAt !== null && compareInstants(at, job.expiresAt) > 0) return expiredReason;
-  if (job.concurrency === 'forbid' && job.openRuns > 0) return overlapReason;
-  const needed = job.params === null ? null : unattendedError(job.params);
-  if (needed !== null) return missingVariable ?? needed;
-  return hasTooManyRuns(job) ? tooManyRuns : null;
+  if (job.quarantine !== null) return because('quarantined', job.quarantine);
+  if (job.disabled) return because('disabled');
+  if (isPausedByFailures(job)) return because('paused_by_failures', job.failuresInRow);
+  if (job.startsAt !== null && compareInstants(at, job.startsAt) < 0) return because('not_yet_valid');
+  if (job.expiresAt !== null && compareInstants(at, job.expiresAt) > 0) return because('expired');
+  if (job.concurrency === 'forbid' && job.openRuns > 0) return because('overlap');
+  const needed = job.params === null ? null : findParameterWithoutValue(job.params);
+  if (needed !== null)
+    return missingVariable === null
+      ? because('missing_parameter', needed)
+      : because('missing_variable', missingVariable);
+  return hasTooManyRuns(job) ? because('too_many_runs') : null;
 }
 
 /**
@@ -57,7 +47,7 @@ export const isExclusive = (job: Pick<JobRecord, 'concurrency'>): boolean =>
 export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<PoolRecord, 'size'> | null): boolean =>
   job.maxExecutions !== null || (pool !== null && pool.size !== null);
 
-export const tooManyRuns = `${runLimits.openRunsPerJob} launches of the job have not ended: it takes no more`;
+export const tooManyRuns = reasonText(because('too_many_runs'));
 
 export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLimits.openRunsPerJob;
 
@@ -76,43 +66,6 @@ export const isCapacityWait = (cause: WaitCause | null | undefined): boolean =>
   cause === 'job' || cause === 'pool' || cause === 'node';
 
 /**
- * Records a run that was skipped. For a scheduled run, this is also stored as the outcome of its due time. `startedBy`: what
- * would have started any other run.
- */
-export function recordSkippedRun(
-  ledger: Ledger,
-  name: JobName,
-  atMs: WallMs,
-  reason: string,
-  out: Change[],
-  cause: Cause = 'schedule',
-  startedBy?: StartedBy,
-): void {
-  const job = ledger.job(name);
-  if (job === undefined) return;
-  const skipped: RunNote = { job: name, kind: 'skipped', fromMs: atMs, toMs: atMs, count: 1, reason };
-  const note = { ...skipped, ...ledger.startedBy(startedBy, release06Level) };
-  ledger.putJob(addRunNote(ledger, job, note, out, cause));
-}
-
-/**
- * Stores a note about missed or skipped runs, and returns the job with its updated counter. `dueTimes` contains details
- * of the due times that are only stored with their outcome.
- */
-export function addRunNote(
-  ledger: Ledger,
-  job: JobRecord,
-  note: RunNote,
-  out: Change[],
-  cause: Cause = 'schedule',
-  dueTimes: DueTimes = note,
-): JobRecord {
-  if (cause === 'schedule') ledger.outcomes.noted({ ...note, ...dueTimes });
-  out.push({ type: 'launchNoted', note });
-  return changedJob(job, { notesKept: ledger.addNote(note, job.notesKept) });
-}
-
-/**
  * Returns the job's placement rule and priority as an object to spread into a message. It is empty if there are none, to keep
  * messages small.
  */
@@ -129,7 +82,7 @@ export const placementOf = (job: Pick<JobRecord, 'placement' | 'priority'> | und
 export function boundToNode(
   job: Pick<JobRecord, 'rollout' | 'tags' | 'executor' | 'executorConfig'> | undefined,
   { node, reason }: Pick<UnplacedWork, 'node' | 'reason'>,
-  run: Pick<OpenRun, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed'> | undefined,
+  run: Pick<Run, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed'> | undefined,
 ): { readonly needsItsNode?: true } {
   if (job === undefined || node === null) return {};
   // A manual run may only repeat the job on the nodes on which it has failed, even if this is a single one.
@@ -141,7 +94,7 @@ export function boundToNode(
   return isBound ? { needsItsNode: true } : {};
 }
 
-const hasSeveralNodes = (run: Pick<OpenRun, 'pending' | 'succeeded' | 'failed'> | undefined): boolean =>
+const hasSeveralNodes = (run: Pick<Run, 'pending' | 'succeeded' | 'failed'> | undefined): boolean =>
   run !== undefined && run.pending + run.succeeded + run.failed > 1;
 
 /** Returns the job's pool as an object to spread into a message. It is empty if there is no pool. */

@@ -1,69 +1,52 @@
-import { type WallNs, wallMsOf } from '../../common/units.ts';
+import type { JobName } from '../../common/units.ts';
 import type { StateReads } from '../machine/reads.ts';
-import type { PlannedStep } from '../reruns/records.ts';
-import { type RerunLedger, stepsPrefix } from '../reruns/reruns.ts';
-import type { PlannedRun, PlannedRunRef } from './records.ts';
+import { runLimits } from './limits.ts';
+import { type PlannedRecord, parseListKey, planLists, readPlan, timeKey } from './plan-ledger.ts';
 
-/**
- * Whether a run is planned for the job that has this permanent ID now. If the job is deleted, its planned runs remain
- * stored, because the deletion can be undone. They must not start for a new job with the same name.
- */
-export const isPlannedFor = (run: PlannedRun, jobId: string | undefined): boolean =>
-  run.jobId === undefined || run.jobId === jobId;
+const limits = {
+  /** Number of planned runs that could not start and are listed. */
+  listedFailedPlans: 100,
+} as const;
 
-/** Key prefix of the runs that are still planned. */
-export const plannedPrefix = 'planned\0';
+type Reads = Pick<StateReads, 'get' | 'scan'>;
 
-/** The records are sorted by time. */
-export const plannedRunKey = ({ atMs, job, id }: PlannedRunRef, prefix = plannedPrefix): string =>
-  `${prefix}${String(atMs).padStart(16, '0')}\0${job}\0${id}`;
-
-/** Returns the rerun that starts when a planned run is due, and its only step. */
-export const rerunOfPlan = ({ atMs, job, id, by, input }: PlannedRun) => {
-  const step: PlannedStep = {
-    job,
-    scheduledAtMs: atMs,
-    cause: null,
-    after: [],
-    ...(input === null ? {} : { input }),
-  };
-  return [{ kind: 'plan', plan: id, who: by, atOnce: 1 }, [step]] as const;
-};
-
-/** Lists a planned run that could not start among the reruns, with the reason in `failure`. */
-export function storeFailedPlan(reruns: RerunLedger, run: PlannedRun, nowNs: WallNs): void {
-  const endedAtMs = wallMsOf(nowNs);
-  const [given, steps] = rerunOfPlan(run);
-  const rerun = reruns.begin({ ...given, next: 1, cancelled: 1, endedAtMs }, steps, nowNs);
-  for (const planned of steps)
-    reruns.putStep(rerun, 0, { planned, state: 'cancelled', runStamp: null, endedAtMs, reason: run.failure });
+export interface PlanQuery {
+  /** Only the runs of this job. Null for all jobs. */
+  readonly job: JobName | null;
+  /** Only runs that start at this time or later. */
+  readonly fromMs?: number;
+  readonly limit: number;
+  readonly isWanted?: (run: PlannedRecord) => boolean;
 }
 
-export const jobDeletedReason = 'the job was deleted';
-
-/** Returns the runs that are still planned, except for those of deleted jobs. */
-export const upcomingPlannedRuns = (state: Pick<StateReads, 'list' | 'get'>) =>
-  state.list('plannedRuns', plannedPrefix).filter((run) => isPlannedFor(run, state.get('jobIds', run.job)));
+function readList(
+  state: Reads,
+  list: string,
+  { fromMs = 0, limit, isWanted }: Omit<PlanQuery, 'job'>,
+): PlannedRecord[] {
+  const runs: PlannedRecord[] = [];
+  let left: number = runLimits.listedLaunches;
+  const add = (key: string): boolean => {
+    const run = readPlan(state, parseListKey(key));
+    if (run !== undefined && (isWanted?.(run) ?? true)) runs.push(run);
+    left -= 1;
+    return runs.length < limit && left > 0;
+  };
+  state.scan('planIndex', list, add, list + timeKey(fromMs));
+  return runs;
+}
 
 /**
- * Returns the planned runs, and before them the latest ones that could not start, with the reasons. Runs of deleted jobs are
- * included, because Carillon itself deletes ephemeral jobs.
+ * Returns the runs that haven't begun, in the order in which they start, including those of deleted jobs. Reads at most
+ * `runLimits.listedLaunches` of them.
  */
-export const readPlannedRuns = (state: Pick<StateReads, 'list' | 'get'>): readonly PlannedRun[] => [
-  ...state
-    .list('reruns')
-    .filter(({ kind, cancelled }) => kind === 'plan' && cancelled > 0)
-    .flatMap((rerun) =>
-      state.list('rerunSteps', stepsPrefix(rerun)).map(({ planned: { job, scheduledAtMs: atMs, input }, reason }) => ({
-        atMs,
-        job,
-        id: rerun.plan,
-        input: input ?? null,
-        by: rerun.who,
-        failure: reason,
-      })),
-    ),
-  ...state
-    .list('plannedRuns')
-    .map((run) => (isPlannedFor(run, state.get('jobIds', run.job)) ? run : { ...run, failure: jobDeletedReason })),
-];
+export function upcomingPlans(state: Reads, query: PlanQuery): readonly PlannedRecord[] {
+  const list = query.job === null ? planLists.due : planLists.dueOf(state.get('jobIds', query.job) ?? '');
+  return readList(state, list, query);
+}
+
+/** Returns the latest planned runs that could not start, oldest first. */
+export function failedPlans(state: Pick<StateReads, 'get' | 'lastKeys'>): readonly PlannedRecord[] {
+  const keys = state.lastKeys('planIndex', planLists.failed, limits.listedFailedPlans);
+  return keys.flatMap((key) => readPlan(state, parseListKey(key)) ?? []).reverse();
+}

@@ -1,11 +1,14 @@
+import { assert } from '../../common/assert.ts';
 import {
   type Epoch,
+  type ExecutionId,
   executionId,
   type JobName,
   type NodeName,
   type Stamp,
   type WallMs,
   type WallNs,
+  wallMs,
 } from '../../common/units.ts';
 import {
   absentAsNull,
@@ -19,11 +22,14 @@ import {
   oneOf,
   record,
   type Static,
+  type StaticFields,
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
+import { pastSchedule } from '../schedules/past-schedules.ts';
 import type { ResultDetails } from './execution-result.ts';
 import type { OutsideProgress } from './outside-progress.ts';
+import { type Reason, reasonShape } from './reasons.ts';
 
 export const runRef = record({ job: text<JobName>(), runStamp: long<Stamp>() });
 export type RunRef = Static<typeof runRef>;
@@ -38,8 +44,15 @@ export type RunParent = Static<typeof runParent>;
 export const rerunRef = record({ rerun: count(), step: count() });
 export type RerunRef = Static<typeof rerunRef>;
 
-/** The plan of a run that a user has requested for a later time. See `PlannedRun`. */
-export const runPlan = record({ atMs: amount<WallMs>(), id: text(), by: text() });
+/** What only a run has that a user has requested for a later time. */
+export const runPlan = record({
+  /** The client's `Idempotency-Key`, or a random text. */
+  id: text(),
+  /** The permanent ID of the job. The run must not start for a new job with the same name. */
+  jobId: text(),
+  /** When the leader starts the run. It is later than the due time while the job has too many unfinished runs. */
+  startsAtMs: amount<WallMs>(),
+});
 export type RunPlan = Static<typeof runPlan>;
 
 /** The end of a parent's run. */
@@ -49,7 +62,7 @@ export const parentEnd = record({
   status: oneOf(...endedStatuses),
   /** When the run ended, by the clock of the server that proposed the command. */
   endedAtMs: amount<WallMs>(),
-  /** The runs at the start of the chain of jobs that led to this run. See `OpenRun`. */
+  /** The runs at the start of the chain of jobs that led to this run. See `Run`. */
   origins: listOf(runRef),
 });
 export type ParentEnd = Static<typeof parentEnd>;
@@ -114,7 +127,7 @@ export type Cause = (typeof causes)[number];
 export type StopReason = 'request' | 'replaced';
 export type ExecutionState = 'running' | 'success' | 'failed' | 'lost';
 
-/** One attempt of a run on one node. Its id is `<stamp>-<node>`. The output is stored separately. */
+/** One attempt of a run on one node, together with the fields of its run that views need. Its ID is `<stamp>-<node>`. */
 export interface ExecutionRecord extends ResultDetails {
   readonly job: JobName;
   readonly stamp: Stamp;
@@ -151,11 +164,10 @@ export interface ExecutionRecord extends ResultDetails {
   readonly input?: RunInput;
   /** Undefined for scheduled runs, and if it isn't known, for example because the run began in an earlier release. */
   readonly startedBy?: StartedBy;
-  /**
-   * Only for runs on several nodes: the results on all nodes. Stored in lost executions, because their nodes may report a
-   * success after the other executions were deleted, and in runs that have fewer executions than nodes.
-   */
-  readonly nodeCounts?: NodeCounts;
+  /** The attempt that this one repeats, on whatever node. Undefined for first attempts. */
+  readonly repeats?: ExecutionId;
+  /** The output, unless it is so long that it is in the table `outputs`. */
+  readonly shortOutput?: Uint8Array;
   /**
    * The name that the job had when the execution began. Undefined if the job wasn't renamed since. The output is stored
    * under this name, so that a renamed job keeps gigabytes of output without copying them.
@@ -165,32 +177,79 @@ export interface ExecutionRecord extends ResultDetails {
   readonly progress?: OutsideProgress;
 }
 
-/** On how many nodes a run has succeeded and failed. Attempts that were retried don't count. */
-export const nodeCounts = record({ succeeded: count(), failed: count() });
-export type NodeCounts = Static<typeof nodeCounts>;
+/** How runs can end. The order must never change, because stored records contain positions in this list. */
+export const dueOutcomes = [
+  'succeeded',
+  'failed',
+  'partially_failed',
+  'lost',
+  'stopped',
+  'replaced',
+  'skipped',
+  'missed',
+] as const;
+export type DueOutcome = (typeof dueOutcomes)[number];
+
+/** How a run ended that has started on a node. */
+export type RunResult = Exclude<DueOutcome, 'skipped' | 'missed'>;
 
 /**
- * A run of a job that hasn't finished: an execution is running, or waits for a retry or for a node.
+ * Why a run started late. `launch`: the servers launched it late, for example because there was no leader. `nodes`: at
+ * first, there was no node that could run the job. For the others, see `WaitCause`.
  */
-export const openRun = record({
-  job: text<JobName>(),
-  runStamp: long<Stamp>(),
-  scheduledAtMs: amount<WallMs>(),
-  cause: oneOf(...causes),
-  /** Number of executions that are running or waiting. */
-  pending: count(),
-  /**
-   * Number of nodes on which the run has succeeded, and on which it has failed. Attempts that were retried don't count.
-   */
-  succeeded: count(),
-  failed: count(),
+export const lateStartCauses = ['queue', 'replace', 'job', 'pool', 'node', 'launch', 'nodes'] as const;
+export type LateStartCause = (typeof lateStartCauses)[number];
+
+/** Several due times of a job. */
+export const dueRange = record({
+  firstMs: amount<WallMs>(),
+  lastMs: amount<WallMs>(),
+  count: amount(),
+  /** Whether the due times are evenly spaced. If not, only the first and the last one are known. */
+  isEven: flag,
+  /** The schedule that was in force, from which `exactRanges` computes due times that are not evenly spaced. */
+  schedule: later(pastSchedule),
+});
+
+/**
+ * A series consists of a run and its reruns on failed nodes, which must not repeat the job where it has succeeded. Each
+ * run begins a new series, except for these reruns, and for runs on a node that the user has selected.
+ */
+export const runSeries = record({
+  /** Stamp of the run with which the series began. */
+  first: long<Stamp>(),
+  /** The nodes on which the job has succeeded since then. */
+  succeeded: listOf(text<NodeName>()),
+});
+export type RunSeries = Static<typeof runSeries>;
+
+/** The fields that most runs don't have. They are identified by their positions, so new ones must be added at the end. */
+export const rareRunFields = {
   input: later(runInput),
+  /** Undefined for scheduled runs. */
+  startedBy: later(startedBy),
+  /** The attempts that are in the table `attempts`: their number, and the stamp of the last one. */
+  more: later(record({ count: count(), lastStamp: long<Stamp>() })),
+  /** Why the run didn't start, or didn't start on all its nodes. */
+  reason: later(reasonShape),
+  /** Only for runs that didn't start. One record can stand for many due times, beginning with its own. */
+  absence: later(
+    record({
+      /** `missed`: no leader has launched the run in time. `skipped`: it was launched, but could not start. */
+      kind: oneOf('missed', 'skipped'),
+      toMs: amount<WallMs>(),
+      count: amount(),
+      /** The due times. Empty if the run wasn't scheduled, if only one node was left out, or if `history` has them. */
+      times: listOf(dueRange),
+    }),
+  ),
   /**
    * For a run that was triggered by other jobs: the runs at the start of the chain of jobs that led to it. They
-   * determine which parent runs belong together. Undefined if the run itself started the chain, or if no job used
-   * `after` at the time.
+   * determine which parent runs belong together. Undefined if no job used `after` at the time.
    */
   origins: later(listOf(runRef)),
+  /** For the same runs: the job that began the chain, and when it was due. All runs of a chain have this date. */
+  chain: later(record({ job: text<JobName>(), dueMs: amount<WallMs>() })),
   /**
    * Whether jobs that follow this run start even if their schedules are paused. If undefined, they do so only after a
    * manual run.
@@ -198,14 +257,52 @@ export const openRun = record({
   ignoresPauses: later(flag),
   /** The step of a rerun that started the run. */
   rerun: later(rerunRef),
-  /**
-   * Only for planned runs that began in an earlier release: the plan, which was deleted when the run began. If the run
-   * can't start on any node, the plan is stored again, with the reason.
-   */
   plan: later(runPlan),
-  startedBy: later(startedBy),
+  /** Only for rollouts and reruns on failed nodes. For other runs, the attempts show where the job has succeeded. */
+  series: later(runSeries),
+  /** What a scheduled run had to wait for, if it started late. */
+  waitedFor: later(oneOf(...lateStartCauses)),
+  stop: later(oneOf('request', 'replaced')),
+};
+
+/** The record of a run, from the moment it is planned or launched until retention deletes it. */
+export interface Run extends StaticFields<typeof rareRunFields> {
+  readonly job: JobName;
+  /** The ID of the run. 0 while it is planned. */
+  readonly runStamp: Stamp;
+  /** When the run is due, or when a user or another job started it. */
+  readonly scheduledAtMs: WallMs;
+  readonly cause: Cause;
+  /** Null until the run has ended. Only `withResult` sets it. */
+  readonly result: DueOutcome | null;
+  /** When the result was set, by the clock of the leader. 0 until then. */
+  readonly endedAtMs: WallMs;
+  /** Number of attempts that are running or waiting. */
+  readonly pending: number;
+  /** Number of nodes whose last attempt has succeeded, and has not. `lost` is a part of `failed`. */
+  readonly succeeded: number;
+  readonly failed: number;
+  readonly lost: number;
+  /** The attempts that began with the run, sorted by node. If there are many, the others are in the table `attempts`. */
+  readonly attempts: readonly ExecutionRecord[];
+}
+
+export type EndedRun = Run & { readonly result: DueOutcome };
+
+/** Returns a run that has no attempts yet. */
+export const newRun = (job: JobName, runStamp: Stamp, scheduledAtMs: WallMs, cause: Cause, pending: number): Run => ({
+  job,
+  runStamp,
+  scheduledAtMs,
+  cause,
+  result: null,
+  endedAtMs: wallMs(0),
+  pending,
+  succeeded: 0,
+  failed: 0,
+  lost: 0,
+  attempts: [],
 });
-export type OpenRun = Static<typeof openRun>;
 
 /**
  * What the work waits for. `queue`, `replace`: other runs of the job. `job`: the job's `maxExecutions`. `pool`:
@@ -237,26 +334,42 @@ export interface UnplacedWork {
   readonly node: NodeName | null;
   /** What the attempt waits for, in addition to its due time. Null if it only waits for its due time. */
   readonly waits: WorkWait | null;
+  /** The attempt that this one repeats. Undefined for first attempts. */
+  readonly repeats?: ExecutionId;
 }
 
-/** A due time, or a range of them, that was missed or skipped, with the reason. */
-export const runNote = record({
-  job: text<JobName>(),
-  kind: oneOf('missed', 'skipped'),
-  fromMs: amount<WallMs>(),
-  toMs: amount<WallMs>(),
-  count: amount(),
-  reason: text(),
+/** A view of a run that was missed or skipped. */
+export interface RunNote {
+  readonly job: JobName;
+  /** See `Run.absence`. */
+  readonly kind: 'missed' | 'skipped';
+  readonly result: 'missed' | 'skipped';
+  readonly fromMs: WallMs;
+  readonly toMs: WallMs;
+  readonly count: number;
+  readonly reason: Reason;
   /** What would have started the run. Undefined for due times. */
-  startedBy: later(startedBy),
-  /** The run, if it has started, but not on all of its nodes. Releases up to 0.5.0 don't store this. */
-  runStamp: later(long<Stamp>()),
-});
-export type RunNote = Static<typeof runNote>;
+  readonly startedBy?: StartedBy;
+}
+
+export function noteOf({ job, scheduledAtMs: fromMs, result, absence, reason, startedBy }: Run): RunNote {
+  assert(absence !== undefined && reason !== undefined, 'a run that did not start must have a reason');
+  const { kind, toMs, count } = absence;
+  const note = { job, kind, result: result === 'missed' ? result : 'skipped', fromMs, toMs, count, reason } as const;
+  return startedBy === undefined ? note : { ...note, startedBy };
+}
 
 /** Keys of records that belong to a job: its name, NUL, and a unique suffix. */
 export const executionKey = (job: JobName, at: Stamp, node: NodeName): string => `${job}\0${executionId(at, node)}`;
-export const keyOfRun = (job: JobName, runStamp: Stamp): string => `${job}\0${runStamp}`;
+export const workKey = (job: JobName, at: Stamp): string => `${job}\0${at}`;
+
+/**
+ * The table `runs` keeps the runs of a job that didn't start apart from the others, so that reading the latest ones of
+ * each kind doesn't depend on how many there are of the other.
+ */
+export const startedRuns = (job: JobName): string => `${job}\0r\0`;
+export const absentRuns = (job: JobName): string => `${job}\0n\0`;
+export const keyOfRun = (job: JobName, runStamp: Stamp): string => `${job}\0r\0${runStamp}`;
 /** Key of an execution's output. */
 export const outputKey = ({ job, startedAs = job, stamp, node }: ExecutionRecord): string =>
   executionKey(startedAs, stamp, node);
@@ -270,7 +383,7 @@ export const plannedRunRef = record({
 });
 export type PlannedRunRef = Static<typeof plannedRunRef>;
 
-/** A run that a user has requested for a later time. It uses the job's definition at that time. */
+/** A request to run a job at a later time, as the log and backups contain it. */
 export const plannedRun = record({
   atMs: amount<WallMs>(),
   job: text<JobName>(),

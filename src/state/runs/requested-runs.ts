@@ -1,14 +1,14 @@
 import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import { refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { startByRules } from './apply-finish.ts';
 import { type CheckedRun, checkRun, earlyLaunchDueMs, type RunReads } from './apply-launch.ts';
 import { type Begun, type NewRun, openUnplacedRun, startedByParents } from './begin-launch.ts';
-import { hasTooManyRuns, isExclusive, rolledBackReason, tooManyRuns } from './launch-rules.ts';
+import { hasTooManyRuns, isExclusive } from './launch-rules.ts';
+import { because } from './reasons.ts';
 import type { RerunRef, RunInput } from './records.ts';
 
 /** A run that a user has requested in advance or together with others. `rerun` and `plan`: the request. */
@@ -28,12 +28,12 @@ export function startRequestedRun(
   out: Change[],
 ): Begun {
   if (!waitsForOthers && scheduledAtMs <= (ledger.rollback?.untilMs ?? 0))
-    return { type: 'refused', reason: rolledBackReason };
+    return { type: 'refused', reason: because('rolled_back') };
   const checked = checkRequestedRun(ledger, name, input);
-  if (!checked.ok) return { type: 'refused', reason: checked.refusal.message };
+  if (!checked.ok) return { type: 'refused', reason: because('refused', checked.refusal.message) };
   const { job } = checked;
   if (waitsForOthers && isExclusive(job) && isBusy(ledger, job, nowNs)) return { type: 'blocked' };
-  if (hasTooManyRuns(job)) return { type: 'refused', reason: tooManyRuns };
+  if (hasTooManyRuns(job)) return { type: 'refused', reason: because('too_many_runs') };
   const times = { scheduledAtMs: earlyLaunchDueMs(job, nowNs) ?? scheduledAtMs, stampAtNs: nowNs, nowNs };
   const planned: NewRun = { job: name, cause: 'manual', ...times, ...checked.input, ...request };
   const runStamp = openUnplacedRun(ledger, planned, null, out);
@@ -47,7 +47,7 @@ export function startRequestedRun(
 export function startAfterPause(
   ledger: Ledger,
   { job, scheduledAtMs, follows }: PlannedStep,
-  { who, rerun }: { readonly who: string; readonly rerun?: RerunRef },
+  { who, rerun }: { readonly who: string; readonly rerun: RerunRef },
   nowNs: WallNs,
   out: Change[],
 ): Begun {
@@ -56,12 +56,12 @@ export function startAfterPause(
       ? ({ cause: 'manual', startedBy: { how: 'pause', who } } as const)
       : ({ cause: 'parent', startedBy: startedByParents(follows), follows } as const);
   const run = { job, scheduledAtMs, stampAtNs: nowNs, nowNs, ...trigger, ignoresPauses: false };
-  return startByRules(ledger, rerun === undefined ? run : { ...run, rerun }, out);
+  return startByRules(ledger, { ...run, rerun }, out);
 }
 
 /** Whether another run of the job is unfinished, or is about to start because a pause has ended. */
 const isBusy = (ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs): boolean =>
-  openRuns > 0 || (ledger.hasRules(release06Level) && ledger.pauses.endedFor(name, wallMsOf(nowNs)).length > 0);
+  openRuns > 0 || ledger.pauses.endedFor(name, wallMsOf(nowNs)).length > 0;
 
 /**
  * Like `checkRun`, but always refuses disabled jobs, even if they are triggered by other jobs. The run doesn't have a

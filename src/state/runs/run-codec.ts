@@ -1,25 +1,39 @@
-import { epoch, type JobName, jobName, nodeName, stamp, wallMs, wallNs } from '../../common/units.ts';
+import {
+  type ExecutionId,
+  epoch,
+  type JobName,
+  jobName,
+  type NodeName,
+  nodeName,
+  type Stamp,
+  stamp,
+  type WallMs,
+  wallMs,
+  wallNs,
+} from '../../common/units.ts';
 import type { FieldReader, Plain } from '../../encoding/msgpack.ts';
-import { flag, later, oneOf, record, text, withFiller } from '../../encoding/shapes.ts';
+import {
+  amount,
+  bytes,
+  count,
+  flag,
+  later,
+  long,
+  nullable,
+  oneOf,
+  record,
+  text,
+  withFiller,
+  wrong,
+} from '../../encoding/shapes.ts';
 import { encodeFields, openFields } from '../machine/table-row.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
-import {
-  causes,
-  type ExecutionRecord,
-  nodeCounts,
-  runInput,
-  startedBy,
-  type UnplacedWork,
-  type WorkWait,
-} from './records.ts';
+import { causes, dueOutcomes, type ExecutionRecord, type Run, rareRunFields, runInput, startedBy } from './records.ts';
 
 const { values, outputTimes, droppedLines, measured, pod, ...laterDetails } = resultDetails;
 
-/**
- * The last fields of an execution. They are omitted while they have their default values, so that the hash of the state
- * doesn't change.
- */
+/** The last fields of an execution, which are omitted while they have their default values. Backups have this format. */
 const executionTail = record({
   stop: later(oneOf('request', 'replaced'), null),
   wiped: later(flag, false, false),
@@ -31,10 +45,13 @@ const executionTail = record({
   measured,
   startedBy: later(startedBy),
   stoppedBy: later(text()),
-  nodeCounts: later(nodeCounts),
+  /** Only in the data of release 0.6: on how many nodes the run has succeeded and failed. */
+  nodeCounts: later(record({ succeeded: count(), failed: count() })),
   startedAs: later(text<JobName>()),
   pod,
   progress: later(outsideProgress),
+  repeats: later(text<ExecutionId>()),
+  shortOutput: later(bytes),
   ...laterDetails,
 });
 
@@ -78,37 +95,108 @@ export function decodeExecution(bytes: Uint8Array): ExecutionRecord {
   };
 }
 
-export const encodeWork = (work: UnplacedWork): Uint8Array =>
+export const unplacedWork = record({
+  stamp: long<Stamp>(),
+  job: text<JobName>(),
+  runStamp: long<Stamp>(),
+  attempt: count(),
+  scheduledAtMs: amount<WallMs>(),
+  cause: oneOf(...causes),
+  reason: oneOf('retry', 'child', 'rerun', 'start'),
+  dueAtMs: amount<WallMs>(),
+  node: nullable(text<NodeName>()),
+  waits: nullable(record({ for: oneOf('queue', 'replace', 'job', 'node', 'pool'), sinceMs: amount<WallMs>() })),
+  repeats: later(text<ExecutionId>()),
+});
+
+/** The fields of an attempt that differ from those of its run, and that not all attempts have. The usual ones come first. */
+const attemptTail = record({
+  shortOutput: later(bytes),
+  measured,
+  values,
+  outputTimes,
+  droppedBytes: later(count(), 0),
+  droppedLines,
+  late: later(oneOf('success', 'failed'), null),
+  stop: later(oneOf('request', 'replaced'), null),
+  stoppedBy: later(text()),
+  wiped: later(flag, false, false),
+  startedAs: later(text<JobName>()),
+  pod,
+  progress: later(outsideProgress),
+  ...laterDetails,
+});
+
+const executionStates = ['running', 'success', 'failed', 'lost'] as const;
+const runTail = record(rareRunFields);
+
+const plainAttempt = (attempt: ExecutionRecord): Plain => [
+  attempt.node,
+  attempt.epoch,
+  attempt.startedAtNs,
+  attempt.finishedAtNs,
+  executionStates.indexOf(attempt.outcome),
+  attempt.outputBytes,
+  attemptTail.write(attempt, ''),
+];
+
+export const encodeRun = (run: Run): Uint8Array =>
   encodeFields([
-    work.stamp,
-    work.job,
-    work.runStamp,
-    work.attempt,
-    work.scheduledAtMs,
-    work.cause,
-    work.reason,
-    work.dueAtMs,
-    work.node,
-    ...(work.waits === null ? [] : [work.waits.for, work.waits.sinceMs]),
+    run.job,
+    run.runStamp,
+    run.scheduledAtMs,
+    causes.indexOf(run.cause),
+    run.result === null ? null : dueOutcomes.indexOf(run.result),
+    run.endedAtMs,
+    run.pending,
+    run.succeeded,
+    run.failed,
+    run.lost,
+    runTail.write(run, ''),
+    run.attempts.map(plainAttempt),
   ]);
 
-export function decodeWork(bytes: Uint8Array): UnplacedWork {
-  const reader = openFields(bytes, 'work');
-  return {
-    stamp: stamp(reader.bigint()),
+const choice = <Choice>(reader: FieldReader, choices: readonly Choice[]): Choice =>
+  choices[reader.number()] ?? wrong('a known position in a list', null);
+
+export function decodeRun(bytes: Uint8Array): Run {
+  const reader = openFields(bytes, 'run');
+  const attempts: ExecutionRecord[] = [];
+  const run: Run = {
     job: jobName(reader.string()),
     runStamp: stamp(reader.bigint()),
-    attempt: reader.number(),
     scheduledAtMs: wallMs(reader.number()),
-    cause: reader.oneOf(causes),
-    reason: reader.oneOf(['retry', 'child', 'rerun', 'start']),
-    dueAtMs: wallMs(reader.number()),
-    node: reader.nullable((field) => nodeName(field.string())),
-    waits: reader.remaining === 0 ? null : readWait(reader),
+    cause: choice(reader, causes),
+    result: reader.nullable((field) => choice(field, dueOutcomes)),
+    endedAtMs: wallMs(reader.number()),
+    pending: reader.number(),
+    succeeded: reader.number(),
+    failed: reader.number(),
+    lost: reader.number(),
+    attempts,
+    ...runTail.read(reader.plain(), ''),
   };
+  reader.list((field) => attempts.push(readAttempt(field.tuple('attempt'), run)));
+  return run;
 }
 
-const readWait = (reader: FieldReader): WorkWait => ({
-  for: reader.oneOf(['queue', 'replace', 'job', 'node', 'pool']),
-  sinceMs: wallMs(reader.number()),
+const readAttempt = (
+  reader: FieldReader,
+  { job, runStamp, scheduledAtMs, cause, input, startedBy }: Run,
+): ExecutionRecord => ({
+  job,
+  stamp: runStamp,
+  runStamp,
+  attempt: 1,
+  scheduledAtMs,
+  cause,
+  node: nodeName(reader.string()),
+  epoch: epoch(reader.number()),
+  startedAtNs: wallNs(reader.bigint()),
+  finishedAtNs: wallNs(reader.bigint()),
+  outcome: choice(reader, executionStates),
+  outputBytes: reader.number(),
+  ...attemptTail.read(reader.plain(), ''),
+  ...(input === undefined ? undefined : { input }),
+  ...(startedBy === undefined ? undefined : { startedBy }),
 });

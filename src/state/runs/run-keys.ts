@@ -15,6 +15,11 @@ export const limits = {
  */
 const EXPIRED_PER_KEY = 4;
 
+/** Whether a client may use this text as an `Idempotency-Key`. */
+export const isRunKey = (key: string): boolean => /^[\x20-\x7e]{1,255}$/.test(key);
+
+export const reusedKeyMessage = 'this Idempotency-Key belongs to a run with other parameters';
+
 const keyOf = (job: JobName, key: string): string => `${job}\0${key}`;
 const orderKey = (ordinal: number): string => String(ordinal).padStart(16, '0');
 

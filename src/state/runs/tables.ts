@@ -1,43 +1,42 @@
-import { listOf, nullable, text } from '../../encoding/shapes.ts';
+import { text } from '../../encoding/shapes.ts';
 import {
-  clusterInternals,
   derivedData,
   field,
   fields,
   inBackups,
-  keyOnly,
   notInBackups,
   pastActivity,
   single,
   table,
+  textList,
   unfinishedWork,
   unhashed,
+  withChecksum,
 } from '../machine/table-row.ts';
-import { decodeOutcomes, encodeOutcomes, outcomeCleanup } from './history/outcome-records.ts';
-import { decodeJobMinute, decodeMinute, encodeJobMinute, encodeMinute } from './history/stats-records.ts';
-import {
-  openRun,
-  parentCycle,
-  plannedRun,
-  runKeyEntry,
-  runKeyRange,
-  runKeyRecord,
-  runNote,
-  runParent,
-} from './records.ts';
-import { decodeExecution, decodeWork, encodeExecution, encodeWork } from './run-codec.ts';
+import { historyCleanup, historyRecord } from './history/history-records.ts';
+import { decodeMinute, decodeMinutes, encodeMinute, encodeMinutes } from './history/stats-records.ts';
+import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord } from './records.ts';
+import { decodeExecution, decodeRun, encodeExecution, encodeRun, unplacedWork } from './run-codec.ts';
 
 export const runTables = {
-  executions: table(3, { encode: encodeExecution, decode: decodeExecution }, inBackups),
-  launches: table(5, fields(openRun), unfinishedWork),
-  work: table(6, { encode: encodeWork, decode: decodeWork }, unfinishedWork),
-  notes: table(7, fields(runNote), inBackups),
+  /** Keys: see `keyOfRun`, `absentRuns`, `planKey` and `lostRunKey`. */
+  runs: table(102, { encode: encodeRun, decode: decodeRun }, inBackups),
+  /** The attempts that aren't in the record of their run: those that began later, and those on further nodes. */
+  attempts: table(3, { encode: encodeExecution, decode: decodeExecution }, inBackups),
+  /** The queue of attempts that can't start yet. */
+  work: table(107, withChecksum(fields(unplacedWork)), unfinishedWork),
+  /** See `PlanLedger`. */
+  planIndex: table(106, field(text()), derivedData),
+  /** See `HistoryLedger`. Not hashed, because servers remove expired records at different times. */
+  history: unhashed(103, fields(historyRecord), pastActivity),
+  historyCleanup: unhashed(61, fields(historyCleanup), derivedData),
+  /** See timeline.ts. */
+  timeline: unhashed(105, textList, derivedData),
   minutes: table(10, { encode: encodeMinute, decode: decodeMinute }, pastActivity),
-  /** The sums of the minutes that `minutes` no longer has, for each day. Older releases don't store them. */
+  /** The sums of the minutes that `minutes` no longer has, for each day. */
   days: unhashed(90, { encode: encodeMinute, decode: decodeMinute }, pastActivity),
-  jobMinutes: table(11, { encode: encodeJobMinute, decode: decodeJobMinute }, pastActivity),
-  /** The parent runs that triggered a run, for its environment variables. Older releases don't store them. */
-  launchParents: unhashed(17, field(listOf(runParent)), unfinishedWork),
+  /** The statistics of the runs of a job that retention has deleted. Keys: the job. */
+  jobStats: table(104, { encode: encodeMinutes, decode: decodeMinutes }, pastActivity),
   /** Runs that were requested with an `Idempotency-Key`. Keys: job and key. */
   runKeys: table(
     44,
@@ -50,24 +49,10 @@ export const runTables = {
     fields(runKeyEntry),
     notInBackups('a key only protects a client that repeats a request to the same cluster'),
   ),
-  /** Runs that are planned for a later time. Keys: see `plannedRunKey`. */
-  plannedRuns: table(52, fields(plannedRun), inBackups),
-  /** See `keepLost`. Keys: the ID of the execution. */
-  lostExecutions: table(82, { encode: encodeExecution, decode: decodeExecution }, unfinishedWork),
   /** See `ParentCycles`. Keys: the job that runs after several parents. */
   parentCycles: table(57, field(parentCycle), notInBackups('the next runs of the parents record it again')),
-  /** See runs-by-time.ts. */
-  runsByTime: unhashed(63, keyOnly, derivedData),
-  /** See `OutcomeLedger`. Older releases don't store them. */
-  outcomes: unhashed(60, { encode: encodeOutcomes, decode: decodeOutcomes }, derivedData),
-  outcomeCleanup: unhashed(61, fields(outcomeCleanup), derivedData),
 } as const;
 
 export const runSingles = {
-  /**
-   * The last job for which `recordPastResults` was applied. Null if it was applied for all jobs, and absent if it was
-   * applied for none.
-   */
-  pastResults: single(field(nullable(text())), clusterInternals),
   runKeys: single(fields(runKeyRange), pastActivity),
 } as const;

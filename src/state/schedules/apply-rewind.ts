@@ -4,8 +4,10 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import type { OutcomeRange } from '../runs/history/history-records.ts';
+import { addRun } from '../runs/history/outcome-ranges.ts';
 import { runLimits } from '../runs/limits.ts';
-import type { OpenRun, RunNote } from '../runs/records.ts';
+import { noteOf, type Run, type RunNote } from '../runs/records.ts';
 import type { RewindClock } from './command-fields.ts';
 import { scheduleLimits } from './limits.ts';
 import type { TimeRange } from './time-range.ts';
@@ -29,12 +31,17 @@ export function applyRewind(
     const isSettled = stored.effectiveFromMs <= nowMs && (stored.highWaterMs <= nowMs || !lacksNotes(stored));
     if (again.length === 0 && isSettled) continue;
     let dropped = 0;
-    ledger.deleteNotes(name, (note) => {
-      const isDropped = isMissedAhead(note, nowMs);
-      if (isDropped) dropped += 1;
-      return isDropped;
+    ledger.runs.visitAbsences(name, (run) => {
+      if (!isMissedAhead(noteOf(run), nowMs)) return true;
+      dropped += 1;
+      ledger.runs.deleteAbsence(run, true);
+      // The due times in the past were really missed.
+      const ranges: OutcomeRange[] = [];
+      addRun(ranges, run, false);
+      ledger.runs.history.change(name, (latest) => latest.push(...ranges.filter(({ firstMs }) => firstMs <= nowMs)));
+      return true;
     });
-    for (const period of again) ledger.outcomes.dueAgain(name, period);
+    for (const period of again) ledger.runs.history.dueAgain(name, period);
     const job: JobRecord = {
       ...stored,
       // Because of the new revision, launches that were planned while the clock was ahead are ignored.
@@ -77,27 +84,25 @@ interface Ahead {
   readonly isCut: boolean;
 }
 
-type Looked = Pick<OpenRun, 'cause' | 'scheduledAtMs' | 'runStamp' | 'input'>;
-
 function aheadOf(ledger: Ledger, job: JobRecord, nowMs: WallMs): Ahead {
   const missed: TimeRange[] = [];
   let firstMs = Number.POSITIVE_INFINITY;
   let reachesBack = false;
-  ledger.visitNotes(job.name, (note) => {
+  ledger.runs.visitAbsences(job.name, (run) => {
+    const note = noteOf(run);
     const { fromMs, toMs } = note;
     if (isMissedAhead(note, nowMs)) missed.push({ fromMs, toMs });
     else if (toMs > nowMs) firstMs = Math.min(firstMs, fromMs);
     return true;
   });
-  const look = ({ cause, scheduledAtMs, runStamp, input }: Looked): boolean => {
+  const look = ({ cause, scheduledAtMs, runStamp, input }: Run): boolean => {
     // A backfill run may be for a due time in the past. Its stamp shows when it really began.
     const isPast = cause === 'manual' && input !== undefined;
     if (isPast ? runStamp / 1_000_000n <= nowMs : scheduledAtMs <= nowMs) reachesBack = true;
     else if (cause === 'schedule') firstMs = Math.min(firstMs, scheduledAtMs);
     return true;
   };
-  ledger.visitExecutions(job.name, look);
-  ledger.visitOpenRuns(job.name, look);
+  ledger.runs.visit(job.name, look);
   const dropsSome =
     job.executionsKept >= (job.retention?.count ?? runLimits.executionsPerJob) || job.retention?.age != null;
   return { missed, firstMs, isCut: !reachesBack && dropsSome };

@@ -1,5 +1,6 @@
 import { goDurationMs } from '../../encoding/go-text.ts';
 import type { CatchupPolicy } from '../jobs/records.ts';
+import { because, type Reason } from '../runs/reasons.ts';
 import { scheduleLimits } from './limits.ts';
 
 /** Which missed due times of a job may still be launched: the latest `cap` of those in the last `windowMs`. */
@@ -14,4 +15,10 @@ export function lateLaunches(catchup: CatchupPolicy | null): LateLaunches {
   if (catchup.policy === 'skip') return { windowMs: scheduleLimits.punctualMs, cap };
   const windowMs = Math.max(goDurationMs(catchup.window) ?? scheduleLimits.catchupWindowMs, scheduleLimits.punctualMs);
   return catchup.policy === 'once' ? { windowMs, cap: 1 } : { windowMs, cap };
+}
+
+/** Returns why due times were missed that this policy doesn't launch any more. */
+export function missedReason(catchup: CatchupPolicy | null): Reason {
+  const { policy, window, cap } = catchup ?? { policy: 'all', window: '60s', cap: scheduleLimits.catchupCap };
+  return because('not_in_time', ...[policy, window, cap].slice(0, { skip: 1, once: 2, all: 3 }[policy]));
 }

@@ -1,6 +1,7 @@
 import { type JobName, type WallMs, wallMs } from '../../common/units.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
-import { evenRanges, includesTime, isDueOutcome, type OutcomeRange } from '../runs/history/outcome-ranges.ts';
+import type { OutcomeRange } from '../runs/history/history-records.ts';
+import { evenRanges, includesTime, isDueOutcome } from '../runs/history/outcome-ranges.ts';
 
 const limits = {
   /**

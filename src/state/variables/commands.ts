@@ -1,5 +1,4 @@
 import { record, text } from '../../encoding/shapes.ts';
-import { release06Level } from '../machine/command-levels.ts';
 import { DONE, refusedInUse } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { variableRecord } from './records.ts';
@@ -9,7 +8,6 @@ export const variableCommands = {
   setVariable: command({
     code: 80,
     fields: record({ variable: variableRecord }),
-    level: release06Level,
     purpose: 'change',
     audit: ({ variable }) => ({ action: 'variable_set', about: variable.name }),
     apply(ledger, { variable }) {
@@ -20,7 +18,6 @@ export const variableCommands = {
   deleteVariable: command({
     code: 81,
     fields: record({ name: text() }),
-    level: release06Level,
     purpose: 'deletion',
     audit: ({ name }) => ({ action: 'variable_deleted', about: name }),
     apply(ledger, { name }) {

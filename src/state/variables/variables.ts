@@ -27,7 +27,6 @@ export function findUsedVariables(job: Pick<JobRecord, 'params' | 'executor' | '
 export const variableKey = (name: string): string => `var.${name}`;
 
 export const missingVariableReason = (name: string): string => `the variable ${name} does not exist`;
-export const isMissingVariableReason = (reason: string): boolean => /^the variable \S+ does not exist$/.test(reason);
 
 type Lookup = (name: string) => Pick<Variable, 'value'> | undefined;
 

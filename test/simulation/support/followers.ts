@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { type ExecutionRecord, keyOfRun, type OpenRun, type RunNote } from '../../../src/state/runs/records.ts';
+import { type ExecutionRecord, keyOfRun, type RunNote } from '../../../src/state/runs/records.ts';
 import type { JobHistory } from './mirror.ts';
 import type { Tally } from './tally.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { isHashedKey, singleKey } from '../../../src/state/machine/keys.ts';
-import { decodeStateCheck, RecordSum } from '../../../src/state/machine/state-hash.ts';
+import { RecordSum, stateCheck } from '../../../src/state/machine/state-hash.ts';
 import type { Store } from '../../../src/store/port.ts';
 import type { Tally } from './tally.ts';
 
@@ -13,6 +13,6 @@ export function checkHash(store: Store, tally: Tally): void {
     if (isHashedKey(key)) sum.add(key, value);
     return true;
   });
-  expect(decodeStateCheck(kept).hash, 'hash of the state').toEqual(sum.hash);
+  expect(stateCheck.decode(kept).hash, 'hash of the state').toEqual(sum.hash);
   tally.count('P6: hash of the state compared with all its records');
 }

@@ -1,6 +1,6 @@
 import { assert } from '../../../src/common/assert.ts';
 import { isHashedKey, singleKey } from '../../../src/state/machine/keys.ts';
-import { decodeStateCheck, hashText, RecordSum, sameHash } from '../../../src/state/machine/state-hash.ts';
+import { hashText, RecordSum, sameHash, stateCheck } from '../../../src/state/machine/state-hash.ts';
 import type { StoreWrite } from '../../../src/store/port.ts';
 import type { Tally } from './tally.ts';
 
@@ -35,7 +35,7 @@ export class KeptSum {
 
   check(tally: Tally): void {
     if (this.#kept === null) return;
-    const { hash } = decodeStateCheck(this.#kept);
+    const { hash } = stateCheck.decode(this.#kept);
     this.#kept = null;
     const summed = this.#sum.hash;
     assert(sameHash(hash, summed), `P6: the state keeps the hash ${hashText(hash)}, and holds ${hashText(summed)}`);

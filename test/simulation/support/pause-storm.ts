@@ -1,7 +1,6 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
-import { isPausedReason } from '../../../src/state/runs/note-reasons.ts';
 import { textOf } from '../../support/api/api-harness.ts';
 import { Fleet } from './fleet.ts';
 

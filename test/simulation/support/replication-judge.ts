@@ -2,7 +2,6 @@ import { expect } from 'vitest';
 import { decodeLogEntry, entryKey } from '../../../actors/log/records.ts';
 import { type LogIndex, logIndex } from '../../../src/common/units.ts';
 import { singleKey } from '../../../src/state/machine/keys.ts';
-import { decodeStateCheck } from '../../../src/state/machine/state-hash.ts';
 import { singles } from '../../../src/state/machine/tables.ts';
 import type { StoreName, StoreWrite } from '../../../src/store/port.ts';
 import { type OneNode, onlooker } from './one-node.ts';

@@ -1,7 +1,6 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
-import { rolledBackReason } from '../../../src/state/runs/launch-rules.ts';
 import { textOf } from '../../support/api/api-harness.ts';
 import type { DiskCopy } from '../host/store.ts';
 import { Fleet } from './fleet.ts';

@@ -3,7 +3,6 @@ import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import { disabledReason } from '../../../src/state/runs/launch-rules.ts';
 import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { runByHand } from './jobs.ts';

@@ -22,9 +22,8 @@ import { nextInstant } from '../../../src/schedule/schedule.ts';
 import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
 import { type Change, isWorkChange } from '../../../src/state/machine/changes.ts';
 import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
-import { missingRecordHashes } from '../../../src/state/machine/record-hashes.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
-import { describeNoteReason } from '../../../src/state/runs/note-reasons.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
@@ -233,8 +232,6 @@ export class DispatcherScript implements NodeSurroundings {
     this.#nextTerm = 0;
     this.#stalled = [];
     this.#links.clear();
-    // The real state actor adds these hashes when it starts.
-    this.state.store.publish([...missingRecordHashes(this.state.store)]);
     const config = { nodeName: leader, region: 'global', stopGraceMs: 1_000 };
     this.#dispatcher.start(definition, config, { store: { open: () => this.state.store } });
     for (const node of this.#nodes.values()) node.tick();
@@ -426,7 +423,7 @@ export class DispatcherScript implements NodeSurroundings {
       this.#events = this.#events.filter(({ atMs, unplaced }) => unplaced !== begun.runStamp || atMs < this.nowMs);
     if (change.type === 'launchNoted') {
       const { job, kind, reason, count } = change.note;
-      this.show(job, `is ${kind}`, '', `${count === 1 ? '' : ` ${count} times`}: ${describeNoteReason(reason)}`);
+      this.show(job, `is ${kind}`, '', `${count === 1 ? '' : ` ${count} times`}: ${reasonText(reason)}`);
     } else if (change.type === 'workOpened') this.#showWait(change.work);
   }
 

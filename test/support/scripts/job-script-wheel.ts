@@ -1,6 +1,8 @@
-import { missedReason, planDue } from '../../../actors/scheduler/core/due-times.ts';
+import { planDue } from '../../../actors/scheduler/core/due-times.ts';
 import { epoch, jobName, nodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { compiled } from '../state/schedules.ts';
 import type { JobScript } from './job-script.ts';
 
@@ -22,7 +24,7 @@ export function comeBack(script: JobScript, name: string, at: WallMs): void {
       if (items.length > 0) script.apply({ type: 'launch', nowNs: script.nowNs, items });
       return;
     }
-    script.apply({ type: 'missed', items: [{ ...item, ...due.missed, reason: missedReason(catchup) }] });
+    script.apply({ type: 'missed', items: [{ ...item, ...due.missed, reason: reasonText(missedReason(catchup)) }] });
   }
 }
 

@@ -23,6 +23,8 @@ import type { RerunStep } from '../../../src/state/reruns/records.ts';
 import { stepsPrefix } from '../../../src/state/reruns/reruns.ts';
 import { awaitedParents } from '../../../src/state/runs/chains/after.ts';
 import type { LaunchItem } from '../../../src/state/runs/command-fields.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { noRetry, retryPauses } from '../../../src/state/runs/launch-rules.ts';
 import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from '../state/backups.ts';
@@ -405,7 +407,8 @@ export class JobScript {
 
   showReruns(): void {
     const { reader } = this.harness;
-    const stepText = ({ planned, state, reason }: RerunStep) => `${planned.job} ${state}${reason && `, ${reason}`}`;
+    const stepText = ({ planned, state, reason }: RerunStep) =>
+      `${planned.job} ${state}${reason === undefined ? '' : `, ${reasonText(reason)}`}`;
     this.say(
       ...reader.list('reruns').map((rerun) => {
         const steps = reader.list('rerunSteps', stepsPrefix(rerun)).map(stepText);
@@ -424,7 +427,7 @@ export class JobScript {
   }
 
   showResults(name: string): void {
-    const ranges = this.harness.reader.list('outcomes', `${name}\0`).flatMap((record) => record.ranges);
+    const ranges = readOutcomes(this.harness.reader, jobName(name)).ranges;
     this.say(
       ...ranges.map(({ kind, firstMs, lastMs, count }) =>
         count === 1
@@ -625,7 +628,7 @@ function workText({ reason, attempt, dueAtMs, node, runStamp, waits }: UnplacedW
 
 function noteText({ kind, fromMs, toMs, count, reason }: Extract<Change, { type: 'launchNoted' }>['note']): string {
   const range = fromMs === toMs ? timeText(fromMs) : `${timeText(fromMs)} to ${timeText(toMs)}, ${count} times`;
-  return `${kind} ${range}: ${reason}`;
+  return `${kind} ${range}: ${reasonText(reason)}`;
 }
 
 const timeText = (at: WallMs): string => `+${(at - T0) / 1000}s`;

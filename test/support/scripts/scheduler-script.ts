@@ -12,6 +12,7 @@ import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { DONE } from '../../../src/state/machine/command-results.ts';
 import type { Command as JobCommand } from '../../../src/state/machine/commands.ts';
 import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { ActorHarness } from '../fakes/fake-context.ts';
 import { testZones } from '../state/schedules.ts';
 import { type StateHarness, submitted } from '../state/state-harness.ts';
@@ -208,8 +209,9 @@ export class SchedulerScript {
     state.nowMs = this.nowMs;
     const [after, known] = [state.reader.appliedIndex(), state.changes.length];
     const printed = change();
-    for (const record of state.reader.list('executions').filter(({ outcome }) => outcome === 'running'))
-      state.finish(record, 'success');
+    const running: ExecutionRecord[] = [];
+    state.reader.eachOpenExecution((record) => running.push(record));
+    for (const record of running) state.finish(record, 'success');
     const appliedIndex = state.reader.appliedIndex();
     this.say(...printed.filter((line) => appliedIndex === after || line.startsWith('refused')));
     if (appliedIndex === after || this.#isUnseen) return;

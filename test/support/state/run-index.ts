@@ -1,5 +1,4 @@
 import { keyText, tableRange } from '../../../src/state/machine/keys.ts';
-import { missingEntries } from '../../../src/state/runs/history/runs-by-time.ts';
 import type { Store } from '../../../src/store/port.ts';
 
 /** Returns the entries in the index of runs by time, and those that it should have according to the stored runs. */

@@ -10,23 +10,24 @@ import {
   wallMs,
   wallNs,
 } from '../../../src/common/units.ts';
+import { convertNext } from '../../../src/state/conversion/convert-state.ts';
 import { emptyDraft, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { applyCommand } from '../../../src/state/machine/apply.ts';
 import { encodeChanges } from '../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
+import { verifyingReader } from '../../../src/state/machine/checksums.ts';
 import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult, Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
+import { needsConversion } from '../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../src/state/machine/ledger.ts';
 import { decodeEntry, encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
-import type { SeriesSoFar } from '../../../src/state/reruns/records.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
-import { missingEntries } from '../../../src/state/runs/history/runs-by-time.ts';
-import type { ExecutionRecord, RunInput } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 
 export const NODE = nodeName('n0');
@@ -75,13 +76,13 @@ export class StateHarness {
   #index: number;
   #sequence = 0;
 
-  /** `store` can contain the state of an earlier harness. */
+  /** `store` can contain the state of an earlier harness, or of an earlier release. */
   constructor(store = new MemoryStore()) {
     this.store = store;
+    while (needsConversion(store)) store.publish(convertNext(store, 1).writes);
     this.reader = new StateReader(store);
-    this.#ledger = new Ledger(this.reader);
+    this.#ledger = new Ledger(verifyingReader(this.store));
     this.#index = this.reader.appliedIndex();
-    if (!this.reader.hasRunIndex()) store.publish([...missingEntries(store)].flat());
   }
 
   apply(command: Command, origin?: Origin): CommandResult {
@@ -103,7 +104,7 @@ export class StateHarness {
 
   /** Simulates a restart: data that is only in memory is lost. */
   restart(): void {
-    this.#ledger = new Ledger(this.reader);
+    this.#ledger = new Ledger(verifyingReader(this.store));
   }
 
   setJob(name: string, fields: Partial<SubmittedJob> = {}, next: Instant | null = EPOCH_INSTANT): CommandResult {
@@ -136,7 +137,7 @@ export class StateHarness {
     nodes: readonly string[] = ['n0'],
     input?: RunInput,
     key?: string,
-    series?: SeriesSoFar,
+    series?: RunSeries,
     signature: Pick<Command, 'by'> = {},
   ): CommandResult {
     return this.apply({
@@ -184,8 +185,6 @@ export class StateHarness {
   /** Begins to apply the rules of this release, as a new leader does. */
   adoptRules(): void {
     this.apply({ type: 'adoptRules', level: commandLevel });
-    for (let after = this.reader.single('pastResults'); after !== null; after = this.reader.single('pastResults'))
-      this.apply({ type: 'recordPastResults', after: after ?? '', nowMs: this.nowMs });
   }
 
   /** Assigns all waiting work to these nodes. Returns the number of assignments. */

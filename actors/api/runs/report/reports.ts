@@ -14,7 +14,7 @@ const limits = {
 } as const;
 
 interface Sources {
-  readonly state: Pick<StateReads, 'get' | 'list' | 'scan' | 'outputPart' | 'minutesBetween'>;
+  readonly state: StateReads;
   readonly rules: Pick<JobRules, 'dueTimes'>;
   readonly jobs: Pick<JobListing, 'index'>;
   readonly nowMs: () => WallMs;

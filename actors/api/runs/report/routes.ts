@@ -3,19 +3,16 @@ import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import type { GroupedJob } from '../../../../src/notifications/job-groups.ts';
+import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
-import { findExecution } from '../../../../src/state/runs/runs.ts';
-import type { Caller } from '../../access/authentication.ts';
-import { mayAccessJob } from '../../access/authentication.ts';
+import { type Caller, mayAccessJob } from '../../access/authentication.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { Repetitions } from '../../reruns/repetitions.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
-import type { Services } from '../../server/services.ts';
-import { findJob } from '../../server/services.ts';
+import { findJob, type Services } from '../../server/services.ts';
 import { durationMs, failureText } from '../execution-texts.ts';
 import { runListLimits } from '../limits.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
@@ -185,8 +182,7 @@ const listRuns = route('GET /v1/runs', {
     const order = orders[sort];
     const isDescending = (query._order || (sort === 'scheduled_at' ? 'DESC' : 'ASC')) === 'DESC';
     const end = Math.min(query._end ?? Number.MAX_SAFE_INTEGER, start + runListLimits.executionsPerPage);
-    const isWanted = (run: ReportedRun): boolean =>
-      reason === '' || describeNoteReason(run.reason).toLowerCase().includes(reason);
+    const isWanted = (run: ReportedRun): boolean => reason === '' || run.reason.toLowerCase().includes(reason);
     return ({ answer }) =>
       services.runReports.read(asked, ({ runs }) => {
         const found = (status.length === 0 ? runStatuses : status)
@@ -213,10 +209,12 @@ function* runsJson(
   const { state } = services;
   const shown: ValueOf<typeof reportedRun>[] = [];
   const repetitions = new Map<JobName, Repetitions>();
-  for (const { job, owner, atMs, result, status, reason } of runs) {
+  for (const { job, owner, atMs, result, status, reason, runStamp } of runs) {
     if (shown.length > 0 && shown.length % RUNS_PER_SLICE === 0) yield;
     const record =
-      result === 'missed' || result === 'skipped' ? undefined : findExecution(state, job, atMs, result !== 'succeeded');
+      result === 'missed' || result === 'skipped'
+        ? undefined
+        : findExecution(state, { job, dueMs: atMs, runStamp }, result !== 'succeeded');
     const execution = record && {
       execution: executionId(record.stamp, record.node),
       ...runOf(services, record),
@@ -225,10 +223,7 @@ function* runsJson(
     };
     const ofJob = repetitions.get(job) ?? new Repetitions(services, job);
     repetitions.set(job, ofJob);
-    const text =
-      status === 'stopped' && record?.stoppedBy !== undefined
-        ? `stopped by ${record.stoppedBy}`
-        : describeNoteReason(reason);
+    const text = status === 'stopped' && record?.stoppedBy !== undefined ? `stopped by ${record.stoppedBy}` : reason;
     shown.push({
       job,
       owner,

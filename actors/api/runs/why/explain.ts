@@ -2,13 +2,12 @@ import { wallMs, wallMsOf } from '../../../../src/common/units.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { describeEnd } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { isPausedReason } from '../../../../src/state/runs/note-reasons.ts';
+import { isPause } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
-import { resultOfAttempt } from '../../../../src/state/runs/run-results.ts';
 import { describeStart, describeTrigger } from '../../../../src/state/runs/runs.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
-import { latenessMs, ranFor, reachVerdict, startOf } from './verdict.ts';
+import { latenessMs, ranFor, reachVerdict, resultOfAttempt, startOf } from './verdict.ts';
 import { listNodes } from './wait-texts.ts';
 
 /** Explains why a job ran or didn't run at a certain time: the answer, and the facts that led to it. */
@@ -150,7 +149,7 @@ function pauseFacts({ pauses, pausedAfterFailures, outcome, times, due, atMs, no
   if (pausedAfterFailures !== null && atMs > nowMs)
     return [fact('pause', `Paused because of ${pausedAfterFailures} failures in a row, until a run succeeds`, null)];
   if (pauses.length === 0) {
-    if (outcome !== null && isPausedReason(outcome.reason))
+    if (outcome !== null && isPause(outcome.reason))
       return [fact('pause', 'The schedule was paused. The pause has ended', outcome.firstMs)];
     // Pauses that have ended are not stored. So for a time in the past, it is only known whether the job was paused if
     // the outcome is stored.
@@ -238,7 +237,7 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
   const startMs = startOf(run);
   const lateMs = latenessMs(run);
   const isLate = cause === 'schedule' && attempt === 1 && lateMs > runLimits.lateStartThresholdMs;
-  const trigger = describeTrigger({ cause, startedBy, dueMs, input }, (atMs) => times.at(atMs));
+  const trigger = describeTrigger({ cause, startedBy, scheduledAtMs: dueMs, input }, (atMs) => times.at(atMs));
   const start = attempt === 1 ? describeStart(trigger) : `Attempt ${attempt} started`;
   const started = fact(kind, `${start} on ${node}${isLate ? `, ${formatDuration(lateMs)} late` : ''}`, startMs, {
     run,

@@ -23,11 +23,11 @@ import {
 import { awaitedParents, parentsOf } from '../../../../src/state/runs/chains/after.ts';
 import { findLastRun, findParentDelay, type LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
-import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
-import { StoredOutcomes } from '../../../../src/state/runs/history/outcomes.ts';
-import { describeLeftOutNodes } from '../../../../src/state/runs/note-reasons.ts';
-import type { ExecutionRecord, RunNote } from '../../../../src/state/runs/records.ts';
-import { groupRuns } from '../../../../src/state/runs/runs.ts';
+import type { OutcomeRange } from '../../../../src/state/runs/history/history-records.ts';
+import { StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
+import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
+import { isEarlier } from '../../../../src/state/runs/run-ledger.ts';
+import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
@@ -76,6 +76,7 @@ export class JobTimes {
   readonly #versions: readonly Version[];
   readonly #outcomes: StoredOutcomes;
   readonly #executions: readonly ExecutionRecord[];
+  readonly #runs: readonly StoredRun[];
   readonly #notes: readonly RunNote[];
   readonly #nowMs: WallMs;
   readonly #jobZone: Zone;
@@ -92,7 +93,8 @@ export class JobTimes {
     this.#versions = versionsOf(changes, oldestFromMs);
     this.#nowMs = nowMs();
     this.#outcomes = new StoredOutcomes(state, name, rules);
-    this.#executions = state.executions(name).filter(({ wiped }) => !wiped);
+    this.#runs = state.runs(name);
+    this.#executions = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
     this.#notes = state.notes(name);
     this.#jobZone = zoneOfJob(rules, this.#versions[0]?.job);
     this.zone = timezone === undefined ? this.#jobZone : zoneOfJob(rules, { schedule: '', timezone });
@@ -156,7 +158,7 @@ export class JobTimes {
       isOver,
     };
     const reads = {
-      executions: (name: JobName) => state.executions(name),
+      runs: (name: JobName) => state.runs(name),
       notes: (name: JobName) => state.notes(name),
       // It isn't stored when an attempt began to wait.
       waitingWork: (name: JobName) => (isOver ? [] : state.waitingWork(name)),
@@ -176,7 +178,8 @@ export class JobTimes {
     const job = state.job(this.#name);
     const due = this.#dueInfo(askedMs);
     const atMs = due.isDue || this.#outcomes.of(askedMs) !== null ? askedMs : this.#nearbyRun(askedMs);
-    const runs = this.#runsOf(atMs);
+    const record = this.#runAt(atMs);
+    const runs = inOrderOfAttempts(record);
     const placed = definition?.job ?? job ?? null;
     const tags = placed === null ? null : neededTags(placed);
     const live = liveTags(cluster.regionMembers());
@@ -193,15 +196,15 @@ export class JobTimes {
       due,
       outcome: this.#outcomes.of(atMs) ?? this.#noteAt(atMs),
       waitedFor: this.#outcomes.waitOf(atMs),
+      record,
       runs,
-      leftOutNodes: this.#leftOutNodesOf(runs[0]?.runStamp, atMs),
-      repetition: findRepetition(groupRuns(this.#executions), atMs, null),
+      repetition: findRepetition(this.#runs, atMs, null),
       waiting: state
         .waitingWork(this.#name)
         .filter(
           ({ scheduledAtMs, runStamp }) => scheduledAtMs === atMs && (runs[0]?.runStamp ?? runStamp) === runStamp,
         ),
-      others: this.#activeAt(atMs).filter((run) => !runs.includes(run)),
+      others: this.#activeAt(atMs).filter((run) => run.runStamp !== record?.runStamp),
       usualMs: usualMs(this.#executions.toReversed()),
       pauses: definition === null ? [] : this.#pausesAt(atMs, definition.job),
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
@@ -217,31 +220,27 @@ export class JobTimes {
     };
   }
 
-  /** Returns everything that is known about one run. Null if neither an execution nor an attempt that waits is stored. */
+  /** Returns everything that is known about one run. Null if it isn't stored. */
   ofRun(runStamp: Stamp): Situation | null {
-    const runs = groupRuns(this.#executions);
-    const run = runs.find((one) => one.runStamp === runStamp);
-    const waiting = this.#sources.state.waitingWork(this.#name).filter((work) => work.runStamp === runStamp);
-    const dueMs = run?.dueMs ?? waiting[0]?.scheduledAtMs;
-    if (dueMs === undefined) return null;
-    const { executions = [] } = run ?? {};
+    const { state } = this.#sources;
+    const record =
+      this.#runs.find((one) => one.runStamp === runStamp) ?? state.get('runs', absentRuns(this.#name) + runStamp);
+    if (record === undefined) return null;
+    const { scheduledAtMs: dueMs, absence } = record;
     const situation = this.at(dueMs);
     return {
       ...situation,
-      runs: executions,
-      waiting,
-      leftOutNodes: this.#leftOutNodesOf(runStamp, dueMs),
-      // The stored outcome may be that of another run for the same due time.
-      outcome: null,
+      record,
+      runs: state.run(record)?.executions ?? [],
+      waiting: state.waitingWork(this.#name).filter((work) => work.runStamp === runStamp),
+      // The outcome of the due time may be that of another run.
+      outcome: absence === undefined ? null : rangeOfNote(noteOf(record)),
       // Only scheduled runs have a record of what they waited for.
-      waitedFor: (run ?? waiting[0])?.cause === 'schedule' ? situation.waitedFor : null,
-      repetition: findRepetition(runs, dueMs, runStamp),
+      waitedFor: record.cause === 'schedule' ? situation.waitedFor : null,
+      repetition: findRepetition(this.#runs, dueMs, runStamp),
       others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),
     };
   }
-
-  readonly #leftOutNodesOf = (runStamp: Stamp | undefined, dueMs: WallMs): string =>
-    runStamp === undefined ? '' : describeLeftOutNodes(this.#notes, { runStamp, dueMs });
 
   /** Returns the definition that was in force at the given time. Null if the job didn't exist yet. */
   #definitionAt(atMs: number): DefinitionInForce | null {
@@ -350,14 +349,10 @@ export class JobTimes {
     return started?.scheduledAtMs ?? askedMs;
   }
 
-  /**
-   * Returns the executions of the scheduled run at the given time. If there was none, returns those of a run that a
-   * user or another job started at that time.
-   */
-  #runsOf(atMs: WallMs): readonly ExecutionRecord[] {
-    const runs = this.#executions.filter(({ scheduledAtMs }) => scheduledAtMs === atMs);
-    const main = runs.find(({ cause }) => cause === 'schedule') ?? runs[0];
-    return runs.filter(({ runStamp }) => runStamp === main?.runStamp).sort((a, b) => a.attempt - b.attempt);
+  /** Returns the scheduled run at the given time. If there was none, returns one that a user or another job started then. */
+  #runAt(atMs: WallMs): StoredRun | null {
+    const runs = this.#runs.filter(({ scheduledAtMs, executions }) => scheduledAtMs === atMs && executions.length > 0);
+    return runs.find(({ cause }) => cause === 'schedule') ?? runs[0] ?? null;
   }
 
   /**
@@ -366,9 +361,7 @@ export class JobTimes {
    */
   #noteAt(atMs: WallMs): OutcomeRange | null {
     const note = this.#notes.find(({ fromMs, toMs }) => fromMs === atMs || toMs === atMs);
-    if (note === undefined) return null;
-    const { kind, reason, fromMs, toMs, count } = note;
-    return { kind, reason, firstMs: fromMs, lastMs: toMs, count, isEven: count <= 2 };
+    return note === undefined ? null : rangeOfNote(note);
   }
 
   #activeAt(atMs: WallMs): readonly ExecutionRecord[] {
@@ -402,6 +395,18 @@ export class JobTimes {
       .filter(({ fromMs, untilMs, selector }) => fromMs <= atMs && atMs < untilMs && selectsJob(selector, job));
   }
 }
+
+const inOrderOfAttempts = (run: StoredRun | null): readonly ExecutionRecord[] =>
+  run?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
+
+const rangeOfNote = ({ result, reason, fromMs, toMs, count }: RunNote): OutcomeRange => ({
+  kind: result,
+  reason,
+  firstMs: fromMs,
+  lastMs: toMs,
+  count,
+  isEven: count <= 2,
+});
 
 /** The nodes that run jobs or are expected to return. */
 const expectedMembers = (cluster: Sources['cluster']): readonly ClusterMember[] =>

@@ -92,7 +92,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'>) {
     const name = jobName(path.job);
     // Nothing but the results is stored of an ephemeral job that has succeeded.
-    const hasResults = isJobName(name) && services.state.list('outcomes', `${name}\0`).length > 0;
+    const hasResults = isJobName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
       changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
     const { timezone } = query;

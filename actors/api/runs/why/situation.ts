@@ -3,8 +3,8 @@ import type { Requester } from '../../../../src/state/access/records.ts';
 import type { JobDefinition } from '../../../../src/state/jobs/records.ts';
 import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import type { LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
-import type { OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../../src/state/runs/records.ts';
+import type { OutcomeRange } from '../../../../src/state/runs/history/history-records.ts';
+import type { ExecutionRecord, Run, UnplacedWork } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { runStates } from '../run-schemas.ts';
@@ -59,10 +59,10 @@ export interface Situation {
   readonly outcome: OutcomeRange | null;
   /** What the run had to wait for. Null if it didn't have to wait. */
   readonly waitedFor: string | null;
+  /** The run itself. Null if there was none, or if retention has deleted it. */
+  readonly record: Run | null;
   /** The executions of the run, in the order of their attempts. */
   readonly runs: readonly ExecutionRecord[];
-  /** On how many nodes the run was not started, and why. Empty if it was started on all of them. */
-  readonly leftOutNodes: string;
   /** The latest run that has repeated this one, in a rerun or backfill. Null if there is none. */
   readonly repetition: StoredRun | null;
   /** The attempts of the run that haven't started. */

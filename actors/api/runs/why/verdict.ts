@@ -4,18 +4,13 @@ import { byWhom } from '../../../../src/state/access/access.ts';
 import { latenessNs, startNs } from '../../../../src/state/machine/reads.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
+import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
-import { describeSkip } from '../../../../src/state/runs/explanations/skip-reasons.ts';
-import { isDueOutcome, type OutcomeRange } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import { isDueOutcome } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
-import {
-  hasSucceeded,
-  type RunResult,
-  resultOf,
-  resultOfAttempt,
-  resultOfNote,
-} from '../../../../src/state/runs/run-results.ts';
+import { leavesOutNodes } from '../../../../src/state/runs/reasons.ts';
+import type { ExecutionRecord, RunResult } from '../../../../src/state/runs/records.ts';
+import { hasSucceeded, isRunResult } from '../../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
@@ -55,7 +50,7 @@ export const runningOf = (runs: readonly ExecutionRecord[]): ExecutionRecord | u
   runs.findLast(({ outcome }) => outcome === 'running');
 
 function verdictOnRun(situation: Situation): Verdict | null {
-  const { runs, waiting, outcome, times } = situation;
+  const { runs, waiting, times } = situation;
   const running = runningOf(runs);
   const [work] = waiting;
   if (work !== undefined && running === undefined) {
@@ -78,15 +73,22 @@ function verdictOnRun(situation: Situation): Verdict | null {
     const answer = `Still running on ${running.node} since ${times.at(startOf(running))}${lateText(situation)}${waits}`;
     return { outcome: 'running', answer, decidedBy: lateKind(situation) };
   }
-  const ended = endOf(outcome, runs);
+  const ended = endOf(situation);
   return ended === null ? null : verdictOnEnd(situation, ended);
 }
 
-/** Returns how a run ended. Uses its executions if the result isn't stored. */
-export function endOf(outcome: OutcomeRange | null, runs: readonly ExecutionRecord[]): RunResult | null {
-  const kind = outcome?.kind;
-  if (kind !== undefined && isDueOutcome(kind) && kind !== 'skipped' && kind !== 'missed') return kind;
-  return resultOf(runs);
+/** Returns how the run ended. If retention has deleted it, the history still has its result. */
+export function endOf({ record, outcome }: Situation): RunResult | null {
+  const kind = outcome?.kind ?? 'waited';
+  const result = record === null && isDueOutcome(kind) ? kind : (record?.result ?? null);
+  return isRunResult(result) ? result : null;
+}
+
+/** Returns how a single execution ended, whatever the results on other nodes were. Null if it is still running. */
+export function resultOfAttempt(attempt: ExecutionRecord): RunResult | null {
+  if (attempt.outcome === 'running') return null;
+  if (attempt.stop !== null) return attempt.stop === 'request' ? 'stopped' : 'replaced';
+  return hasSucceeded(attempt) ? 'succeeded' : attempt.outcome === 'lost' ? 'lost' : 'failed';
 }
 
 function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
@@ -111,7 +113,8 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
     stopped: `Stopped by ${last.stoppedBy ?? 'a user'} after ${ranFor(last)}`,
     replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,
   };
-  const leftOut = situation.leftOutNodes === '' ? '' : `; ${situation.leftOutNodes}`;
+  const reason = situation.record?.reason;
+  const leftOut = leavesOutNodes(reason) ? `; ${reasonText(reason)}` : '';
   return { outcome: end, answer: `${answers[end]}${lateText(situation)}${leftOut}`, decidedBy };
 }
 
@@ -140,13 +143,14 @@ const lateKind = (situation: Situation): FactKind =>
 /** Returns the answer for a due time that was skipped or missed. */
 function verdictOnNote(situation: Situation): Verdict | null {
   const { outcome, runs } = situation;
-  if (outcome === null || (outcome.kind !== 'skipped' && outcome.kind !== 'missed')) return null;
+  if (outcome === null || (outcome.kind !== 'skipped' && outcome.kind !== 'missed') || outcome.reason === undefined)
+    return null;
   const [run] = runs;
   // If there are executions of the scheduled run, it was only skipped on some of its nodes, and hasn't ended on the
   // others. So it doesn't count as skipped here.
   if (run?.cause === 'schedule') return null;
   const { text, kind } = describeSkip(outcome.reason, situation);
-  const result = resultOfNote({ kind: outcome.kind, reason: outcome.reason });
+  const result = outcome.kind;
   return { outcome: result, answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${text}`, decidedBy: kind };
 }
 

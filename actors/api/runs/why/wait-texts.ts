@@ -1,5 +1,5 @@
 import type { NodeName } from '../../../../src/common/units.ts';
-import type { LateStartCause } from '../../../../src/state/runs/history/outcome-ranges.ts';
+import type { LateStartCause } from '../../../../src/state/runs/records.ts';
 import type { FactKind, Situation } from './situation.ts';
 
 /** Texts that say what a run is waiting for, or has waited for. Each of them is the end of a sentence. */

@@ -19,9 +19,8 @@ import {
   formatId,
   parseId,
 } from '../../../../src/state/machine/change-messages.ts';
-import { describeNoteReason } from '../../../../src/state/runs/note-reasons.ts';
+import { reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../../../../src/state/runs/records.ts';
-import { resultOfNote } from '../../../../src/state/runs/run-results.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { pauseJson } from '../../pauses/pause-json.ts';
 import { timeOf } from '../answers.ts';
@@ -195,7 +194,7 @@ function launchEvent(
     }
     case 'launchNoted': {
       const [, job, note] = change;
-      return { topic, type: resultOfNote(note), job, details: noteDetails(note) };
+      return { topic, type: note.result, job, details: noteDetails(note) };
     }
     case 'parentEnded': {
       const [, job, parent, launch, status] = change;
@@ -297,7 +296,7 @@ const noteDetails = ({ job, fromMs, toMs, count, reason }: RunNote) => ({
   from: timeOf(fromMs),
   to: timeOf(toMs),
   count,
-  reason: describeNoteReason(reason),
+  reason: reasonText(reason),
 });
 const timeOfNs = (at: Digits): string => formatInstant(instantOfNs(wallNs(BigInt(at))));
 

@@ -1,12 +1,11 @@
 import { type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import type { AfterRule, JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release06Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { PlannedStep, Rerun } from '../../reruns/records.ts';
 import { stepsPrefix } from '../../reruns/reruns.ts';
 import { runLimits } from '../limits.ts';
-import type { OpenRun, ParentEnd, RunRef } from '../records.ts';
+import type { ParentEnd, Run, RunRef } from '../records.ts';
 import { awaitsAll, followsStatus, getParentWaitMs, hasCompatibleOrigins, parentsOf } from './after.ts';
 import { originsOf, ParentCycles } from './parent-cycles.ts';
 
@@ -17,7 +16,7 @@ const limits = {
 
 /**
  * Returns the origins of a new run, which are the runs at the start of the chain that led to it. Undefined if no job
- * uses `after`: servers that don't support `after` don't store origins, and all servers must have the same state.
+ * uses `after`, because nothing needs them then.
  */
 export function originsAfter(
   ledger: Ledger,
@@ -148,14 +147,7 @@ const isOfRepeatedNight = (ledger: Ledger, after: AfterRule, end: ParentEnd, atM
 
 /** The time at which the run that led to this result was originally due. */
 function originallyDueMs(ledger: Ledger, { origins }: ParentEnd): WallMs {
-  const dueMs = origins.map(({ job, runStamp }) => {
-    let foundMs = wallMsOf(wallNs(runStamp));
-    ledger.visitExecutions(job, (record) => {
-      if (record.runStamp === runStamp) foundMs = record.scheduledAtMs;
-      return record.runStamp !== runStamp;
-    });
-    return foundMs;
-  });
+  const dueMs = origins.map((origin) => ledger.runs.get(origin)?.scheduledAtMs ?? wallMsOf(wallNs(origin.runStamp)));
   return wallMs(Math.min(...dueMs));
 }
 
@@ -209,8 +201,7 @@ function takeCurrentEnds(ledger: Ledger, child: JobRecord, end: ParentEnd, out: 
     // An earlier result of the same parent may have waited for a run that was lost.
     const isOver = (one: ParentEnd): boolean =>
       set.some((used) => used.job === one.job && used.runStamp > one.runStamp && isReplaced(one, used));
-    const hasRules = ledger.hasRules(release06Level);
-    const parentEnds = waiting.filter((one) => !set.includes(one) && !(hasRules && isOver(one)));
+    const parentEnds = waiting.filter((one) => !set.includes(one) && !isOver(one));
     ancestry.cycles.triggered(set);
     ledger.putJob({ ...child, parentEnds });
     return set;
@@ -249,7 +240,7 @@ function completeSet(
  * processing that run. A rerun of an earlier night doesn't affect the results of later nights, and regular runs don't
  * affect the results of a rerun.
  */
-export function dropEarlierEnds(ledger: Ledger, { name, dependentJobs }: JobRecord, run: OpenRun): void {
+export function dropEarlierEnds(ledger: Ledger, { name, dependentJobs }: JobRecord, run: Run): void {
   if (dependentJobs === null || ledger.followers === 0) return;
   const begun = { job: name, origins: originsOf(run) };
   for (const childName of new Set(dependentJobs)) {
@@ -258,8 +249,8 @@ export function dropEarlierEnds(ledger: Ledger, { name, dependentJobs }: JobReco
     const { after } = child;
     const ancestry = new Ancestry(ledger, child);
     const isApart = ancestry.isShared(after, begun);
-    // When a rerun starts a run, its step doesn't refer to this run yet. Release 0.4 doesn't store `startedBy`.
-    const isStep = run.rerun !== undefined && (run.startedBy?.how ?? 'rerun') === 'rerun';
+    // When a rerun starts a run, its step doesn't refer to this run yet.
+    const isStep = run.rerun !== undefined && run.startedBy?.how === 'rerun';
     const repeated = isStep ? run : findRepetition(ledger, begun.origins)?.step;
     const isOfOtherNight = (end: ParentEnd): boolean =>
       repeated === undefined

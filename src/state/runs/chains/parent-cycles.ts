@@ -1,8 +1,7 @@
 import { jobName, stamp, type WallMs, wallMs, wallMsOfInstant, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release05Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import type { ExecutionRecord, OpenRun, ParentCycle, ParentEnd, RunRef } from '../records.ts';
+import { noteOf, type ParentCycle, type ParentEnd, type Run, type RunRef } from '../records.ts';
 import { parentsOf } from './after.ts';
 
 /** The run of a parent. */
@@ -37,9 +36,8 @@ export class ParentCycles {
   readonly #ledger: Ledger;
   readonly #child: JobRecord;
   readonly #ancestorsOf: (job: string) => ReadonlySet<string>;
-  readonly #hasRules: boolean;
   readonly #first: ReadonlyMap<string, WallMs>;
-  // The same runs are compared several times, and reading their executions takes most of the time.
+  // The same runs are compared several times, and reading their records takes most of the time.
   readonly #pastRuns = new Map<string, readonly WallMs[]>();
   readonly #activeRuns = new Map<string, readonly WallMs[]>();
   readonly #dueTimes = new Map<bigint, WallMs | null>();
@@ -48,8 +46,7 @@ export class ParentCycles {
     this.#ledger = ledger;
     this.#child = child;
     this.#ancestorsOf = ancestorsOf;
-    this.#hasRules = ledger.hasRules(release05Level);
-    const first = this.#hasRules ? ledger.overlay.table('parentCycles').get(child.name) : undefined;
+    const first = ledger.overlay.table('parentCycles').get(child.name);
     this.#first = new Map(first?.map(({ job, dueMs }) => [job, dueMs]));
   }
 
@@ -90,7 +87,7 @@ export class ParentCycles {
 
   /** Called when the results of all parents trigger the job. Stores how far apart the parents were due. */
   triggered(ends: readonly ParentEnd[]): void {
-    if (!this.#hasRules || ends.every(({ job }) => this.#usualMs(ends[0]?.job ?? job, job) !== null)) return;
+    if (ends.every(({ job }) => this.#usualMs(ends[0]?.job ?? job, job) !== null)) return;
     const cycle: ParentCycle[number][] = [];
     for (const { job, origins } of ends) {
       const dueMs = this.#dueMs(origins);
@@ -161,10 +158,10 @@ export class ParentCycles {
     const active: WallMs[] = [];
     this.#activeRuns.set(parent, active);
     for (const name of this.#scheduledAncestor(parent) === null ? [parent] : this.#ancestorsOf(parent)) {
-      this.#ledger.visitOpenRuns(jobName(name), (run) => {
+      for (const run of this.#ledger.runs.openRuns(jobName(name), this.#ledger.job(name)?.openRuns)) {
         const dueMs = this.#dueMs(originsOf(run));
-        return dueMs === null || active.push(dueMs) > 0;
-      });
+        if (dueMs !== null) active.push(dueMs);
+      }
     }
     return active;
   }
@@ -185,13 +182,13 @@ export class ParentCycles {
     const scheduled = this.#scheduledAncestor(parent);
     const past: WallMs[] = [];
     if (scheduled !== null) {
-      const visit = ({ cause, scheduledAtMs }: ExecutionRecord): boolean =>
-        cause !== 'schedule' || past.push(scheduledAtMs) > 0;
+      const visit = ({ cause, scheduledAtMs, attempts, more }: Run): boolean =>
+        cause !== 'schedule' || (attempts.length === 0 && more === undefined) || past.push(scheduledAtMs) > 0;
       const waitingMs = this.#child.after?.jobs.flatMap((job) => this.#waiting(job)) ?? [];
       const distanceMs = Math.max(...this.#first.values()) - Math.min(...this.#first.values());
       const fromMs = wallMs(Math.min(...waitingMs) - distanceMs);
-      if (Number.isFinite(fromMs)) this.#ledger.visitExecutions(scheduled.name, visit, stamp(wallNsOf(fromMs)));
-      this.#ledger.visitNotes(scheduled.name, ({ fromMs, toMs }) => past.push(fromMs, toMs) > 0);
+      if (Number.isFinite(fromMs)) this.#ledger.runs.visit(scheduled.name, visit, stamp(wallNsOf(fromMs)));
+      this.#ledger.runs.visitAbsences(scheduled.name, (run) => past.push(run.scheduledAtMs, noteOf(run).toMs) > 0);
     }
     this.#pastRuns.set(parent, past);
     return past;
@@ -208,7 +205,6 @@ export class ParentCycles {
 
   /** Returns when the chain that led to a run was due. Null if it was started manually, or if this isn't stored. */
   #dueMs(origins: readonly RunRef[]): WallMs | null {
-    if (!this.#hasRules) return null;
     let firstMs: number = Number.POSITIVE_INFINITY;
     for (const origin of origins) {
       const dueMs = this.#dueTimes.get(origin.runStamp) ?? this.#originDueMs(origin);
@@ -219,15 +215,8 @@ export class ParentCycles {
     return Number.isFinite(firstMs) ? wallMs(firstMs) : null;
   }
 
-  #originDueMs({ job, runStamp }: RunRef): WallMs | null {
-    let run: Pick<OpenRun, 'cause' | 'scheduledAtMs'> | undefined = this.#ledger.openRun(job, runStamp);
-    if (run === undefined) {
-      const visit = (record: ExecutionRecord): boolean => {
-        if (record.runStamp === runStamp) run = record;
-        return run === undefined;
-      };
-      this.#ledger.visitExecutions(job, visit, runStamp);
-    }
+  #originDueMs(origin: RunRef): WallMs | null {
+    const run = this.#ledger.runs.get(origin);
     return run?.cause === 'schedule' ? run.scheduledAtMs : null;
   }
 }

@@ -3,13 +3,13 @@ import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts'
 import type { LocalTimes } from '../../schedules/local-time.ts';
 import { parentsOf } from '../chains/after.ts';
 import { runLimits } from '../limits.ts';
-import { isPausedReason } from '../note-reasons.ts';
-import type { ExecutionRecord, RunNote, UnplacedWork } from '../records.ts';
-import { isFailedResult, lastAttempts, type RunResult, resultOfNote } from '../run-results.ts';
-import { groupRuns } from '../runs.ts';
+import { isPause } from '../reasons.ts';
+import type { ExecutionRecord, RunNote, RunResult, UnplacedWork } from '../records.ts';
+import { isFailedResult, lastAttempts } from '../run-results.ts';
+import type { StoredRun } from '../runs.ts';
 import { describeNextAttempt, nextAttemptOf } from './next-attempt.ts';
+import { describeSkip } from './reason-texts.ts';
 import { endWords } from './repetition.ts';
-import { describeSkip } from './skip-reasons.ts';
 
 /** The latest run of a job at a certain time. */
 export interface LastRun {
@@ -26,15 +26,15 @@ export interface LastRun {
 }
 
 interface RunReads {
-  /** Returns the stored executions of a job, oldest first. */
-  executions(job: JobName): readonly ExecutionRecord[];
+  /** Returns the runs of a job, oldest first. */
+  runs(job: JobName): readonly StoredRun[];
   waitingWork(name: JobName): readonly UnplacedWork[];
 }
 
 /** Returns the latest run of a job that had started by the given time. */
 export function findLastRun(reads: RunReads, job: string, atMs: WallMs): LastRun {
   const name = jobName(job);
-  const runs = groupRuns(reads.executions(name));
+  const runs = reads.runs(name);
   const last = runs.findLast(({ executions }) => executions.some((one) => wallMsOf(one.startedAtNs) <= atMs));
   const run = last?.executions.at(-1);
   const open = { job, result: null, isCorrected: false, retry: null };
@@ -110,9 +110,9 @@ function delayOf(reads: DelayReads, delayed: DelayedJob, period: DelayPeriod, ma
   const notes = reads.notes(name).filter(({ fromMs, toMs }) => toMs >= sinceMs && fromMs <= nowMs && toMs > endMs);
   const describeNote = (note: RunNote): string => {
     const { text } = describeSkip(note.reason, { times, nowMs, pauses: [] });
-    return `${subject} was ${resultOfNote(note)} at ${times.at(Math.min(note.toMs, nowMs))}: ${text}`;
+    return `${subject} was ${note.result} at ${times.at(Math.min(note.toMs, nowMs))}: ${text}`;
   };
-  const note = notes.findLast(({ reason }) => !isPausedReason(reason));
+  const note = notes.findLast(({ reason }) => !isPause(reason));
   if (note !== undefined) return describeNote(note);
   if (result !== null && endMs >= sinceMs) {
     const time = times.at(endMs);

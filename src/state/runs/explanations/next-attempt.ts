@@ -1,4 +1,4 @@
-import type { WallMs } from '../../../common/units.ts';
+import { executionId, type WallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { ExecutionRecord, UnplacedWork } from '../records.ts';
 
@@ -21,14 +21,8 @@ export function nextAttemptOf(
 }
 
 /** Whether this work is the next attempt of the execution. */
-export const isNextAttempt = (
-  { runStamp, attempt, node }: UnplacedWork,
-  execution: Pick<ExecutionRecord, 'runStamp' | 'attempt' | 'node' | 'outcome'>,
-): boolean =>
-  execution.outcome === 'failed' &&
-  runStamp === execution.runStamp &&
-  attempt === execution.attempt + 1 &&
-  (node === null || node === execution.node);
+export const isNextAttempt = ({ repeats }: UnplacedWork, { stamp, node }: ExecutionRecord): boolean =>
+  repeats === executionId(stamp, node);
 
 /** Describes a failed execution with a retry that is still to come: `failed, attempt 2 of 3 at 14:16`. */
 export const describeNextAttempt = (

@@ -1,6 +1,6 @@
 import { type Stamp, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import { startNs } from '../../machine/reads.ts';
-import type { RunResult } from '../run-results.ts';
+import type { RunResult } from '../records.ts';
 import { describeTrigger, isRepetition, type StoredRun } from '../runs.ts';
 
 /**
@@ -8,7 +8,13 @@ import { describeTrigger, isRepetition, type StoredRun } from '../runs.ts';
  * oldest first. With `after`, only later runs than that one are considered.
  */
 export const findRepetition = (runs: readonly StoredRun[], dueMs: WallMs, after: Stamp | null): StoredRun | null =>
-  runs.findLast((run) => run.dueMs === dueMs && (after === null || run.runStamp > after) && isRepetition(run)) ?? null;
+  runs.findLast(
+    (run) =>
+      run.scheduledAtMs === dueMs &&
+      run.executions.length > 0 &&
+      (after === null || run.runStamp > after) &&
+      isRepetition(run),
+  ) ?? null;
 
 /** Returns when a run ended or, if it is still running, when it started. */
 export function endOrStartOf({ result, executions }: Pick<StoredRun, 'result' | 'executions'>): WallMs {

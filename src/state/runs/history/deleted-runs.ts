@@ -1,27 +1,47 @@
-import { executionId, stampOfText, type WallNs, wallMsOf } from '../../../common/units.ts';
-import type { Change, DroppedEnd } from '../../machine/changes.ts';
-import { release06Level } from '../../machine/command-levels.ts';
+import {
+  type ExecutionId,
+  executionId,
+  type JobName,
+  type Stamp,
+  stampOfText,
+  type WallNs,
+  wallMsOf,
+} from '../../../common/units.ts';
+import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { FinishItem } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
-import type { ExecutionRecord, OpenRun } from '../records.ts';
-import { lastAttempts, resultOf, statusOfResult } from '../run-results.ts';
-import { groupRuns } from '../runs.ts';
-import { countNodes, recordPastRun } from './past-results.ts';
+import { isPlanned } from '../plan-ledger.ts';
+import { because } from '../reasons.ts';
+import type { ExecutionRecord, Run } from '../records.ts';
+import { countLateSuccess, countNode, isRunResult, statusOfResult, withResult, withStop } from '../run-results.ts';
 
-/** Deletes the record of an execution whose job was deleted. `end` is undefined if the execution was never started. */
-export function forgetExecution(ledger: Ledger, record: ExecutionRecord, out: Change[], end?: DroppedEnd): void {
-  const { job, stamp, node, runStamp } = record;
-  ledger.deleteExecution(record);
-  const run = ledger.openRun(job, runStamp);
-  if (run !== undefined && run.pending > 1) ledger.putOpenRun({ ...run, pending: run.pending - 1 });
-  else if (run !== undefined) ledger.deleteOpenRun(run);
-  out.push({ type: 'executionDropped', id: executionId(stamp, node), job, ...(end === undefined ? {} : { end }) });
+/** Ends a run whose job was deleted before the run had ended on all its nodes. */
+export function endWithJob(ledger: Ledger, open: Run, atNs: WallNs): void {
+  const hasResults = open.succeeded + open.failed > 0;
+  const run = withResult(
+    withStop({ ...open, reason: because(hasResults ? 'job_deleted_during_run' : 'job_deleted') }, 'request'),
+    wallMsOf(atNs),
+  );
+  ledger.reruns.runDeleted(open, ledger.lastStampNs);
+  if (isPlanned(run)) ledger.runs.plans.ended(run);
+  ledger.runs.put(run);
+}
+
+/** Deletes an execution whose job was deleted before it could start. */
+export function forgetExecution(ledger: Ledger, record: ExecutionRecord, nowNs: WallNs, out: Change[]): void {
+  const { job, stamp, node } = record;
+  ledger.runs.deleteExecution(record);
+  const run = ledger.runs.open(record);
+  if (run !== undefined && run.pending > 1) ledger.runs.put({ ...run, pending: run.pending - 1 });
+  else if (run !== undefined) endWithJob(ledger, run, nowNs);
+  ledger.stats.forget(job);
+  out.push({ type: 'executionDropped', id: executionId(stamp, node), job });
 }
 
 /**
- * Records the end of an execution whose job was deleted while it was running. The result of the run is stored, so that
- * users can still find out how it ended.
+ * Records the end of an execution whose job was deleted while it was running. The history gets the result of the run, so
+ * that users can still find out how it ended.
  */
 export function finishDeleted(
   ledger: Ledger,
@@ -30,74 +50,88 @@ export function finishDeleted(
   nowNs: WallNs,
   out: Change[],
 ): void {
-  const open = ledger.openRun(execution.job, execution.runStamp);
-  const begun = open === undefined ? undefined : countEnd(open, execution);
-  // Executions that ended earlier are no longer stored, but were counted.
-  const result = begun === undefined || begun.pending > 1 ? null : resultOf([execution], begun);
-  const [run] = groupRuns([execution]);
-  if (run !== undefined && result !== null) recordPastRun(ledger, { ...run, result }, wallMsOf(nowNs));
-  keepLost(ledger, [execution]);
-  if (begun !== undefined) {
-    ledger.putOpenRun(begun);
-    if (result !== null && begun.failed > 0) countNodes(ledger, begun, begun);
+  const { job, stamp, node } = execution;
+  const { runs } = ledger;
+  const running = runs.execution(job, stamp, node);
+  if (running !== undefined) runs.deleteExecution(running);
+  const open = runs.open(execution);
+  const counted = open === undefined ? undefined : countNode(open, execution);
+  const run = counted?.pending === 0 ? withResult(counted, wallMsOf(nowNs)) : counted;
+  if (run !== undefined) {
+    if (run.result !== null) ledger.reruns.runDeleted({ ...run, pending: 1 }, ledger.lastStampNs);
+    if (run.result !== null && isPlanned(run)) runs.plans.ended(run);
+    runs.put(run);
+    keepLost(ledger, run, [execution]);
   }
-  forgetExecution(ledger, execution, out, { execution, output, result });
+  ledger.stats.forget(job);
+  const result = run !== undefined && isRunResult(run.result) ? run.result : null;
+  out.push({ type: 'executionDropped', id: executionId(stamp, node), job, end: { execution, output, result } });
 }
-
-const countEnd = (run: OpenRun, { outcome }: ExecutionRecord): OpenRun =>
-  outcome === 'success' ? { ...run, succeeded: run.succeeded + 1 } : { ...run, failed: run.failed + 1 };
 
 const RETENTION_NS = BigInt(runLimits.outcomeDays * 86_400) * 1_000_000_000n;
 
-/**
- * Called before the executions of a deleted job are deleted. Lost ones are stored separately for a week, because their
- * nodes may still report a success.
- */
-export function keepLost(ledger: Ledger, executions: readonly ExecutionRecord[]): void {
-  const isLost = ({ outcome, late }: ExecutionRecord): boolean => outcome === 'lost' && late === null;
-  if (!executions.some(isLost) || !ledger.hasRules(release06Level)) return;
-  const lost = ledger.overlay.table('lostExecutions');
+/** Runs of deleted jobs that have lost attempts. Their nodes may still report a success. */
+const LOST_RUNS = '\0lost\0';
+const lostRunKey = (runStamp: Stamp): string => `${LOST_RUNS}${runStamp}`;
+
+/** The record of a run can only contain attempts with its stamp, so lost ones are in the table `attempts`. */
+export const lostAttemptKey = (id: ExecutionId): string => `${LOST_RUNS}${id}`;
+
+/** Called before the last attempts of a run are deleted with their job. If some were lost, the run is kept for a week. */
+export function keepLost(
+  ledger: Pick<Ledger, 'overlay' | 'lastStampNs'>,
+  { more: _, ...run }: Run,
+  last: readonly ExecutionRecord[],
+): void {
+  const [runs, attempts] = [ledger.overlay.table('runs'), ledger.overlay.table('attempts')];
   const since = ledger.lastStampNs - RETENTION_NS;
-  // The keys begin with the time, so the oldest execution comes first.
-  lost.visit('', (id, { stamp }) => {
-    if (stamp < since) lost.delete(id);
-    return stamp < since;
+  const lost = last.filter(({ outcome, late, stamp }) => outcome === 'lost' && late === null && stamp >= since);
+  if (lost.length === 0 && runs.get(lostRunKey(run.runStamp)) === undefined) return;
+  for (const table of [runs, attempts])
+    table.visit(LOST_RUNS, (key, { runStamp }) => {
+      if (runStamp < since) table.delete(key);
+      return runStamp < since;
+    });
+  runs.put(lostRunKey(run.runStamp), { ...run, attempts: [] });
+  for (const attempt of lost) attempts.put(lostAttemptKey(executionId(attempt.stamp, attempt.node)), attempt);
+}
+
+/** Called when another job gets this name. Late results of the deleted job must not count for it. */
+export function forgetLost({ overlay }: Ledger, name: JobName): void {
+  const attempts = overlay.table('attempts');
+  attempts.visit(LOST_RUNS, (key, { job }) => {
+    if (job === name) attempts.delete(key);
+    return true;
   });
-  for (const execution of groupRuns(executions).flatMap((run) => lastAttempts(run.executions)))
-    if (isLost(execution) && execution.stamp >= since)
-      lost.put(executionId(execution.stamp, execution.node), execution);
 }
 
 /**
  * Records the actual result of an execution that was recorded as lost, and whose job was deleted. If it has succeeded,
  * this corrects the result of its run.
  */
-export function correctDeletedRun(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[]): void {
-  const lost = ledger.overlay.table('lostExecutions');
-  const id = executionId(item.stamp, item.node);
-  const stored = lost.get(id);
-  if (stored === undefined || item.outcome === 'lost') return;
-  lost.delete(id);
+export function correctDeletedRun(ledger: Ledger, item: FinishItem, out: Change[]): void {
+  const [runs, attempts] = [ledger.overlay.table('runs'), ledger.overlay.table('attempts')];
+  const key = lostAttemptKey(executionId(item.stamp, item.node));
+  const lost = attempts.get(key);
+  if (lost === undefined || item.outcome === 'lost') return;
+  attempts.delete(key);
   if (item.outcome !== 'success') return;
   // The job may have been restored, and then renamed.
-  const job = ledger.currentName(stored.job);
+  const job = ledger.currentName(lost.job);
   // A new job with the same name is independent of the deleted one. The ID of a job is the stamp of its creation.
   const createdAt = stampOfText(ledger.overlay.table('jobIds').get(job) ?? '');
-  if (createdAt !== null && createdAt > stored.stamp) return;
-  const open = ledger.openRun(job, stored.runStamp);
-  const { succeeded, failed } = open ?? stored.nodeCounts ?? { succeeded: 0, failed: 1 };
-  const nodeCounts = { succeeded: succeeded + 1, failed: Math.max(0, failed - 1) };
-  if (open !== undefined) {
-    ledger.putOpenRun({ ...open, ...nodeCounts });
-    return;
-  }
-  countNodes(ledger, stored, nodeCounts);
-  const dropped: ExecutionRecord = { ...stored, job, late: 'success', nodeCounts };
-  const [run] = groupRuns([dropped]);
-  if (run === undefined || run.result === null) return;
-  recordPastRun(ledger, run, wallMsOf(nowNs));
+  if (createdAt !== null && createdAt > lost.stamp) return;
+  const { runStamp } = lost;
+  const open = ledger.runs.open({ job, runStamp });
+  if (open !== undefined) ledger.runs.put(countLateSuccess(open));
+  const before = open === undefined ? runs.get(lostRunKey(runStamp)) : undefined;
+  if (before === undefined || before.result === null) return;
+  const run = withResult({ ...countLateSuccess(before), job }, before.endedAtMs);
+  runs.put(lostRunKey(runStamp), run);
+  ledger.runs.history.correct(run);
+  if (!isRunResult(run.result)) return;
   const { result } = run;
-  const { runStamp } = dropped;
+  const dropped: ExecutionRecord = { ...lost, job, late: 'success' };
   const status = statusOfResult(result);
   out.push({ type: 'launchEnded', job, runStamp, status, before: 'failed', result, isCorrection: true, dropped });
 }

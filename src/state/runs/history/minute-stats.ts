@@ -1,9 +1,9 @@
-import { type JobName, type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
+import { type JobName, type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { latenessNs } from '../../machine/reads.ts';
 import { runLimits } from '../limits.ts';
-import type { ExecutionRecord, RunNote } from '../records.ts';
-import { type JobMinute, type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';
+import type { ExecutionRecord, Run } from '../records.ts';
+import { type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';
 
 export const limits = {
   /**
@@ -42,10 +42,34 @@ export const startOfDay = (minute: number): number => minute - (minute % minutes
 /** The days form a ring buffer as well. */
 const dayKey = (minute: number): string => String(Math.floor(minute / minutesPerDay) % runLimits.statDays);
 
-/** Key of the job's latest active minute. */
-const latestKey = (job: JobName): string => `${job}\0latest`;
-/** Key of an earlier active minute of the job. These records form a ring buffer as well. */
-const earlierKey = (job: JobName, ordinal: number): string => `${job}\0${ordinal % (limits.statMinutesPerJob - 1)}`;
+export const statsOfRun = ({ endedAtMs, absence }: Run): MinuteStats =>
+  absence === undefined
+    ? { ...emptyMinute(minuteOf(endedAtMs)), launches: 1 }
+    : { ...emptyMinute(minuteOf(absence.toMs)), [absence.kind]: absence.count };
+
+/** `atMs`: when the execution ended. */
+export function statsOfExecution(record: ExecutionRecord, atMs: WallMs = wallMsOf(record.finishedAtNs)): MinuteStats {
+  const { outcome, cause, attempt } = record;
+  return {
+    minute: minuteOf(atMs),
+    launches: 0,
+    succeeded: Number(outcome === 'success'),
+    failed: Number(outcome === 'failed'),
+    lost: Number(outcome === 'lost'),
+    skipped: 0,
+    missed: 0,
+    lateness: cause === 'schedule' && attempt === 1 ? spreadOf(latenessNs(record)) : noSpread,
+    duration: outcome === 'lost' ? noSpread : spreadOf(record.finishedAtNs - record.startedAtNs),
+  };
+}
+
+/** Adds statistics to the latest active minutes of a job, which are in chronological order. */
+export function withMinute(minutes: readonly MinuteStats[], added: MinuteStats): readonly MinuteStats[] {
+  const at = minutes.findLastIndex(({ minute }) => minute <= added.minute);
+  const known = minutes[at];
+  if (known?.minute === added.minute) return minutes.with(at, addStats(known, added));
+  return minutes.toSpliced(at + 1, 0, added).slice(-limits.statMinutesPerJob);
+}
 
 /**
  * Updates the statistics while commands are applied. All servers must compute the same values, so all times are taken
@@ -54,41 +78,30 @@ const earlierKey = (job: JobName, ordinal: number): string => `${job}\0${ordinal
 export class StatsLedger {
   readonly #minutes: OverlayTable<MinuteStats>;
   readonly #days: OverlayTable<MinuteStats>;
-  readonly #jobMinutes: OverlayTable<JobMinute>;
+  readonly #jobs: OverlayTable<readonly MinuteStats[]>;
 
   constructor(overlay: Overlay) {
     this.#minutes = overlay.table('minutes');
     this.#days = overlay.table('days');
-    this.#jobMinutes = overlay.table('jobMinutes');
+    this.#jobs = overlay.table('jobStats');
   }
 
-  runEnded(job: JobName, nowNs: WallNs): void {
-    this.#add(job, { ...emptyMinute(minuteOf(wallMsOf(nowNs))), launches: 1 });
+  /** Adds to the statistics of all jobs together. */
+  add(added: MinuteStats): void {
+    const key = minuteKey(added.minute);
+    const all = this.#minutes.get(key);
+    if (all !== undefined && all.minute !== added.minute) this.#addToDay(all);
+    this.#minutes.put(key, all?.minute === added.minute ? addStats(all, added) : added);
   }
 
-  noted({ job, kind, toMs, count }: RunNote): void {
-    this.#add(job, { ...emptyMinute(minuteOf(toMs)), [kind]: count });
-  }
-
-  /** `nowNs`: when the end of the execution was recorded. */
-  ended(record: ExecutionRecord, nowNs: WallNs): void {
-    const { outcome } = record;
-    if (outcome === 'running') return;
-    const key = outcome === 'success' ? 'succeeded' : outcome;
-    const isTimed = record.cause === 'schedule' && record.attempt === 1;
-    this.#add(record.job, {
-      ...emptyMinute(minuteOf(wallMsOf(nowNs))),
-      [key]: 1,
-      lateness: isTimed ? spreadOf(latenessNs(record)) : noSpread,
-      duration: outcome === 'lost' ? noSpread : spreadOf(record.finishedAtNs - record.startedAtNs),
-    });
+  /** Called when retention deletes a record. Until then, the statistics of its job are computed from the record itself. */
+  keep(job: JobName, deleted: MinuteStats): void {
+    this.#jobs.put(job, withMinute(this.#jobs.get(job) ?? [], deleted));
   }
 
   /** Deletes the statistics of a single job. The statistics of all jobs together still include its runs. */
   forget(job: JobName): void {
-    const keys: string[] = [];
-    this.#jobMinutes.visit(`${job}\0`, (key) => keys.push(key) > 0);
-    for (const key of keys) this.#jobMinutes.delete(key);
+    if (this.#jobs.get(job) !== undefined) this.#jobs.delete(job);
   }
 
   /** Keeps the counts of a minute that is overwritten. This costs one write a minute, instead of one for each run. */
@@ -97,21 +110,6 @@ export class StatsLedger {
     const known = this.#days.get(dayKey(minute)) ?? emptyMinute(minute);
     if (known.minute <= minute)
       this.#days.put(dayKey(minute), addStats(known.minute === minute ? known : emptyMinute(minute), stats));
-  }
-
-  #add(job: JobName, added: MinuteStats): void {
-    const { minute } = added;
-    const all = this.#minutes.get(minuteKey(minute));
-    if (all !== undefined && all.minute !== minute) this.#addToDay(all);
-    this.#minutes.put(minuteKey(minute), all?.minute === minute ? addStats(all, added) : added);
-    const latest = this.#jobMinutes.get(latestKey(job));
-    if (latest?.stats.minute === minute) {
-      this.#jobMinutes.put(latestKey(job), { ordinal: latest.ordinal, stats: addStats(latest.stats, added) });
-      return;
-    }
-    if (latest !== undefined) this.#jobMinutes.put(earlierKey(job, latest.ordinal), latest);
-    const ordinal = latest === undefined ? 0 : latest.ordinal + 1;
-    this.#jobMinutes.put(latestKey(job), { ordinal, stats: added });
   }
 }
 

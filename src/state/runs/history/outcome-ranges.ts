@@ -1,59 +1,15 @@
 import { type WallMs, wallMs } from '../../../common/units.ts';
 import type { PastSchedule } from '../../schedules/past-schedules.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
-import type { WaitCause } from '../records.ts';
-
-/**
- * Outcomes of a due time. `stopped`: a user stopped the run. `replaced`: a newer run replaced it. `waited` and
- * `repeated` are stored in addition to one of the other outcomes. `waited`: the run had to wait. `repeated`: a backfill
- * or rerun has repeated the run successfully. The order must never change, because stored records contain positions in
- * this list.
- */
-export const outcomeKinds = [
-  'succeeded',
-  'failed',
-  'partially_failed',
-  'lost',
-  'stopped',
-  'replaced',
-  'skipped',
-  'missed',
-  'waited',
-  'repeated',
-] as const;
-export type OutcomeKind = (typeof outcomeKinds)[number];
-export type DueOutcome = Exclude<OutcomeKind, 'waited' | 'repeated'>;
+import { isSameReason } from '../reasons.ts';
+import type { DueOutcome, Run } from '../records.ts';
+import { isFailedResult } from '../run-results.ts';
+import { isRepetition, isTrialRun } from '../runs.ts';
+import type { OutcomeKind, OutcomeRange } from './history-records.ts';
 
 export const isDueOutcome = (kind: OutcomeKind): kind is DueOutcome => kind !== 'waited' && kind !== 'repeated';
 
-/**
- * Why a run started late. `launch`: the servers launched it late, for example because there was no leader. `nodes`: at
- * first, there was no node that could run the job.
- */
-export type LateStartCause = WaitCause | 'launch' | 'nodes';
-
-/** Several due times with the same outcome. */
-export interface OutcomeRange {
-  readonly kind: OutcomeKind;
-  /** Why the due times were skipped or missed, or what the runs waited for. Empty for other outcomes. */
-  readonly reason: string;
-  readonly firstMs: WallMs;
-  readonly lastMs: WallMs;
-  /** Number of due times. */
-  readonly count: number;
-  /**
-   * Whether the due times are evenly spaced. If not, only the first and last one are known, and the range contains all
-   * due times between them.
-   */
-  readonly isEven: boolean;
-  /**
-   * The schedule that was in force, from which `exactRanges` computes the due times. Undefined if they are evenly spaced,
-   * or if an earlier release has stored the range.
-   */
-  readonly schedule?: PastSchedule;
-}
-
-type Outcome = Pick<OutcomeRange, 'kind' | 'reason'>;
+type Outcome = Pick<OutcomeRange, 'kind' | 'reason' | 'waitedFor' | 'isTrial' | 'runStamp'>;
 
 /**
  * Yields the due times of a range from `fromMs` (inclusive) to `toMs` (exclusive), but only the first one in each
@@ -76,7 +32,12 @@ export function* minutesOfRange(range: OutcomeRange, fromMs: WallMs, toMs: WallM
 const stepOf = ({ firstMs, lastMs, count }: OutcomeRange): number =>
   count === 1 ? 0 : (lastMs - firstMs) / (count - 1);
 
-const hasSameOutcome = (a: Outcome, b: Outcome): boolean => a.kind === b.kind && a.reason === b.reason;
+const hasSameOutcome = (a: Outcome, b: Outcome): boolean =>
+  a.kind === b.kind &&
+  a.isTrial === b.isTrial &&
+  a.runStamp === b.runStamp &&
+  a.waitedFor === b.waitedFor &&
+  isSameReason(a.reason, b.reason);
 
 /** Whether a range contains this due time. */
 export function includesTime(range: OutcomeRange, atMs: WallMs): boolean {
@@ -85,78 +46,44 @@ export function includesTime(range: OutcomeRange, atMs: WallMs): boolean {
   return !isEven || atMs === firstMs || (atMs - firstMs) % stepOf(range) === 0;
 }
 
-const single = ({ kind, reason }: Outcome, atMs: WallMs): OutcomeRange => ({
-  kind,
-  reason,
+const single = (outcome: Outcome, atMs: WallMs): OutcomeRange => ({
+  ...outcome,
   firstMs: atMs,
   lastMs: atMs,
   count: 1,
   isEven: true,
 });
 
-/**
- * Adds the outcome of one due time and returns the new ranges. An earlier outcome of the same due time is replaced. Due
- * times can be added in any order, because runs can end in any order. Evenly spaced ranges with the same outcome never
- * overlap, but those with different outcomes can. For example, if every second due time is skipped, there is one range
- * for the skipped ones and one for the others.
- */
-export function addOutcome(ranges: readonly OutcomeRange[], outcome: Outcome, atMs: WallMs): readonly OutcomeRange[] {
-  return extendLast(ranges, outcome, atMs) ?? insertOutcome(ranges, outcome, atMs);
-}
+/** Number of the last ranges that a new due time may continue. Few outcomes alternate, such as successes and skips. */
+const CONTINUED_RANGES = 8;
 
 /**
- * Handles the most frequent case: the new due time follows the last one of an evenly spaced range, at the same
- * interval. Returns null in all other cases.
+ * Adds the outcome of one run. It never replaces another one, because several runs can have the same time. Ranges with
+ * different outcomes can overlap: if every second due time is skipped, there is one range for the skipped ones and one
+ * for the others.
  */
-function extendLast(
-  ranges: readonly OutcomeRange[],
-  { kind, reason }: Outcome,
-  atMs: WallMs,
-): readonly OutcomeRange[] | null {
-  let extended: readonly OutcomeRange[] | null = null;
-  for (let at = 0; at < ranges.length; at += 1) {
+export function addOutcome(ranges: OutcomeRange[], outcome: Outcome, atMs: WallMs): void {
+  for (let at = ranges.length - 1; at >= Math.max(0, ranges.length - CONTINUED_RANGES); at -= 1) {
     const range = ranges[at];
-    if (range === undefined || range.lastMs >= atMs) return null;
-    if (range.kind !== kind || range.reason !== reason || !range.isEven || range.count === 1) continue;
-    const { firstMs, lastMs, count } = range;
-    if ((atMs - lastMs) * (count - 1) !== lastMs - firstMs) continue;
-    // Lists all fields, because object spread is slower and this runs for each run.
-    const longer: OutcomeRange = { kind, reason, firstMs, lastMs: atMs, count: count + 1, isEven: true };
-    extended = ranges.length === 1 ? [longer] : ranges.with(at, longer);
+    if (range === undefined || !hasSameOutcome(range, outcome)) continue;
+    const gapMs = atMs - range.lastMs;
+    if (!range.isEven || gapMs <= 0 || (range.count > 1 && gapMs !== stepOf(range))) break;
+    ranges[at] = { ...range, lastMs: atMs, count: range.count + 1 };
+    return;
   }
-  return extended;
+  ranges.push(single(outcome, atMs));
 }
 
-const replaces = (kind: OutcomeKind, earlier: OutcomeKind): boolean =>
-  kind === earlier || (isDueOutcome(kind) && isDueOutcome(earlier));
-
-function insertOutcome(ranges: readonly OutcomeRange[], outcome: Outcome, atMs: WallMs): readonly OutcomeRange[] {
-  const others: OutcomeRange[] = [];
-  const same: OutcomeRange[] = [];
-  for (const range of ranges) {
-    if (!range.isEven) others.push(range);
-    else if (hasSameOutcome(range, outcome)) same.push(...splitAt(range, atMs));
-    else if (replaces(outcome.kind, range.kind)) others.push(...withoutTime(range, atMs));
-    else others.push(range);
-  }
-  if (same.some((range) => includesTime(range, atMs))) return ranges;
-  same.push(single(outcome, atMs));
-  same.sort((a, b) => a.firstMs - b.firstMs);
-  return [...others, ...joinNeighbours(same, atMs)];
+/**
+ * Removes the result of one run with this due time. If there are several, it is one that didn't succeed. Returns false if
+ * there is none.
+ */
+export function removeResult(ranges: OutcomeRange[], atMs: WallMs): boolean {
+  const found = ranges.filter((range) => isDueOutcome(range.kind) && range.isEven && includesTime(range, atMs));
+  const range = found.findLast(({ kind }) => kind !== 'succeeded') ?? found.at(-1);
+  if (range !== undefined) ranges.splice(ranges.indexOf(range), 1, ...partsBeside(range, atMs));
+  return range !== undefined;
 }
-
-/** Splits a range if `atMs` lies between its first and last due time but isn't one of its due times. */
-function splitAt(range: OutcomeRange, atMs: WallMs): readonly OutcomeRange[] {
-  const isInside = range.firstMs < atMs && atMs < range.lastMs;
-  return isInside && !includesTime(range, atMs) ? partsBeside(range, atMs) : [range];
-}
-
-/** Removes the result of a single due time. */
-export const withoutResult = (ranges: readonly OutcomeRange[], atMs: WallMs): readonly OutcomeRange[] =>
-  ranges.flatMap((range) => (isDueOutcome(range.kind) && range.isEven ? withoutTime(range, atMs) : [range]));
-
-const withoutTime = (range: OutcomeRange, atMs: WallMs): readonly OutcomeRange[] =>
-  includesTime(range, atMs) ? partsBeside(range, atMs) : [range];
 
 /**
  * Removes the due times from `fromMs` to `toMs` from an evenly spaced range, and returns the parts before and after
@@ -174,26 +101,6 @@ function partsBeside(range: OutcomeRange, fromMs: WallMs, toMs = fromMs): readon
   return parts;
 }
 
-/** Joins the range that starts with the new due time with its neighbours, if the intervals match. */
-function joinNeighbours(sorted: readonly OutcomeRange[], atMs: WallMs): readonly OutcomeRange[] {
-  const at = sorted.findIndex(({ firstMs }) => firstMs === atMs);
-  const joined: OutcomeRange[] = [];
-  for (const range of sorted.slice(Math.max(0, at - 1), at + 2)) {
-    const last = joined.at(-1);
-    const both = last === undefined ? null : join(last, range);
-    if (both === null) joined.push(range);
-    else joined.splice(-1, 1, both);
-  }
-  return [...sorted.slice(0, Math.max(0, at - 1)), ...joined, ...sorted.slice(at + 2)];
-}
-
-/** Combines two consecutive ranges that are evenly spaced. Returns null if the result wouldn't be evenly spaced. */
-function join(a: OutcomeRange, b: OutcomeRange): OutcomeRange | null {
-  const gap = b.firstMs - a.lastMs;
-  const fits = (range: OutcomeRange): boolean => range.count === 1 || stepOf(range) === gap;
-  return fits(a) && fits(b) ? { ...a, lastMs: b.lastMs, count: a.count + b.count } : null;
-}
-
 /** Several due times that were skipped or missed together. */
 export interface DueTimes {
   readonly fromMs: WallMs;
@@ -207,35 +114,60 @@ export interface DueTimes {
 
 /** Adds due times that were skipped or missed together. */
 export function addOutcomes(
-  ranges: readonly OutcomeRange[],
+  ranges: OutcomeRange[],
   outcome: Outcome,
   { fromMs, toMs, count, gapsMs, schedule }: DueTimes,
-): readonly OutcomeRange[] {
+): void {
   const gaps = gapsMs ?? (count === 1 ? [] : [toMs - fromMs]);
   if (gaps.length !== count - 1) {
     const range = { ...single(outcome, fromMs), lastMs: toMs, count, isEven: false };
-    return [...ranges, schedule === undefined ? range : { ...range, schedule }];
+    ranges.push(schedule === undefined ? range : { ...range, schedule });
+    return;
   }
-  const dueTimes = [fromMs];
-  for (const gapMs of gaps) dueTimes.push(wallMs((dueTimes.at(-1) ?? 0) + gapMs));
-  // Adding many due times one by one takes ten times as long, and after an outage all jobs may have missed some.
-  if (count > 2 && ranges.every(({ lastMs }) => lastMs < fromMs)) return [...ranges, ...evenRanges(outcome, dueTimes)];
-  return dueTimes.reduce((added, atMs) => addOutcome(added, outcome, atMs), ranges);
+  let atMs = fromMs;
+  for (const gapMs of [0, ...gaps]) {
+    atMs = wallMs(atMs + gapMs);
+    addOutcome(ranges, outcome, atMs);
+  }
 }
 
-/** Combines due times with the same outcome, in chronological order, into evenly spaced ranges. */
-export function evenRanges(outcome: Outcome, dueTimes: readonly WallMs[]): readonly OutcomeRange[] {
-  const ranges: (OutcomeRange & { lastMs: WallMs; count: number })[] = [];
-  for (const atMs of dueTimes) {
-    const last = ranges.at(-1);
-    if (last === undefined || (last.count > 1 && atMs - last.lastMs !== stepOf(last)))
-      ranges.push(single(outcome, atMs));
-    else {
-      last.lastMs = atMs;
-      last.count += 1;
-    }
-  }
+/** Combines due times with the outcome of a range, in chronological order, into evenly spaced ranges. */
+export function evenRanges(
+  { schedule: _, ...outcome }: OutcomeRange,
+  dueTimes: readonly WallMs[],
+): readonly OutcomeRange[] {
+  const ranges: OutcomeRange[] = [];
+  for (const atMs of dueTimes) addOutcome(ranges, outcome, atMs);
   return ranges;
+}
+
+/** Whether the result of this run takes the place of the first result of its due time. See `addRun`. */
+export const replacesResult = (run: Run): boolean =>
+  isFailedResult(run.result) && isRepetition(run) && !isTrialRun(run);
+
+/**
+ * Adds the result of a run. If the run repeats an earlier one for the same due time, its success is added to the first
+ * result. A failure replaces the first result, for example if the job was skipped because of a pause, and then failed
+ * after it. `isStored`: whether ranges may refer to the record of the run.
+ */
+export function addRun(ranges: OutcomeRange[], run: Run, isStored: boolean): void {
+  const { result: kind, scheduledAtMs, waitedFor, absence, reason, runStamp } = run;
+  if (waitedFor !== undefined) addOutcome(ranges, { kind: 'waited', waitedFor }, scheduledAtMs);
+  if (kind === null) return;
+  if (absence !== undefined && reason !== undefined) {
+    for (const times of absence.times) {
+      if (times.count === 1) addOutcome(ranges, { kind, reason }, times.firstMs);
+      else ranges.push({ ...times, kind, reason });
+    }
+    return;
+  }
+  if (isRepetition(run) && !replacesResult(run)) {
+    if (kind === 'succeeded' && !isTrialRun(run)) addOutcome(ranges, { kind: 'repeated' }, scheduledAtMs);
+    return;
+  }
+  if (replacesResult(run)) removeResult(ranges, scheduledAtMs);
+  const outcome: Outcome = isTrialRun(run) ? { kind, isTrial: true } : { kind };
+  addOutcome(ranges, isStored && run.cause !== 'schedule' ? { ...outcome, runStamp } : outcome, scheduledAtMs);
 }
 
 /**

@@ -5,7 +5,7 @@ import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { Prune } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
-import type { ExecutionRecord } from '../records.ts';
+import type { ExecutionRecord, Run } from '../records.ts';
 
 export const limits = {
   /**
@@ -90,15 +90,15 @@ function dropEnded(ledger: Ledger, name: JobName, dropping: Dropping): number {
   // If age doesn't matter, no execution after the last surplus one has to be read.
   const limit = endedBefore === null ? Math.min(surplus, most) : most;
   if (limit === 0) return 0;
-  const going: ExecutionRecord[] = [];
-  ledger.visitExecutions(name, (record) => {
+  const going: (readonly [ExecutionRecord, Run | undefined])[] = [];
+  ledger.runs.visitExecutions(name, (record, run) => {
     const isSurplus = going.length < surplus;
     if (!isSurplus && (endedBefore === null || beganSince(record, endedBefore, nowNs))) return false;
     if (record.outcome === 'running') return true;
-    if (isSurplus || (endedBefore !== null && record.finishedAtNs < endedBefore)) going.push(record);
+    if (isSurplus || (endedBefore !== null && record.finishedAtNs < endedBefore)) going.push([record, run]);
     return going.length < limit;
   });
-  for (const record of going) ledger.deleteExecution(record);
+  for (const [record, run] of going) ledger.runs.deleteExecution(record, run);
   return going.length;
 }
 

@@ -36,13 +36,6 @@ export interface MinuteStats {
   readonly duration: Spread;
 }
 
-/** Statistics of one job in one minute. Only minutes with activity are stored. */
-export interface JobMinute {
-  /** Sequence number of this minute among all minutes in which the job was active. */
-  readonly ordinal: number;
-  readonly stats: MinuteStats;
-}
-
 /** Version of these records. It is the first field of each record. */
 const VERSION = 1;
 
@@ -57,7 +50,7 @@ function plainSpread({ count, sumMs, maxMs, histogram }: Spread): Plain {
   return [count, sumMs, maxMs, histogram.slice(0, histogram.findLastIndex((times) => times > 0) + 1)];
 }
 
-function readMinute(reader: FieldReader): MinuteStats {
+export function readMinute(reader: FieldReader): MinuteStats {
   return {
     minute: reader.number(),
     launches: reader.number(),
@@ -88,10 +81,8 @@ function open(bytes: Uint8Array): FieldReader {
 export const encodeMinute = (stats: MinuteStats): Uint8Array => encodeStored([VERSION, plainMinute(stats)]);
 export const decodeMinute = (bytes: Uint8Array): MinuteStats => readMinute(open(bytes).tuple('stats'));
 
-export const encodeJobMinute = ({ ordinal, stats }: JobMinute): Uint8Array =>
-  encodeStored([VERSION, ordinal, plainMinute(stats)]);
+export const encodeMinutes = (minutes: readonly MinuteStats[]): Uint8Array =>
+  encodeStored([VERSION, minutes.map(plainMinute)]);
 
-export function decodeJobMinute(bytes: Uint8Array): JobMinute {
-  const reader = open(bytes);
-  return { ordinal: reader.number(), stats: readMinute(reader.tuple('stats')) };
-}
+export const decodeMinutes = (bytes: Uint8Array): readonly MinuteStats[] =>
+  open(bytes).list((field) => readMinute(field.tuple('stats')));

@@ -1,7 +1,6 @@
 import { type WallMs, wallMs } from '../../../common/units.ts';
-import type { OutcomeRange } from '../history/outcome-ranges.ts';
-import { isTrial } from '../history/outcomes.ts';
-import { resultOfNote } from '../run-results.ts';
+import { reasonText } from '../explanations/reason-texts.ts';
+import type { OutcomeRange } from '../history/history-records.ts';
 
 /** A period from the first time (inclusive) to the second (exclusive). */
 export interface Period {
@@ -15,10 +14,8 @@ export type ReportedOutcome = Exclude<OutcomeRange['kind'], 'replaced' | 'waited
  * Returns how the runs for a range of due times ended. Returns null if the range is only additional information: that
  * the runs had to wait, or that they were repeated.
  */
-export function reportedOutcomeOf({ kind, reason }: OutcomeRange): ReportedOutcome | null {
+export function reportedOutcomeOf({ kind }: OutcomeRange): ReportedOutcome | null {
   switch (kind) {
-    case 'skipped':
-      return resultOfNote({ kind, reason });
     case 'replaced':
       return 'stopped';
     case 'waited':
@@ -41,10 +38,10 @@ export const isProblem = (result: ReportedOutcome): result is Failure | 'missed'
   isFailure(result) || result === 'missed';
 
 /** Returns why the runs in a range were stopped, missed or skipped. Empty for other results. */
-export function reasonOf({ kind, reason }: OutcomeRange): string {
-  if (isTrial({ reason })) return 'had a different command or environment than the job';
+export function reasonOf({ kind, reason, isTrial }: OutcomeRange): string {
+  if (isTrial === true) return 'had a different command or environment than the job';
   if (kind === 'stopped') return 'stopped by a user';
-  return kind === 'replaced' ? 'replaced by a newer run' : reason;
+  return kind === 'replaced' ? 'replaced by a newer run' : reasonText(reason);
 }
 
 /**

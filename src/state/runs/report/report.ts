@@ -1,12 +1,13 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
-import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
+import { type JobName, jobName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { StateReads } from '../../machine/reads.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
-import { includesTime, type OutcomeRange } from '../history/outcome-ranges.ts';
-import type { OutcomeRecord } from '../history/outcome-records.ts';
-import { isTrial } from '../history/outcomes.ts';
+import type { OutcomeRange } from '../history/history-records.ts';
+import { includesTime } from '../history/outcome-ranges.ts';
+import { type OutcomeReads, readOutcomes } from '../history/stored-outcomes.ts';
 import { runLimits } from '../limits.ts';
+import type { Reason } from '../reasons.ts';
 import {
   countIn,
   firstAfter,
@@ -51,6 +52,8 @@ export interface ReportedRun {
   readonly status: RunStatus;
   /** Why the run was stopped, missed or skipped. */
   readonly reason: string;
+  /** Only known for stored runs that weren't scheduled. */
+  readonly runStamp: Stamp | undefined;
 }
 
 /** A job that had failed or missed runs in the period. */
@@ -60,7 +63,7 @@ export interface TroubledJob {
   readonly status: 'failed' | 'missed' | 'recovered';
   /** The result of the last failed or missed run, and the reason for this result. */
   readonly result: ReportedOutcome;
-  readonly reason: string;
+  readonly reason: Reason | undefined;
   readonly firstMs: WallMs;
   readonly lastMs: WallMs;
   readonly runs: number;
@@ -102,8 +105,8 @@ export interface StepTotals {
   skipped: number;
 }
 
-/** Number of records to read in one slice, which takes a few milliseconds. */
-const OUTCOMES_PER_SLICE = 250;
+/** Number of stored runs and jobs to read in one slice, which takes a few milliseconds. */
+const RECORDS_PER_SLICE = 1_000;
 
 const MINUTE_MS = 60_000;
 const WEEK_MS = 7 * 86_400_000;
@@ -114,78 +117,47 @@ const MOST_STEPS = 48;
 const stepFor = ({ fromMs, toMs }: Period): number =>
   MINUTE_MS * (stepMinutes.find((minutes) => (toMs - fromMs) / (minutes * MINUTE_MS) <= MOST_STEPS) ?? 1_440);
 
-type State = Pick<StateReads, 'list' | 'scan'>;
+type State = OutcomeReads & Pick<StateReads, 'jobNamesAfter' | 'jobsWith'>;
 
 interface Sources {
   readonly state: State;
   readonly rules: Pick<JobRules, 'dueTimes'>;
 }
 
-/**
- * Finds out how all runs in a period ended. The results are stored compactly for a week, so a million runs can be counted
- * quickly.
- */
+/** Finds out how all runs in a period ended, from the stored runs and from the history of the deleted ones. */
 export function* reportRuns({ state, rules }: Sources, index: JobOwners, query: ReportQuery): TimeSliced<RunReport> {
   const builder = new ReportBuilder(query);
-  let isFirst = true;
-  const { owner, prefix } = query;
-  for (const outcomes of owner === '' ? outcomesByJob(state, prefix) : outcomesOf(state, index.ownedBy(owner))) {
-    if (!isFirst) yield;
-    isFirst = false;
-    for (const [name, records] of outcomes) {
-      if (query.isWholeName ? name !== prefix : !name.startsWith(prefix)) continue;
-      const ranges = records.flatMap((record) => record.ranges);
-      builder.add(name, index.find(name), exactRanges(rules, name, ranges, query));
-      // Computing the due times of a long outage can take a few milliseconds.
-      if (ranges.some(({ schedule }) => schedule !== undefined)) yield;
-      // Only the latest records of each job are stored.
-      const isCut = records.some(({ ordinal }) => ordinal > runLimits.outcomeRecordsPerJob);
-      if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
-    }
+  const { owner, prefix, isWholeName } = query;
+  let read = 0;
+  for (const name of isWholeName ? [jobName(prefix)] : owner === '' ? namesWith(state, prefix) : index.ownedBy(owner)) {
+    const job = index.find(name);
+    if (!name.startsWith(prefix) || (owner !== '' && job?.owner !== owner)) continue;
+    const { ranges, isCut } = readOutcomes(state, name, query.fromMs - WEEK_MS);
+    if (ranges.length > 0) builder.add(name, job, exactRanges(rules, name, ranges, query));
+    if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
+    read += ranges.reduce((sum, { count }) => sum + Math.min(count, runLimits.executionsPerJob), 4);
+    // Computing the due times of a long outage can take a few milliseconds.
+    if (read < RECORDS_PER_SLICE && !ranges.some(({ schedule }) => schedule !== undefined)) continue;
+    read = 0;
+    yield;
   }
   return builder.finish();
 }
 
-type JobOutcomes = readonly [job: JobName, records: readonly OutcomeRecord[]];
-
-/**
- * Reads the outcomes of all jobs whose names start with the prefix. Returns them in several lists of limited length.
- */
-function* outcomesByJob(state: State, prefix: string): Generator<readonly JobOutcomes[], void> {
-  let current: readonly [JobName, OutcomeRecord[]] | undefined;
-  for (let from: string | undefined = prefix; from !== undefined; ) {
-    const records: (readonly [key: string, record: OutcomeRecord])[] = [];
-    const add = (key: string, record: OutcomeRecord): boolean =>
-      key.startsWith(prefix) && records.push([key, record]) <= OUTCOMES_PER_SLICE;
-    state.scan('outcomes', '', add, from);
-    const next = records.length > OUTCOMES_PER_SLICE ? records.pop() : undefined;
-    const complete: JobOutcomes[] = [];
-    for (const [key, record] of records) {
-      const name = jobName(key.slice(0, key.indexOf('\0')));
-      // The outcomes of a job that runs often are stored in several records.
-      if (current?.[0] === name) current[1].push(record);
-      else {
-        if (current !== undefined) complete.push(current);
-        current = [name, [record]];
-      }
-    }
-    if (next === undefined && current !== undefined) complete.push(current);
-    yield complete;
-    from = next?.[0];
-  }
+/** Yields the names with this prefix: first those of all jobs, and then those of deleted jobs that have a history. */
+function* namesWith(state: State, prefix: string): Generator<JobName, void> {
+  if (prefix !== '') yield jobName(prefix);
+  const pages = [
+    (after: string) => state.jobNamesAfter(after, NAMES_PER_READ),
+    (after: string) => state.jobsWith('history', after, NAMES_PER_READ),
+  ];
+  const seen = new Set<JobName>();
+  for (const next of pages)
+    for (let names = next(prefix); names[0]?.startsWith(prefix); names = next(names.at(-1) ?? ''))
+      for (const name of names) if (seen.size < seen.add(name).size) yield name;
 }
 
-/**
- * Reads the outcomes of certain jobs. If there are only a few, this is faster than reading the outcomes of all jobs.
- */
-function* outcomesOf(state: State, names: readonly JobName[]): Generator<readonly JobOutcomes[], void> {
-  for (let first = 0; first < names.length; first += OUTCOMES_PER_SLICE) {
-    yield names.slice(first, first + OUTCOMES_PER_SLICE).flatMap((name) => {
-      const records = state.list('outcomes', `${name}\0`);
-      return records.length === 0 ? [] : [[name, records] as const];
-    });
-  }
-}
+const NAMES_PER_READ = 250;
 
 const noRuns: Readonly<StepTotals> = { succeeded: 0, failed: 0, lost: 0, stopped: 0, missed: 0, skipped: 0 };
 
@@ -223,7 +195,7 @@ class ReportBuilder {
   /** `job` is undefined if the job was deleted. Its runs are listed, but nobody has to solve its problems any more. */
   add(name: JobName, job: OwnedJob | undefined, ranges: readonly OutcomeRange[]): void {
     const owner = job?.owner ?? '';
-    const successes = ranges.filter((range) => range.kind === 'succeeded' && !isTrial(range));
+    const successes = ranges.filter((range) => range.kind === 'succeeded' && range.isTrial !== true);
     const repetitions = ranges.filter(({ kind }) => kind === 'repeated');
     // If a failed run was repeated successfully, the job has recovered from all failures up to then.
     const successMs = Math.max(
@@ -245,12 +217,12 @@ class ReportBuilder {
       if (result !== 'skipped') isActive = true;
       this.#countSteps(range, result);
       if (result === 'succeeded' || isFailure(result)) team.runs += count;
-      if (isProblem(result) && !isTrial(range) && job !== undefined) {
+      if (isProblem(result) && range.isTrial !== true && job !== undefined) {
         const kind = result === 'missed' ? 'missed' : 'failed';
         troubles[kind] ??= new Trouble();
         troubles[kind].add(range, result, this.#query);
       }
-      this.#list({ job: name, owner, result, reason: reasonOf(range) }, range, successMs);
+      this.#list({ job: name, owner, result, reason: reasonOf(range), runStamp: range.runStamp }, range, successMs);
     }
     if (!isActive) return;
     this.#teams.set(owner, team);

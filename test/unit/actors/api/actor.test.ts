@@ -30,7 +30,7 @@ import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
 import { encodeChanges } from '../../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../../src/state/machine/changes.ts';
-import { oldestLevel, release05Level } from '../../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../../src/state/machine/command-results.ts';
 import { decodeEntry, type Entry } from '../../../../src/state/machine/log-entries.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';

@@ -20,7 +20,7 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
-import { release06Level, release07Level } from '../../../../src/state/machine/command-levels.ts';
+import { release07Level } from '../../../../src/state/machine/command-levels.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';

@@ -24,7 +24,6 @@ import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
 import type { Origin } from '../../../../src/state/machine/command-results.ts';
 import { tableKey } from '../../../../src/state/machine/keys.ts';
 import { decodeEntry, type Entry } from '../../../../src/state/machine/log-entries.ts';
-import { missingRecordHashes } from '../../../../src/state/machine/record-hashes.ts';
 import { memberOf } from '../../../support/cluster/members.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';

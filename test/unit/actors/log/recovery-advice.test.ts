@@ -20,7 +20,7 @@ import { voterId } from '../../../../src/common/servers.ts';
 import { logIndex, nodeName, term } from '../../../../src/common/units.ts';
 import { singleKey } from '../../../../src/state/machine/keys.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
-import { encodeStateCheck, STATE_HASH_FORMAT } from '../../../../src/state/machine/state-hash.ts';
+import { STATE_HASH_FORMAT, stateCheck } from '../../../../src/state/machine/state-hash.ts';
 import { singles } from '../../../../src/state/machine/tables.ts';
 import { lmdbStores } from '../../../../src/store/lmdb-store.ts';
 import type { StoreWrite } from '../../../../src/store/port.ts';
@@ -78,7 +78,7 @@ async function write(fault: Fault): Promise<void> {
   const hash = { first: fault.isStateDamaged === true ? 1 : 0, second: 0 };
   state.publish([
     { key: singleKey('applied'), value: singles.applied.encode(logIndex(applied)) },
-    { key: singleKey('check'), value: encodeStateCheck({ format: STATE_HASH_FORMAT, hash, marks: [] }) },
+    { key: singleKey('check'), value: stateCheck.encode({ format: STATE_HASH_FORMAT, hash, marks: [] }) },
   ]);
   if (fault.isInEtcd === true) state.publish([{ key: singleKey('mark'), value: Buffer.from('5') }]);
   await new Promise((resolve) => state.makeDurable(resolve));

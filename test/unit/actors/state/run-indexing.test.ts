@@ -3,7 +3,6 @@ import { definition } from '../../../../actors/state/actor.ts';
 import { snapshotLimits } from '../../../../actors/state/limits.ts';
 import type { StateCommand } from '../../../../actors/state/protocol.ts';
 import { jobName, stamp, wallMs } from '../../../../src/common/units.ts';
-import { isIndexComplete } from '../../../../src/state/runs/history/runs-by-time.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';

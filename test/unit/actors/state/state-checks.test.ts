@@ -9,8 +9,7 @@ import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { decodeJob, encodeJob } from '../../../../src/state/jobs/job-codec.ts';
 import { singleKey, tableKey, tableRange } from '../../../../src/state/machine/keys.ts';
 import { decodeEntry, encodeEntry } from '../../../../src/state/machine/log-entries.ts';
-import { recordHashKey } from '../../../../src/state/machine/record-hashes.ts';
-import { decodeStateCheck, STATE_HASH_FORMAT } from '../../../../src/state/machine/state-hash.ts';
+import { STATE_HASH_FORMAT, stateCheck } from '../../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { StoreFull, type StoreWrite } from '../../../../src/store/port.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -210,7 +209,7 @@ describe('the scan of the state store after a start', () => {
     const last = jobAt(jobs.length);
     server.commit(at(jobs.length + 1, last.entry));
     const again = server.store.get(CHECK_KEY) ?? new Uint8Array(0);
-    expect(decodeStateCheck(again).hash).toEqual(decodeStateCheck(written).hash);
+    expect(stateCheck.decode(again).hash).toEqual(stateCheck.decode(written).hash);
     expect(server.actor.stoppedNode).toBeNull();
   });
 });

@@ -13,7 +13,6 @@ import {
   slowNotification,
 } from '../../../../src/notifications/notifications.ts';
 import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
-import { overlapReason } from '../../../../src/state/runs/launch-rules.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';

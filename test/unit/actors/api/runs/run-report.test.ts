@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, type WallMs, wallMs } from '../../../../../src/common/units.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
-import { encodeOutcomes } from '../../../../../src/state/runs/history/outcome-records.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, firstSecret, textOf } from '../../../../support/api/api-harness.ts';
 

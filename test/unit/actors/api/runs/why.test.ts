@@ -2,13 +2,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { changesOf } from '../../../../../actors/api/jobs/job-changes.ts';
 import { JobTimes } from '../../../../../actors/api/runs/why/read-situation.ts';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import { describeSkip } from '../../../../../src/state/runs/explanations/skip-reasons.ts';
-import {
-  expiredReason,
-  notStartedReason,
-  rolledBackReason,
-  tooManyRuns,
-} from '../../../../../src/state/runs/launch-rules.ts';
+import { describeSkip } from '../../../../../src/state/runs/explanations/reason-texts.ts';
+import { tooManyRuns } from '../../../../../src/state/runs/launch-rules.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';
 import { NODE } from '../../../../support/state/state-harness.ts';

@@ -2,11 +2,9 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, nodeName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures } from '../../../../../src/state/jobs/records.ts';
-import { release06Level } from '../../../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
 import { type Single, singles, type Table, tables } from '../../../../../src/state/machine/tables.ts';
-import { readPlannedRuns } from '../../../../../src/state/runs/planned-runs.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 

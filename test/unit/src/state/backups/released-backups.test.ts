@@ -4,7 +4,7 @@ import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { cronExtensions } from '../../../../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../../../../src/schedule/time-zones.ts';
 import { ScheduleRules } from '../../../../../src/state/jobs/definition/schedule-rules.ts';
-import { StoredOutcomes } from '../../../../../src/state/runs/history/outcomes.ts';
+import { StoredOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { restoreBytes } from '../../../../support/state/backups.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 

@@ -4,7 +4,6 @@ import { currentName } from '../../../../../src/state/jobs/former-names.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
-import { plannedPrefix } from '../../../../../src/state/runs/planned-runs.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const [a, b] = [jobName('a'), jobName('b')];

@@ -1,6 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
-import { describeNoteReason } from '../../../../../src/state/runs/note-reasons.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
-import { describeNoteReason } from '../../../../../src/state/runs/note-reasons.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const MINUTE = 60_000;

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
-import { StoredOutcomes } from '../../../../../src/state/runs/history/outcomes.ts';
+import { StoredOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { storeLimits } from '../../../../../src/store/limits.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';

@@ -5,7 +5,7 @@ import type { FinishedWork } from '../../../../../actors/executor/core/types.ts'
 import { journalWrite, readJournal } from '../../../../../actors/executor/journal.ts';
 import { messageCodec } from '../../../../../actors/transport/message-registry.ts';
 import { monoMs, wallNs } from '../../../../../src/common/units.ts';
-import { oldestLevel, release06Level } from '../../../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { type ResultDetails, readableBy } from '../../../../../src/state/runs/execution-result.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 

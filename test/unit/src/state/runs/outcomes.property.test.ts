@@ -4,10 +4,11 @@ import { jobName, logIndex, type WallMs, wallMs } from '../../../../../src/commo
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import { addOutcome, type OutcomeRange } from '../../../../../src/state/runs/history/outcome-ranges.ts';
-import { StoredOutcomes } from '../../../../../src/state/runs/history/outcomes.ts';
+import type { OutcomeRange } from '../../../../../src/state/runs/history/history-records.ts';
+import { addOutcome } from '../../../../../src/state/runs/history/outcome-ranges.ts';
+import { StoredOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import type { RunResult } from '../../../../../src/state/runs/run-results.ts';
+import type { RunResult } from '../../../../../src/state/runs/records.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { T0 } from '../../../../support/state/state-harness.ts';

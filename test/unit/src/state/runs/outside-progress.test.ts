@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { wallNsOf } from '../../../../../src/common/units.ts';
 import { noProgress, type OutsideProgress } from '../../../../../src/state/runs/outside-progress.ts';
-import { resultOf } from '../../../../../src/state/runs/run-results.ts';
+import { resultOf } from '../../../../support/services/kubernetes-runs.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 function begin() {

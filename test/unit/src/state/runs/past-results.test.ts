@@ -3,7 +3,7 @@ import { jobName, type WallMs, wallMs } from '../../../../../src/common/units.ts
 import { commandLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { tableRange } from '../../../../../src/state/machine/keys.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import { StoredOutcomes } from '../../../../../src/state/runs/history/outcomes.ts';
+import { StoredOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 

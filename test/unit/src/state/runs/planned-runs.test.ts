@@ -4,8 +4,6 @@ import type { CommandResult } from '../../../../../src/state/machine/command-res
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { rowOf } from '../../../../../src/state/machine/tables.ts';
 import { rerunLimits } from '../../../../../src/state/reruns/limits.ts';
-import { limits } from '../../../../../src/state/runs/apply-planned-run.ts';
-import { plannedPrefix, plannedRunKey, readPlannedRuns } from '../../../../../src/state/runs/planned-runs.ts';
 import type { PlannedRun, UnplacedWork } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 

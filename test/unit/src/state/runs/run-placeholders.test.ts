@@ -3,7 +3,6 @@ import type { StringMap } from '../../../../../src/common/string-map.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
 import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
-import { release06Level } from '../../../../../src/state/machine/command-levels.ts';
 import { fillRunDates } from '../../../../../src/state/runs/fill-run-dates.ts';
 import { placeholderLookupOf, resolvePlaceholders } from '../../../../../src/state/runs/run-placeholders.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';

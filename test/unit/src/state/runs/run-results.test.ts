@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nodeName } from '../../../../../src/common/units.ts';
-import { type Attempt, lastAttempts, resultOf, resultOfNote } from '../../../../../src/state/runs/run-results.ts';
+import { lastAttempts } from '../../../../../src/state/runs/run-results.ts';
+import { resultOf } from '../../../../support/services/kubernetes-runs.ts';
 
 /** Creates an attempt from a text such as `a1 failed 2`: node, outcome and number of the attempt. */
 function attempt(text: string): Attempt {

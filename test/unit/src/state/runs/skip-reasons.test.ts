@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { nodeName } from '../../../../../src/common/units.ts';
-import { explainSkip } from '../../../../../src/state/runs/explanations/skip-reasons.ts';
-import { cordonedReason } from '../../../../../src/state/runs/note-reasons.ts';
+import { explainSkip } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 
 it('a cordoned node is a reason that concerns the nodes, for scheduled and for manual runs', () => {
   const reason = cordonedReason(nodeName('n1'));

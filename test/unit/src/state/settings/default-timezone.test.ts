@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { stamp, wallMs } from '../../../../../src/common/units.ts';
 import { decodePlain } from '../../../../../src/encoding/msgpack.ts';
 import type { ImportItem } from '../../../../../src/state/backups/command-fields.ts';
-import { oldestLevel, release05Level, release06Level } from '../../../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { singleKey } from '../../../../../src/state/machine/keys.ts';
 import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
 import type { NotifiedEvent } from '../../../../../src/state/notifications/notify-policy.ts';

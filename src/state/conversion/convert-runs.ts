@@ -1,0 +1,120 @@
+import { assert } from '../../common/assert.ts';
+import { type Stamp, wallMs, wallMsOf, wallNs } from '../../common/units.ts';
+import { runOfAbsence } from '../runs/absences.ts';
+import type { OutcomeKind } from '../runs/history/history-records.ts';
+import { guessRepetitions, recountAsBefore } from '../runs/previous-rules.ts';
+import { leavesOutNodes } from '../runs/reasons.ts';
+import { type ExecutionRecord, newRun, noteOf, type Run } from '../runs/records.ts';
+import type { RunLedger } from '../runs/run-ledger.ts';
+import { endStateOf, lastAttempts, withResult, withStop } from '../runs/run-results.ts';
+import { reasonOfText, storedTextOf } from './previous-reasons.ts';
+import type { PreviousExecution, PreviousNote, PreviousOpenRun } from './previous-records.ts';
+
+/**
+ * If a manual run of a release before 0.5 began later than this after its due time, it repeated a past due time. These
+ * releases don't store what has started a run.
+ */
+const MAX_MANUAL_DELAY_MS = 1_000;
+
+/**
+ * Stores a run of which an earlier release only has the executions and, if it hasn't ended, a record. `known`: its result,
+ * if that release has stored one. It may tell of nodes whose executions were deleted.
+ */
+export function storeConvertedRun(
+  runs: RunLedger,
+  executions: readonly PreviousExecution[],
+  open?: PreviousOpenRun,
+  known?: OutcomeKind,
+): Run {
+  const begun = open ?? executions[0];
+  assert(begun !== undefined, 'a run must have an execution or a record');
+  const { job, runStamp, scheduledAtMs, cause, input } = begun;
+  const isRepeating = cause === 'manual' && wallMsOf(wallNs(runStamp)) - scheduledAtMs > MAX_MANUAL_DELAY_MS;
+  const startedBy = begun.startedBy ?? (isRepeating ? ({ how: 'backfill', who: '' } as const) : undefined);
+  const details = { ...(input && { input }), ...(startedBy && { startedBy }) };
+  const attempts = guessRepetitions(executions.map(({ nodeCounts: _, ...attempt }) => ({ ...attempt, ...details })));
+  const { plan: _, ...stored } = open ?? { plan: undefined };
+  const counts = open ?? executions.find(({ nodeCounts }) => nodeCounts !== undefined)?.nodeCounts;
+  const plain = {
+    ...newRun(job, runStamp, scheduledAtMs, cause, 0),
+    ...details,
+    ...stored,
+    succeeded: counts?.succeeded ?? 0,
+    failed: counts?.failed ?? 0,
+  };
+  const run = open === undefined ? endedRun(plain, attempts, known) : unfinishedRun(plain, attempts);
+  runs.put({ ...run, result: null });
+  for (const attempt of attempts) runs.addExecution(runs.get(run) ?? run, attempt);
+  runs.change(run, (complete) => ({ ...complete, result: run.result }));
+  return run;
+}
+
+/** Adds an execution from a backup to a run that has ended, and derives its result again. */
+export function addConvertedAttempt(runs: RunLedger, run: Run, { nodeCounts, ...attempt }: PreviousExecution): void {
+  const earlier = attempt.attempt === 1 || attempt.repeats !== undefined ? [] : runs.executionsOf(run);
+  const linked = earlier.length === 0 ? attempt : (guessRepetitions([...earlier, attempt]).at(-1) ?? attempt);
+  runs.addExecution(run, linked);
+  const attempts = runs.executionsOf(run);
+  runs.change(run, (stored) => endedRun({ ...stored, ...nodeCounts }, attempts, undefined));
+}
+
+function endedRun(run: Run, attempts: readonly ExecutionRecord[], known: OutcomeKind | undefined): Run {
+  const counted = recountAsBefore(run, attempts);
+  const { succeeded, failed } = counted;
+  const isMixed = known === 'partially_failed' && run.cause === 'schedule';
+  const endedAtMs = attempts.reduce((latest, { finishedAtNs }) => Math.max(latest, wallMsOf(finishedAtNs)), 0);
+  return withResult(
+    isMixed ? { ...counted, succeeded: succeeded || 1, failed: failed || 1 } : counted,
+    wallMs(endedAtMs),
+  );
+}
+
+/** Keeps the counters, because servers of the previous release decide by them. */
+function unfinishedRun(run: Run, attempts: readonly ExecutionRecord[]): Run {
+  const ended = lastAttempts(attempts).filter(({ outcome }) => outcome !== 'running');
+  const lost = Math.min(run.failed, ended.filter((one) => endStateOf(one) === 'lost').length);
+  return ended.reduce<Run>((stopped, { stop }) => (stop === null ? stopped : withStop(stopped, stop)), {
+    ...run,
+    lost,
+  });
+}
+
+/**
+ * Returns the record of runs that didn't start. `isCounted`: whether the history already has their due times. If the note
+ * is about a run that has left out nodes, that run gets the reason.
+ */
+export function convertNote(runs: RunLedger, note: PreviousNote, at: Stamp, isCounted: boolean): Run {
+  const { job, kind, fromMs, toMs, count, startedBy } = note;
+  const reason = reasonOfText(note.reason, kind);
+  const cause =
+    startedBy?.how === 'parents'
+      ? 'parent'
+      : startedBy === undefined && reason.request === undefined
+        ? 'schedule'
+        : 'manual';
+  const addReason = (run: Run): boolean => {
+    if (note.runStamp === undefined ? run.scheduledAtMs !== fromMs : run.runStamp !== note.runStamp) return true;
+    const explained = { ...run, reason };
+    runs.put(run.result === null ? explained : withResult({ ...explained, failed: run.failed || 1 }, run.endedAtMs));
+    return false;
+  };
+  if (leavesOutNodes(reason)) runs.visit(job, addReason);
+  const isDue = cause === 'schedule' && !leavesOutNodes(reason) && !isCounted;
+  return runOfAbsence({ job, kind, fromMs, toMs, count, reason, cause, startedBy, isDue }, at);
+}
+
+/** Returns the note that release 0.6 stores for runs that didn't start. */
+export function previousNoteOf(run: Run): PreviousNote {
+  const { result: _, reason, ...note } = noteOf(run);
+  return { ...note, reason: storedTextOf(reason) };
+}
+
+/** Returns an execution as release 0.6 stores it. */
+export function previousExecutionOf(
+  { repeats: _, shortOutput: __, progress: ___, ...execution }: ExecutionRecord,
+  { succeeded, failed, result }: Run,
+): PreviousExecution {
+  return result !== null && failed > 0 && succeeded + failed > 1
+    ? { ...execution, nodeCounts: { succeeded, failed } }
+    : execution;
+}

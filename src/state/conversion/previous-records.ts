@@ -1,0 +1,176 @@
+import { type JobName, type NodeName, type Stamp, type WallMs, wallMs } from '../../common/units.ts';
+import {
+  amount,
+  count,
+  flag,
+  later,
+  listOf,
+  long,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  sortedStringMap,
+  text,
+  wrong,
+} from '../../encoding/shapes.ts';
+import { decodeJob } from '../jobs/job-codec.ts';
+import { field, fields, openFields, type RecordCodec } from '../machine/table-row.ts';
+import { plannedStep, stepStates } from '../reruns/records.ts';
+import {
+  type HistoryRecord,
+  type OutcomeKind,
+  type OutcomeRange,
+  outcomeKinds,
+} from '../runs/history/history-records.ts';
+import { type MinuteStats, readMinute } from '../runs/history/stats-records.ts';
+import { isObstacle } from '../runs/reasons.ts';
+import {
+  causes,
+  type ExecutionRecord,
+  lateStartCauses,
+  plannedRun,
+  type Run,
+  rerunRef,
+  runInput,
+  runParent,
+  runRef,
+  startedBy,
+} from '../runs/records.ts';
+import { decodeExecution } from '../runs/run-codec.ts';
+import { pastSchedule } from '../schedules/past-schedules.ts';
+import { reasonOfText } from './previous-reasons.ts';
+
+/*
+ * The records that releases up to 0.6 store, where they differ from the current ones. Only the conversion of their states
+ * and backups reads them.
+ */
+
+const run = { job: text<JobName>(), runStamp: long<Stamp>() };
+
+/** An unfinished run. Its record was deleted when it ended. */
+const openRun = record({
+  ...run,
+  scheduledAtMs: amount<WallMs>(),
+  cause: oneOf(...causes),
+  pending: count(),
+  succeeded: count(),
+  failed: count(),
+  input: later(runInput),
+  origins: later(listOf(runRef)),
+  ignoresPauses: later(flag),
+  rerun: later(rerunRef),
+  plan: later(record({})),
+  startedBy: later(startedBy),
+});
+export type PreviousOpenRun = Static<typeof openRun>;
+
+const work = record({
+  stamp: long<Stamp>(),
+  ...run,
+  attempt: count(),
+  scheduledAtMs: amount<WallMs>(),
+  cause: oneOf(...causes),
+  reason: oneOf('retry', 'child', 'rerun', 'start'),
+  dueAtMs: amount<WallMs>(),
+  node: nullable(text<NodeName>()),
+  waitsFor: later(oneOf('queue', 'replace', 'job', 'node', 'pool')),
+  sinceMs: later(amount<WallMs>()),
+});
+
+/** Runs that didn't start. `runStamp`: a run that has started, but not on all of its nodes. */
+const note = record({
+  job: text<JobName>(),
+  kind: oneOf('missed', 'skipped'),
+  fromMs: amount<WallMs>(),
+  toMs: amount<WallMs>(),
+  count: amount(),
+  reason: text(),
+  startedBy: later(startedBy),
+  runStamp: later(long<Stamp>()),
+});
+export type PreviousNote = Static<typeof note>;
+export const previousNote = fields(note);
+
+const rerunStep = record({
+  planned: plannedStep,
+  state: oneOf(...stepStates),
+  runStamp: nullable(long<Stamp>()),
+  endedAtMs: nullable(amount<WallMs>()),
+  reason: text(),
+});
+
+/** Only releases before 0.6 have these. `left`: the due times for which no run has started. `open`: the running ones. */
+const backfill = record({
+  job: text<JobName>(),
+  total: count(),
+  left: listOf(amount<WallMs>()),
+  open: listOf(long<Stamp>()),
+  input: runInput,
+  ownParams: later(listOf(sortedStringMap)),
+  who: later(text(), ''),
+});
+export type PreviousBackfill = Static<typeof backfill>;
+
+/** An execution can have the results on all nodes of its run. */
+export type PreviousExecution = ExecutionRecord & { readonly nodeCounts?: Pick<Run, 'succeeded' | 'failed'> };
+
+/** The results of all runs of a job, by due time. Ranges are stored as a flat list. */
+function decodeOutcomes(bytes: Uint8Array): HistoryRecord {
+  const reader = openFields(bytes, 'outcomes');
+  const ordinal = reader.number();
+  const ranges: OutcomeRange[] = [];
+  while (reader.remaining > 0) {
+    const kind = outcomeKinds[reader.number()] ?? wrong('a kind of outcome', null);
+    const [reason, firstMs] = [reader.string(), wallMs(reader.number())];
+    const times = { firstMs, lastMs: wallMs(firstMs + reader.number()), count: reader.number() };
+    const spacing = reader.plain();
+    const spaced =
+      typeof spacing === 'boolean' ? { isEven: spacing } : { isEven: false, schedule: pastSchedule.read(spacing, '') };
+    ranges.push({ ...outcomeOf(kind, reason), ...times, ...spaced });
+  }
+  return { ordinal, ranges };
+}
+
+function outcomeOf(kind: OutcomeKind, text: string): Pick<OutcomeRange, 'kind' | 'reason' | 'waitedFor' | 'isTrial'> {
+  if (kind === 'waited') return { kind, waitedFor: lateStartCauses.find((cause) => cause === text) ?? 'launch' };
+  if (kind !== 'skipped' && kind !== 'missed') return text === 'trial' ? { kind, isTrial: true } : { kind };
+  const reason = reasonOfText(text, kind);
+  return { kind: isObstacle(reason) ? 'missed' : 'skipped', reason };
+}
+
+function decodeJobMinute(bytes: Uint8Array): MinuteStats {
+  const reader = openFields(bytes, 'minute');
+  reader.number();
+  return readMinute(reader.tuple('stats'));
+}
+
+export interface PreviousTable<Value> {
+  readonly code: number;
+  readonly decode: (bytes: Uint8Array) => Value;
+}
+
+const previous = <Value>(code: number, { decode }: Pick<RecordCodec<Value>, 'decode'>): PreviousTable<Value> => ({
+  code,
+  decode,
+});
+
+/** The codes of these tables must never be used again, except for that of the executions, which are now `attempts`. */
+export const previousTables = {
+  job: previous(2, { decode: decodeJob }),
+  execution: previous<PreviousExecution>(3, { decode: decodeExecution }),
+  openRun: previous(5, fields(openRun)),
+  work: previous(6, fields(work)),
+  note: previous(7, previousNote),
+  jobMinute: previous(11, { decode: decodeJobMinute }),
+  parents: previous(17, field(listOf(runParent))),
+  backfill: previous(20, fields(backfill)),
+  rerunStep: previous(51, fields(rerunStep)),
+  plan: previous(52, fields(plannedRun)),
+  series: previous(
+    55,
+    fields(record({ first: long<Stamp>(), succeeded: listOf(text<NodeName>()), latest: long<Stamp>() })),
+  ),
+  outcomes: previous(60, { decode: decodeOutcomes }),
+  lostExecution: previous<PreviousExecution>(82, { decode: decodeExecution }),
+} as const;

@@ -1,0 +1,138 @@
+import { type JobName, type Stamp, type WallMs, type WallNs, wallMs, wallMsOf, wallNsOf } from '../../common/units.ts';
+import { changedJob } from '../jobs/job-fields.ts';
+import type { Change } from '../machine/changes.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import type { OutcomeRange } from './history/history-records.ts';
+import { statsOfRun } from './history/minute-stats.ts';
+import { addOutcomes, type DueTimes } from './history/outcome-ranges.ts';
+import { isFirstAttempt } from './launch-rules.ts';
+import { runLimits } from './limits.ts';
+import type { Reason } from './reasons.ts';
+import { type Cause, newRun, noteOf, type Run, type RunNote, type StartedBy, type UnplacedWork } from './records.ts';
+import { withResult } from './run-results.ts';
+
+/** One or several runs of a job that didn't start. */
+export interface Absence extends DueTimes {
+  readonly job: JobName;
+  /** See `Run.absence`. */
+  readonly kind: RunNote['kind'];
+  readonly reason: Reason;
+  readonly cause: Cause;
+  /** Whether these are due times of the job's schedule, which have no other result. */
+  readonly isDue: boolean;
+  readonly startedBy?: StartedBy | undefined;
+  /** The stamp of the run, if it had already begun, so that its ID remains valid. */
+  readonly runStamp?: Stamp | undefined;
+}
+
+/** Describes a single run that was skipped. */
+export const skippedAt = (job: JobName, atMs: WallMs, reason: Reason, cause: Cause = 'schedule'): Absence => ({
+  job,
+  kind: 'skipped',
+  fromMs: atMs,
+  toMs: atMs,
+  count: 1,
+  reason,
+  cause,
+  isDue: cause === 'schedule',
+});
+
+/** Returns the record of runs that didn't start. `earlier`: a record that they are added to. */
+export function runOfAbsence(given: Absence, runStamp: Stamp, earlier?: Run): Run {
+  const { job, kind, reason, cause, startedBy = earlier?.startedBy } = given;
+  const ranges = (earlier?.absence?.times ?? []).map((times): OutcomeRange => ({ ...times, kind }));
+  if (given.isDue) addOutcomes(ranges, { kind }, given);
+  const fromMs = wallMs(Math.min(given.fromMs, earlier?.scheduledAtMs ?? given.fromMs));
+  const toMs = wallMs(Math.max(given.toMs, earlier?.absence?.toMs ?? given.toMs));
+  const absence = {
+    kind,
+    toMs,
+    count: given.count + (earlier?.absence?.count ?? 0),
+    times: ranges.map(({ kind: _, ...times }) => times),
+  };
+  const run = { ...newRun(job, runStamp, fromMs, cause, 0), reason, absence };
+  return withResult(startedBy === undefined ? run : { ...run, startedBy }, toMs);
+}
+
+/** Stores the record of runs that didn't start, and deletes the oldest one of the job if there are too many. */
+export function storeAbsence(ledger: Ledger, run: Run): void {
+  const job = ledger.job(run.job);
+  if (job === undefined) return;
+  ledger.runs.putAbsence(run);
+  if (job.notesKept < runLimits.notesPerJob) ledger.putJob(changedJob(job, { notesKept: job.notesKept + 1 }));
+  else
+    ledger.runs.visitAbsences(run.job, (oldest) => {
+      ledger.runs.deleteAbsence(oldest);
+      return false;
+    });
+}
+
+/**
+ * Records runs that didn't start, and returns the stamp of their record. With `into`, they are added to the record with
+ * this stamp, if it still exists.
+ */
+export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], into?: Stamp): Stamp {
+  const { job, toMs } = absence;
+  const earlier = into === undefined ? undefined : ledger.runs.absence({ job, runStamp: into });
+  // Release 0.6 takes a new stamp even for a run that has one, and all servers must assign the same stamps.
+  const allotted = earlier?.runStamp ?? ledger.allotStamp(wallNsOf(toMs));
+  const added = runOfAbsence(absence, earlier?.runStamp ?? absence.runStamp ?? allotted);
+  if (earlier === undefined) storeAbsence(ledger, added);
+  else ledger.runs.putAbsence(runOfAbsence(absence, added.runStamp, earlier));
+  ledger.stats.add(statsOfRun(added));
+  out.push({ type: 'launchNoted', note: noteOf(added) });
+  return added.runStamp;
+}
+
+/** Records a run that was skipped. `startedBy`: what would have started it, unless it was scheduled. */
+export function recordSkippedRun(
+  ledger: Ledger,
+  job: JobName,
+  atMs: WallMs,
+  reason: Reason,
+  out: Change[],
+  cause: Cause = 'schedule',
+  startedBy?: StartedBy,
+): void {
+  if (ledger.job(job) !== undefined) recordAbsence(ledger, { ...skippedAt(job, atMs, reason, cause), startedBy }, out);
+}
+
+/**
+ * Records why a waiting attempt was dropped. If a user has requested the run for another time, that time already has a
+ * record (guarantee P1), so this one has the current time instead.
+ */
+export function recordDroppedWork(
+  ledger: Ledger,
+  work: UnplacedWork,
+  reason: Reason,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const { job, scheduledAtMs, cause } = work;
+  const run = ledger.runs.open(work);
+  const isWholeRun =
+    run !== undefined && isFirstAttempt(work.reason) && run.pending <= 1 && run.succeeded + run.failed === 0;
+  if (isWholeRun) ledger.runs.put({ ...run, reason });
+  const isRequested = ledger.reruns.setReason(run, reason) || run?.plan !== undefined;
+  const skipped = isRequested
+    ? notRepeated(job, scheduledAtMs, reason, nowNs)
+    : skippedAt(job, scheduledAtMs, reason, cause);
+  const runStamp = isWholeRun ? run.runStamp : undefined;
+  const startedBy = isRequested ? undefined : run?.startedBy;
+  recordAbsence(ledger, { ...skipped, isDue: skipped.isDue && isWholeRun, runStamp, startedBy }, out);
+}
+
+const notRepeated = (job: JobName, requestedMs: WallMs, reason: Reason, nowNs: WallNs): Absence =>
+  skippedAt(job, wallMsOf(nowNs), { ...reason, request: 'repetition', requestedMs }, 'manual');
+
+/** Records why a due time could not be repeated. */
+export function recordNotRepeated(
+  ledger: Ledger,
+  job: JobName,
+  dueMs: WallMs,
+  reason: Reason,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  if (ledger.job(job) !== undefined) recordAbsence(ledger, notRepeated(job, dueMs, reason, nowNs), out);
+}

@@ -1,0 +1,136 @@
+import type { JobName, WallMs } from '../../../common/units.ts';
+import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
+import type { TimeRange } from '../../schedules/time-range.ts';
+import { runLimits } from '../limits.ts';
+import type { Run } from '../records.ts';
+import { isRepetition } from '../runs.ts';
+import type { HistoryRecord, OutcomeRange } from './history-records.ts';
+import { addRun, removeResult, replacesResult, withoutMissed } from './outcome-ranges.ts';
+
+const limits = {
+  /** Maximum number of ranges in the latest record of a job, which is rewritten whenever retention deletes runs. */
+  latestRanges: 32,
+  /** Number of records that are checked for expired ranges every two minutes, which takes a few milliseconds. */
+  recordsPerCleanup: 500,
+} as const;
+
+const retentionMs = runLimits.outcomeDays * 86_400_000;
+
+/** Minimum interval between two steps of the cleanup. */
+const CLEANUP_MINUTES = 2;
+
+/** Key of the only record of the table `historyCleanup`. */
+const CLEANUP = 'all';
+
+const NOTHING: HistoryRecord = { ordinal: 0, ranges: [] };
+
+const latestKey = (job: JobName): string => `${job}\0latest`;
+
+/** The earlier records of a job form a ring buffer: when there are too many, the oldest one is overwritten. */
+const earlierKey = (job: JobName, ordinal: number): string => `${job}\0${ordinal % runLimits.outcomeRecordsPerJob}`;
+
+/**
+ * Counts the runs that retention has deleted, as ranges of due times with the same result. They are stored for a week.
+ * Successful repetitions are stored as long as the job exists, because most backfills are for older due times. No
+ * decision may depend on the history.
+ */
+export class HistoryLedger {
+  readonly #overlay: Overlay;
+  readonly #history: OverlayTable<HistoryRecord>;
+  /** The minute of the last step of the cleanup. Null until it is read. */
+  #cleanedMinute: number | null = null;
+
+  constructor(overlay: Overlay) {
+    this.#overlay = overlay;
+    this.#history = overlay.table('history');
+  }
+
+  /** Called when the record of a run is deleted. */
+  add(run: Run): void {
+    if (replacesResult(run)) this.#removeEarlier(run);
+    this.change(run.job, (ranges) => addRun(ranges, run, false));
+  }
+
+  /** Replaces the result of a run that was added before. */
+  correct(run: Run): void {
+    if (!isRepetition(run) && !this.#removeEarlier(run))
+      this.change(run.job, (ranges) => removeResult(ranges, run.scheduledAtMs));
+    this.add(run);
+  }
+
+  /** Removes the due times in this period that were recorded as missed. They are due again, because a clock was set back. */
+  dueAgain(job: JobName, period: TimeRange): void {
+    const latest = this.#history.get(latestKey(job));
+    if (latest !== undefined)
+      this.#history.put(latestKey(job), { ...latest, ranges: withoutMissed(latest.ranges, period) });
+  }
+
+  /**
+   * Called when a new job is created. Deletes the history of an earlier job with the same name, because its successes
+   * would otherwise count for the new job. It isn't deleted together with that job, because it explains what happened.
+   */
+  forget(job: JobName): void {
+    this.#history.visit(`${job}\0`, (key) => {
+      this.#history.delete(key);
+      return true;
+    });
+  }
+
+  #removeEarlier({ job, scheduledAtMs }: Run): boolean {
+    let isRemoved = false;
+    this.#history.visit(`${job}\0`, (key, record) => {
+      const ranges = [...record.ranges];
+      isRemoved = key !== latestKey(job) && removeResult(ranges, scheduledAtMs);
+      if (isRemoved) this.#history.put(key, { ...record, ranges });
+      return !isRemoved;
+    });
+    return isRemoved;
+  }
+
+  /** Changes the latest ranges of a job. If there are too many, the oldest ones move to a separate record. */
+  change(job: JobName, change: (ranges: OutcomeRange[]) => unknown): void {
+    const latest = this.#history.get(latestKey(job)) ?? NOTHING;
+    const ranges = [...latest.ranges];
+    change(ranges);
+    let { ordinal } = latest;
+    if (ranges.length > limits.latestRanges) {
+      const moved = ranges.sort((a, b) => a.lastMs - b.lastMs).splice(0, ranges.length - limits.latestRanges / 4);
+      this.#history.put(earlierKey(job, ordinal), { ordinal, ranges: moved });
+      ordinal += 1;
+    }
+    if (ranges.length > 0 || latest !== NOTHING) this.#history.put(latestKey(job), { ordinal, ranges });
+  }
+
+  /**
+   * Every two minutes, checks a limited number of records and removes expired ones, also those of deleted jobs. If the
+   * leader's clock is ahead for a moment, all records seem to be expired. So a record is only removed if it had already
+   * expired at the time of the previous step.
+   */
+  removeExpired(nowMs: WallMs): void {
+    const minute = Math.floor(nowMs / 60_000);
+    const cleanup = this.#overlay.table('historyCleanup');
+    const previous = (this.#cleanedMinute ??= cleanup.get(CLEANUP)?.minute ?? 0);
+    if (Math.abs(minute - previous) < CLEANUP_MINUTES) return;
+    const sinceMs = Math.min(minute, previous) * 60_000 - retentionMs;
+    const expired: string[] = [];
+    let checked = 0;
+    let nextKey = '';
+    this.#history.visitFrom(cleanup.get(CLEANUP)?.nextKey ?? '', (key, { ranges }) => {
+      if (checked === limits.recordsPerCleanup) {
+        nextKey = key;
+        return false;
+      }
+      checked += 1;
+      if (ranges.every(({ lastMs }) => lastMs < sinceMs) && !this.#hasRepetitions(key, ranges)) expired.push(key);
+      return true;
+    });
+    for (const key of expired) this.#history.delete(key);
+    cleanup.put(CLEANUP, { minute, nextKey });
+    this.#cleanedMinute = minute;
+  }
+
+  #hasRepetitions(key: string, ranges: readonly OutcomeRange[]): boolean {
+    const job = key.slice(0, key.indexOf('\0'));
+    return ranges.some(({ kind }) => kind === 'repeated') && this.#overlay.table('progress').get(job) !== undefined;
+  }
+}

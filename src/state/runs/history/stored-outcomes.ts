@@ -1,0 +1,129 @@
+import { type JobName, type Stamp, type WallMs, wallMs, wallNsOf } from '../../../common/units.ts';
+import type { JobRules } from '../../jobs/definition/job-rules.ts';
+import type { StateReads } from '../../machine/reads.ts';
+import { exactRanges } from '../../schedules/exact-ranges.ts';
+import { runLimits } from '../limits.ts';
+import {
+  absentRuns,
+  type DueOutcome,
+  type ExecutionRecord,
+  type LateStartCause,
+  type Run,
+  startedRuns,
+} from '../records.ts';
+import { hasSucceeded } from '../run-results.ts';
+import type { OutcomeRange } from './history-records.ts';
+import { addRun, findRange, isDueOutcome, minutesOfRange } from './outcome-ranges.ts';
+
+/** Several due times with the same result. */
+export type DueRange = OutcomeRange & { readonly kind: DueOutcome };
+
+export type OutcomeReads = Pick<StateReads, 'list' | 'scan' | 'get'>;
+
+/** A run can be committed shortly before it is due, so the time in its stamp can be earlier than its due time. */
+const EARLY_MS = 1_000;
+
+/** Returns the key of the first run of a job that may be due at this time or later. */
+export const keyOfRunsSince = (job: JobName, dueMs: number): string =>
+  startedRuns(job) + String(wallNsOf(wallMs(Math.max(0, dueMs - EARLY_MS)))).padStart(19, '0');
+
+/**
+ * Returns the results of a job's runs, in the order in which they were recorded: those of deleted runs, and those in the
+ * records of the stored ones. Runs that were due before `sinceMs` may be missing. `isCut`: whether the job has run so
+ * often that its history was overwritten.
+ */
+export function readOutcomes(state: OutcomeReads, job: JobName, sinceMs = 0) {
+  const records = state.list('history', `${job}\0`).toSorted((a, b) => a.ordinal - b.ordinal);
+  const ranges = records.flatMap((record) => record.ranges);
+  const add = (_: string, run: Run): boolean => {
+    addRun(ranges, run, true);
+    return true;
+  };
+  const progress = state.get('progress', job);
+  if (progress?.notesKept !== 0) state.scan('runs', absentRuns(job), add);
+  if (progress?.executionsKept !== 0) state.scan('runs', startedRuns(job), add, keyOfRunsSince(job, sinceMs));
+  return { ranges, isCut: records.some(({ ordinal }) => ordinal > runLimits.outcomeRecordsPerJob) };
+}
+
+/** The results of a job's runs, by due time. */
+export class StoredOutcomes {
+  /** Latest first. */
+  readonly #ranges: readonly OutcomeRange[];
+  readonly #job: JobName;
+  readonly #rules: Pick<JobRules, 'dueTimes'>;
+
+  constructor(state: OutcomeReads, job: JobName, rules: Pick<JobRules, 'dueTimes'>, sinceMs = 0) {
+    [this.#job, this.#rules] = [job, rules];
+    this.#ranges = readOutcomes(state, job, sinceMs).ranges.reverse();
+  }
+
+  /**
+   * Returns the result of the run for a due time, or null if it isn't stored. If the run was repeated successfully, this
+   * is still the first result.
+   */
+  of(dueMs: WallMs): DueRange | null {
+    const found = findRange(this.#ranges, dueMs, isDueOutcome) as DueRange | null;
+    if (found?.schedule === undefined) return found;
+    const exact = exactRanges(this.#rules, this.#job, [found], { fromMs: dueMs, toMs: wallMs(dueMs + 1) });
+    return exact.length === 0 ? null : found;
+  }
+
+  /** Whether a backfill or rerun has repeated the run of a due time successfully. */
+  isRepeated(dueMs: WallMs): boolean {
+    return findRange(this.#ranges, dueMs, (kind) => kind === 'repeated') !== null;
+  }
+
+  /** Returns what the run of a due time had to wait for, or null if it didn't have to wait. */
+  waitOf(dueMs: WallMs): LateStartCause | null {
+    const waited = findRange(this.#ranges, dueMs, (kind) => kind === 'waited');
+    return waited?.waitedFor ?? null;
+  }
+
+  /** Returns the first due time after `afterMs` that was missed. Null if none is stored. */
+  firstMissedAfter(afterMs: WallMs): WallMs | null {
+    const missed = this.#ranges.filter(({ kind, lastMs }) => kind === 'missed' && lastMs > afterMs);
+    const times = missed.map((range) => {
+      const [firstMs = range.lastMs] = minutesOfRange(range, wallMs(afterMs + 1), wallMs(range.lastMs + 1));
+      return firstMs;
+    });
+    return times.length === 0 ? null : wallMs(Math.min(...times));
+  }
+
+  /** Returns the last due time whose result is stored. Null if there is none. */
+  latestMs(): WallMs | null {
+    const latest = Math.max(...this.#ranges.map(({ lastMs }) => lastMs));
+    return Number.isFinite(latest) ? wallMs(latest) : null;
+  }
+
+  /** Returns the results of all due times from `fromMs` (inclusive) to `toMs` (exclusive), latest first. */
+  between(fromMs: WallMs, toMs: WallMs): readonly DueRange[] {
+    return exactRanges(this.#rules, this.#job, this.#ranges, { fromMs, toMs }).filter(
+      (range): range is DueRange => isDueOutcome(range.kind) && range.lastMs >= fromMs && range.firstMs < toMs,
+    );
+  }
+}
+
+/** Maximum number of runs to read in order to find the one with a due time. If it began late, others come before it. */
+const SEARCHED_RUNS = 50;
+
+/**
+ * Finds the last successful execution of the run with this due time or, if `hasFailed` is true, the last one that didn't
+ * succeed. Undefined if it is no longer stored. `runStamp`: the run, if it is known.
+ */
+export function findExecution(
+  state: Pick<StateReads, 'scan' | 'run'>,
+  { job, dueMs, runStamp }: { readonly job: JobName; readonly dueMs: WallMs; readonly runStamp?: Stamp | undefined },
+  hasFailed: boolean,
+): ExecutionRecord | undefined {
+  let found = runStamp;
+  let left = SEARCHED_RUNS;
+  const visit = (_: string, run: Run): boolean => {
+    if (run.scheduledAtMs === dueMs && run.result !== null && (run.result === 'succeeded') !== hasFailed)
+      found = run.runStamp;
+    left -= 1;
+    return found === undefined && left > 0;
+  };
+  if (found === undefined) state.scan('runs', startedRuns(job), visit, keyOfRunsSince(job, dueMs));
+  const executions = found === undefined ? [] : (state.run({ job, runStamp: found })?.executions ?? []);
+  return executions.findLast((one) => hasSucceeded(one) !== hasFailed);
+}

@@ -1,0 +1,98 @@
+import type { WallMs } from '../../common/units.ts';
+import { amount, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+
+/** Why a run didn't start, or didn't start on all its nodes. The comments name the values. Codes must never change. */
+export const reasonCodes = [
+  'disabled',
+  'not_yet_valid',
+  'expired',
+  'overlap',
+  'replaced',
+  'schedule_moved',
+  /** The state was restored from an older copy, so the run may already have taken place. */
+  'rolled_back',
+  'passed_before_restore',
+  'too_many_runs',
+  'too_many_executions',
+  'job_deleted',
+  'job_deleted_during_run',
+  'rerun_stopped',
+  'paused_again',
+  /** The inconsistency in the job's record. */
+  'quarantined',
+  /** The reason that the user gave for the pause. */
+  'paused',
+  /** The number of failures. */
+  'paused_by_failures',
+  /** The job's `queue_limit`. */
+  'queue_limit',
+  /** The job. */
+  'no_targets',
+  'job_missing',
+  /** The only suitable node that was online. */
+  'node_cordoned',
+  /** The user. */
+  'run_stopped',
+  'cancelled',
+  /** The number of nodes on which the run failed, and the number on which it wasn't started. */
+  'rollout_stopped',
+  /** The number of nodes on which the run wasn't started. */
+  'disabled_during_run',
+  /** The number of due times that a backfill left out. */
+  'rest_left_out',
+  /** The name of the variable or parameter. */
+  'missing_variable',
+  'missing_parameter',
+  /** The job's `catchup`: its policy and, if they apply, its window and its cap. */
+  'not_in_time',
+  /** The message with which a request for this run would have been refused. */
+  'refused',
+] as const;
+export type ReasonCode = (typeof reasonCodes)[number];
+
+/** Reasons only become sentences where they are shown. See `explanations/reason-texts.ts`. */
+export const reasonShape = record({
+  code: oneOf(...reasonCodes),
+  values: listOf(text()),
+  /** Set if a user has requested the run, so that the time of its record is not a due time. */
+  request: later(oneOf('manual', 'repetition', 'plan')),
+  /** The due time that was to be repeated, or for which the run was planned. */
+  requestedMs: later(amount<WallMs>()),
+});
+export type Reason = Static<typeof reasonShape>;
+
+export const because = (code: ReasonCode, ...values: readonly (string | number)[]): Reason => ({
+  code,
+  values: values.map(String),
+});
+
+export const isSameReason = (a: Reason | undefined, b: Reason | undefined): boolean =>
+  a === b ||
+  (a !== undefined &&
+    b !== undefined &&
+    a.code === b.code &&
+    a.request === b.request &&
+    a.requestedMs === b.requestedMs &&
+    a.values.every((value, at) => value === b.values[at]));
+
+export const isPause = (reason: Reason | undefined): boolean =>
+  reason?.code === 'paused' || reason?.code === 'paused_by_failures';
+
+/** Whether a run has started, but not on all of its nodes. */
+export const leavesOutNodes = (reason: Reason | undefined): boolean =>
+  reason?.code === 'rollout_stopped' || reason?.code === 'disabled_during_run';
+
+const obstacles: ReadonlySet<ReasonCode> = new Set([
+  'not_in_time',
+  'no_targets',
+  'node_cordoned',
+  'quarantined',
+  'too_many_runs',
+  'too_many_executions',
+  'missing_variable',
+  'missing_parameter',
+  'rolled_back',
+] as const);
+
+/** Whether a run should have taken place. All other runs that didn't start were skipped on purpose. */
+export const isObstacle = ({ code }: Reason): boolean => obstacles.has(code);
