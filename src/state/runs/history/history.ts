@@ -109,7 +109,8 @@ export class HistoryLedger {
   removeExpired(nowMs: WallMs): void {
     const minute = Math.floor(nowMs / 60_000);
     const cleanup = this.#overlay.table('historyCleanup');
-    const previous = (this.#cleanedMinute ??= cleanup.get(CLEANUP)?.minute ?? 0);
+    this.#cleanedMinute ??= cleanup.get(CLEANUP)?.minute ?? 0;
+    const previous = this.#cleanedMinute;
     if (Math.abs(minute - previous) < CLEANUP_MINUTES) return;
     const sinceMs = Math.min(minute, previous) * 60_000 - retentionMs;
     const expired: string[] = [];
