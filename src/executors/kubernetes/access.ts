@@ -171,9 +171,9 @@ function proxyOf(cluster: unknown, server: URL): URL | null {
   const text = textIn(cluster, 'proxy-url');
   if (text === '') return null;
   // The URL may contain a password, so the message doesn't show it.
-  if (!/^https?:/i.test(text) || !URL.canParse(text) || server.protocol !== 'https:')
+  if (!/^(?:https?|socks5):/i.test(text) || !URL.canParse(text) || server.protocol !== 'https:')
     throw new Error(
-      'proxy-url in the kubeconfig file must be an http:// or https:// proxy for an https:// server. For other proxies, run kubectl proxy and use its address as the server',
+      'proxy-url in the kubeconfig file must be an http://, https:// or socks5:// proxy for an https:// server. For other proxies, run kubectl proxy and use its address as the server',
     );
   return new URL(text);
 }

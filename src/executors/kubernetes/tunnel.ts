@@ -4,8 +4,9 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { kubernetesLimits } from './limits.ts';
+import { connectThroughSocks } from './socks.ts';
 
-/** Connects to HTTPS servers through an HTTP proxy, with the method CONNECT. */
+/** Connects to HTTPS servers through a SOCKS5 proxy, or through an HTTP proxy with the method CONNECT. */
 export class TunnelAgent extends Agent {
   readonly #proxy: URL;
 
@@ -17,6 +18,15 @@ export class TunnelAgent extends Agent {
   override createConnection(options: RequestOptions, done?: (error: Error | null, socket: Duplex) => void): undefined {
     const { protocol, username, password, origin } = this.#proxy;
     const host = options.host ?? '';
+    // Node.js expects no socket together with an error, although its types do.
+    const fail = done as ((error: Error) => void) | undefined;
+    const failWith = ({ message }: Error): void =>
+      fail?.(new Error(`the proxy ${protocol}//${this.#proxy.host}: ${message}`));
+    const secure = (socket: Duplex): void => done?.(null, connect({ ...(options as ConnectionOptions), socket }));
+    if (protocol === 'socks5:') {
+      connectThroughSocks(this.#proxy, host, Number(options.port)).then(secure).catch(failWith);
+      return;
+    }
     const target = `${isIP(host) === 6 ? `[${host}]` : host}:${options.port}`;
     const user = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64');
     const request = (protocol === 'https:' ? httpsRequest : httpRequest)(origin, {
@@ -26,13 +36,11 @@ export class TunnelAgent extends Agent {
       headers: { Host: target, ...(username === '' ? {} : { 'Proxy-Authorization': `Basic ${user}` }) },
       timeout: kubernetesLimits.kubernetesCallMs,
     });
-    // Node.js expects no socket together with an error, although its types do.
-    const fail = done as ((error: Error) => void) | undefined;
     request.on('timeout', () => request.destroy(new Error('it did not respond in time')));
-    request.on('error', ({ message }) => fail?.(new Error(`the proxy ${origin}: ${message}`)));
+    request.on('error', failWith);
     request.on('connect', ({ statusCode }, socket) => {
       socket.setTimeout(0);
-      if (statusCode === 200) done?.(null, connect({ ...(options as ConnectionOptions), socket }));
+      if (statusCode === 200) secure(socket);
       else {
         socket.destroy();
         fail?.(new Error(`the proxy ${origin} has responded with status ${statusCode}`));

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer as createProxy } from 'node:http';
 import { createServer } from 'node:https';
-import { type AddressInfo, connect, type Server } from 'node:net';
+import { type AddressInfo, connect, createServer as createTcpServer, type Server } from 'node:net';
 import path from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
@@ -130,7 +130,42 @@ it('connects through the proxy in proxy-url, and still verifies the server', asy
   const other = { 'certificate-authority-data': btoa(newAuthority('other').certificate) };
   await expect(send(`http://ann:p%40ss@${address}`, other)).rejects.toThrow(/certificate/);
   await expect(send(`http://${address}`)).rejects.toThrow('has responded with status 407');
-  await expect(send(`socks5://${address}`)).rejects.toThrow('must be an http:// or https:// proxy');
+  await expect(send(`socks4://${address}`)).rejects.toThrow('must be an http://, https:// or socks5:// proxy');
+});
+
+it('connects through a SOCKS5 proxy, which resolves the name, and still verifies the server', async () => {
+  const targets: string[] = [];
+  const proxy = createTcpServer((socket) => {
+    const answer = (bytes: readonly number[], next: (request: Buffer) => void) =>
+      socket.once('data', next).write(Buffer.from(bytes));
+    const tunnel = (request: Buffer) => {
+      const host = request[3] === 1 ? request.subarray(4, 8).join('.') : request.subarray(5, -2).toString();
+      targets.push(`${host}:${request.readUInt16BE(request.length - 2)}`);
+      if (host === 'forbidden.test') return socket.end(Buffer.from([5, 2, 0, 1, 0, 0, 0, 0, 0, 0]));
+      socket.write(Buffer.from([5, 0, 0, 3, 1, 0x61, 0, 0]));
+      return socket.pipe(connect(port, '127.0.0.1').on('error', () => undefined)).pipe(socket);
+    };
+    socket.on('error', () => undefined);
+    socket.once('data', (greeting: Buffer) => {
+      if (!greeting.subarray(2).includes(2)) return socket.end(Buffer.from([5, 0xff]));
+      return answer([5, 2], (login) => {
+        if (login.toString() === '\x01\x03ann\x04p@ss') answer([1, 0], tunnel);
+        else socket.end(Buffer.from(login.includes('cut') ? [1] : [1, 1]));
+      });
+    });
+  });
+  const address = `127.0.0.1:${await listen(proxy)}`;
+  onTestFinished(() => void proxy.close());
+  const send = async (login: string, more: object = {}) =>
+    (await open(writeConfig({ token: 't' }, { 'proxy-url': `socks5://${login}${address}`, ...more })))();
+  const ann = 'ann:p%40ss@';
+  expect(await send(ann)).toMatchObject({ authorization: ['Bearer t'] });
+  await expect(send(ann, { server: 'https://other.test' })).rejects.toThrow(/certificate/);
+  await expect(send(ann, { server: 'https://forbidden.test:6443' })).rejects.toThrow('SOCKS5 reply 2');
+  expect(targets).toEqual([`127.0.0.1:${port}`, 'other.test:443', 'forbidden.test:6443']);
+  await expect(send('')).rejects.toThrow('it requires a login');
+  await expect(send('ann:wrong@')).rejects.toThrow(`socks5://${address}: it has rejected the user or the password`);
+  await expect(send('ann:cut@')).rejects.toThrow('it has closed the connection');
 });
 
 it('skips missing files in a list of kubeconfig files, unless all are missing', async () => {
