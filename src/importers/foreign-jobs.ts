@@ -92,6 +92,7 @@ export const withoutEmpty = (object: JsonObject): JsonObject =>
 /** Sentences that apply to several schedulers. */
 export const sharedTexts = {
   user: 'The jobs run as the user of the Carillon agent, in its working directory. To change this, set "su" and "cwd" in executor_config',
+  timezone: 'it has no time zone, so it is imported in UTC. For another one, use --timezone',
   years: 'it only runs in certain years: create a job, and set its starts_at and expires_at',
   webhook: 'its webhook gets the JSON of Carillon, which has other keys. Check that the receiver can read it',
 } as const;

@@ -60,12 +60,12 @@ export function convertCronicleExport(text: string, timezone: string | undefined
       const id = event.at('id').text();
       return { id: id || null, title: event.at('title').text() || id };
     },
-    convert: (event, { title }) => convert(event, title, data, timezone ?? 'UTC'),
+    convert: (event, { title }) => convert(event, title, data, timezone),
   });
   return { source: 'cronicle', ...converted, notes: [sharedTexts.user] };
 }
 
-function convert(event: TrackedValue, title: string, data: Export, usualZone: string): Converted {
+function convert(event: TrackedValue, title: string, data: Export, usualZone: string | undefined): Converted {
   const category = event.relate('category', data.categories.get(event.at('category').text()));
   const plugin = event.relate('plugin', data.plugins.get(event.at('plugin').text()));
   for (const record of [event, category, plugin]) leaveOutOthers(record);
@@ -74,8 +74,8 @@ function convert(event: TrackedValue, title: string, data: Export, usualZone: st
   const after = afterOf(event, data);
   if (after !== null && schedule !== '@manually')
     throw new Refusal('it runs both on a schedule and after other events, but a job does only one: copy the event');
-  if (schedule !== '@manually' && !event.at('timezone').isSet)
-    event.note(`it has no time zone, so it is imported in ${usualZone}. For another one, use --timezone`);
+  if (schedule !== '@manually' && !event.at('timezone').isSet && usualZone === undefined)
+    event.note(sharedTexts.timezone);
   const inherited = (key: string): string => {
     const [own = '', general = ''] = [event, category].map((one) =>
       one
@@ -89,7 +89,7 @@ function convert(event: TrackedValue, title: string, data: Export, usualZone: st
   const settings = withoutEmpty({
     displayname: title,
     ...(after === null ? { schedule } : { after }),
-    timezone: event.at('timezone').text() || usualZone,
+    timezone: event.at('timezone').text() || (usualZone ?? 'UTC'),
     ...period,
     ...placeOf(event, data),
     ...overlapOf(event),

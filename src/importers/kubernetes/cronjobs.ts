@@ -7,10 +7,10 @@ import { objectAt, withoutDefaults } from './manifests.ts';
 
 /** Settings for what manifests don't contain. */
 export interface CronJobDefaults {
-  /** Namespace of CronJobs that specify none. */
-  readonly namespace: string;
-  /** Time zone of the kube-controller-manager, which applies to CronJobs without `timeZone`. */
-  readonly timezone: string;
+  /** Namespace of CronJobs that specify none. Undefined for `default`. */
+  readonly namespace: string | undefined;
+  /** Time zone of the kube-controller-manager, which applies to CronJobs without `timeZone`. Undefined for UTC. */
+  readonly timezone: string | undefined;
   /** Value of `executor_config.cluster`. Null for the default cluster. */
   readonly cluster: string | null;
 }
@@ -31,7 +31,7 @@ export function convertCronJobs(objects: readonly JsonObject[], defaults: CronJo
 
 /** A CronJob is identified in its cluster by a text such as `shop/backup`. */
 function identify(cronJob: TrackedValue, { namespace }: CronJobDefaults): Identity {
-  const id = `${cronJob.at('metadata', 'namespace').text() || namespace}/${cronJob.at('metadata', 'name').text()}`;
+  const id = `${cronJob.at('metadata', 'namespace').text() || (namespace ?? 'default')}/${cronJob.at('metadata', 'name').text()}`;
   return { id, title: id };
 }
 
@@ -63,13 +63,19 @@ function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJ
   if (deadline !== null && retries > 0)
     job.note('activeDeadlineSeconds becomes the timeout of each attempt, not of all attempts together');
   const window = spec.at('startingDeadlineSeconds').count();
+  if (window === 0)
+    throw new Refusal('Kubernetes never starts it, because startingDeadlineSeconds is 0: set "suspend" instead');
+  if (retries > 0 && job.at('template', 'spec', 'restartPolicy').text() === 'OnFailure')
+    job.note(
+      'each retry gets a new pod, so init containers run again and emptyDir volumes are empty. Kubernetes only restarts the failed container',
+    );
   const successes = spec.at('successfulJobsHistoryLimit').count() ?? 3;
   const failures = spec.at('failedJobsHistoryLimit').count() ?? 1;
   const labels = cronJob.at('metadata', 'labels');
   const [namespace = ''] = id.split('/');
   const settings = withoutEmpty({
     schedule: timing.schedule,
-    timezone: timing.timezone || timezone,
+    timezone: timing.timezone || (timezone ?? 'UTC'),
     concurrency: concurrencyOf(spec.at('concurrencyPolicy')),
     // If several runs were missed, Kubernetes only starts the latest.
     catchup: { policy: 'once', window: window === null ? longWindow : `${window}s` },
@@ -90,6 +96,7 @@ function leaveOutOthers(cronJob: TrackedValue, job: TrackedValue): void {
     [ofServer]: ['uid', 'resourceVersion', 'generation', 'creationTimestamp', 'managedFields', 'selfLink'],
   });
   metadata.at('annotations', 'kubectl.kubernetes.io/last-applied-configuration').harmless('it repeats the manifest');
+  metadata.at('deletionTimestamp').refuse('it is being deleted, so Kubernetes no longer starts it');
   metadata.at('ownerReferences').report('another object owns the CronJob, and may resume it after the switch');
   const jobMetadata = cronJob.at('spec', 'jobTemplate', 'metadata');
   jobMetadata.harmlessKeys({ 'Kubernetes ignores it': ['name', 'namespace', 'creationTimestamp'] });
@@ -127,7 +134,9 @@ function scheduleOf(spec: TrackedValue): { readonly schedule: string; readonly t
   const written = spec.at('schedule');
   if (!written.isSet) throw new Refusal('the CronJob has no spec.schedule');
   const [, prefix = '', schedule = ''] = zoneAndSchedule.exec(written.text().trim()) ?? [];
-  const timezone = spec.at('timeZone').text() || prefix;
+  // If there are both, the CronJob controller uses the one in the schedule.
+  const ofSpec = spec.at('timeZone').text();
+  const timezone = prefix || ofSpec;
   if (schedule.startsWith('@')) return { schedule: zonedSchedule(schedule), timezone };
   const fields = schedule.split(/\s+/);
   if (fields.length !== 5)
@@ -162,12 +171,12 @@ function templateOf(written: TrackedValue): string {
 function notesOf(cronJobs: readonly JsonObject[], { namespace, timezone }: CronJobDefaults): readonly string[] {
   const lacks = (isMissing: (object: JsonObject) => boolean): boolean => cronJobs.some(isMissing);
   return [
-    ...(lacks((object) => textOf(objectAt(object, 'metadata'), 'namespace') === '')
-      ? [`Some manifests contain no namespace, so ${namespace} is used. For another one, use --namespace`]
+    ...(namespace === undefined && lacks((object) => textOf(objectAt(object, 'metadata'), 'namespace') === '')
+      ? ['Some manifests contain no namespace, so default is used. For another one, use --namespace']
       : []),
-    ...(lacks((object) => !hasTimeZone(objectAt(object, 'spec')))
+    ...(timezone === undefined && lacks((object) => !hasTimeZone(objectAt(object, 'spec')))
       ? [
-          `CronJobs without timeZone run in the time zone of the kube-controller-manager, which is usually UTC. They are imported in ${timezone}. For another one, use --timezone`,
+          'CronJobs without timeZone run in the time zone of the kube-controller-manager, which is usually UTC. They are imported in UTC. For another one, use --timezone',
         ]
       : []),
   ];

@@ -47,7 +47,7 @@ function readOption(name: string, option: TrackedValue, timezone: string): JobOp
   const isRequired = option.at('required').flag();
   const isExposed = option.at('valueExposed').flag();
   if (option.at('secure').flag()) {
-    option.at('value').report('the defaults of secure options are not imported');
+    defaultOf(option).report('the defaults of secure options are not imported');
     const path = option.at('storagePath').text();
     // Options of different jobs often have the same name, but different values in the key storage.
     const secret = legal(path.replace(/^\/?keys\//, '')) || param;
@@ -62,7 +62,7 @@ function readOption(name: string, option: TrackedValue, timezone: string): JobOp
   const isMultiple = option.at('multivalued').flag();
   const delimiter = option.at('delimiter').text();
   const hasAll = option.either('multivalueAllSelected', 'multivaluedAllSelected').flag() && isMultiple;
-  const usual = option.at('value').text() || (hasAll ? values.join(delimiter) : '');
+  const usual = defaultOf(option).text() || (hasAll ? values.join(delimiter) : '');
   const isEnforced = option.either('enforced', 'enforcedvalues').flag();
   const hasChoices = isEnforced && !isMultiple && values.length > 0;
   const unchecked =
@@ -80,6 +80,9 @@ function readOption(name: string, option: TrackedValue, timezone: string): JobOp
   });
   return { name, param, knownValues: [usual, ...values], isRequired, declaration, secret: null };
 }
+
+/** Rundeck exports the default as `value`, but also accepts its internal name. */
+const defaultOf = (option: TrackedValue): TrackedValue => option.either('value', 'defaultValue');
 
 /** In XML, the values are a single text. */
 function valuesOf(option: TrackedValue): readonly string[] {

@@ -70,8 +70,8 @@ function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDe
   const schedule = readSchedule(job);
   const serverZone = defaults.timezone ?? 'UTC';
   const timezone = job.at('timeZone').text() || serverZone;
-  if (schedule !== '@manually' && !job.at('timeZone').isSet)
-    job.note(`it has no time zone, so it is imported in ${timezone}. For another one, use --timezone`);
+  if (schedule !== '@manually' && !job.at('timeZone').isSet && defaults.timezone === undefined)
+    job.note(sharedTexts.timezone);
   const place = readPlace(job, defaults.host);
   const options = readOptions(job, timezone);
   const params = options.flatMap(({ declaration }) => declaration ?? []);

@@ -39,12 +39,19 @@ function commandOf(step: TrackedValue, variables: Variables): string {
   if (exec.trim() === '') return scriptCommand(step, script, file, variables);
   if (exec.trim().includes('\n'))
     throw new Refusal('a command has several lines, which Rundeck joins to a single one: make it a script step');
+  const command = variables.command(exec.trim());
+  if (windowsShell.test(command) && variables.exports(command, false).length > 0)
+    throw new Refusal(
+      'a command for Windows would get its values in the syntax of a Unix shell: create the job yourself',
+    );
   if (hasRemovedQuotes(exec))
     step.note(
       'Rundeck may remove the quotes around a word before the shell reads the command. Carillon keeps them. Check commands that rely on this',
     );
-  return variables.command(exec.trim());
+  return command;
 }
+
+const windowsShell = /^(?:powershell|cmd)\b/i;
 
 /** Windows nodes need no interpreter, so such a script can only be recognized by its syntax. */
 const isForWindows = (script: string): boolean =>
@@ -75,7 +82,7 @@ function scriptCommand(step: TrackedValue, script: string, file: string, variabl
     .text()
     .replace(/^\.?(?=.)/, '.');
   if (
-    /^(?:powershell|cmd)\b/i.test(interpreter) ||
+    windowsShell.test(interpreter) ||
     (interpreter === '' && (/\.(?:ps1|bat|cmd)$/i.test(file + extension) || isForWindows(script)))
   )
     throw new Refusal('a step is a script for Windows: save it on the node, and create a job that starts it');

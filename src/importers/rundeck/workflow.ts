@@ -23,6 +23,7 @@ export interface Link extends Step {
 export function readWorkflow(job: TrackedValue, variables: Variables, surroundings: Surroundings): readonly Link[] {
   const sequence = job.at('sequence').essential();
   sequence.at('pluginConfig', 'LogFilter').report(logFilters);
+  sequence.at('threadcount').harmless('Rundeck ignores it');
   const keepsGoing = sequence.at('keepgoing').flag();
   const strategy = sequence.at('strategy').text() || 'node-first';
   const steps = sequence

@@ -28,8 +28,8 @@ interface Format {
 }
 
 const defaultsOf = ({ namespace, timezone, kubernetesCluster }: ForeignOptions): CronJobDefaults => ({
-  namespace: namespace ?? 'default',
-  timezone: timezone ?? 'UTC',
+  namespace,
+  timezone,
   cluster: kubernetesCluster ?? null,
 });
 
@@ -80,7 +80,7 @@ export async function importForeign(
     return await switchCronJobs([...new Set(ids)], defaultsOf(options), options, host);
   }
   const emptyMessage = `${nameOfInput(path)} contains no jobs that can be imported`;
-  if (found.every(({ jobs, refused }) => jobs.length + refused.length === 0)) throw new CliError(emptyMessage);
+  if (found.every(({ jobs, refused }) => jobs.length + refused.length === 0)) throw new InputFileError(emptyMessage);
   const names = new Set<string>();
   const written = found.map((jobs) => ({ ...importForeignJobs(jobs, names), prefix: '' }));
   printImported(written, host, { emptyMessage, notes: [] });
@@ -108,7 +108,7 @@ async function convertAll(inputs: readonly ImportInput[], options: ForeignOption
       if (format !== undefined) found.push(await format.convert(input.text, options));
     } catch (error) {
       if (!(error instanceof ImportError)) throw error;
-      if (inputs.length === 1) throw new CliError(`${nameOfInput(input.file)}: ${error.message}`);
+      if (inputs.length === 1) throw new InputFileError(`${nameOfInput(input.file)}: ${error.message}`);
       const refused = [{ id: null, title: input.file, reason: error.message }];
       found.push({ source: cronJobSource(defaultsOf(options)), jobs: [], refused, notes: [] });
     }

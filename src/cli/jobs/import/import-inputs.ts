@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InputError, lenientTextOf } from '../../../encoding/input-text.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
-import { CliError, type CliHost } from '../../program/types.ts';
+import { type CliHost, InputFileError } from '../../program/types.ts';
 import { fileBytes, filesAt, standardInput } from '../apply/job-files.ts';
 
 /** A text that contains a crontab, or jobs of another scheduler. */
@@ -39,10 +39,10 @@ export async function readInputs(path: string, host: CliHost): Promise<readonly 
     }
     if (inputs.length > 0) return inputs;
   } catch (error) {
-    if (error instanceof InputError) throw new CliError(`${nameOfInput(file)} ${error.message}`);
-    throw new CliError(`${nameOfInput(file)}: ${error instanceof Error ? error.message : String(error)}`);
+    if (error instanceof InputError) throw new InputFileError(`${nameOfInput(file)} ${error.message}`);
+    throw new InputFileError(`${nameOfInput(file)}: ${error instanceof Error ? error.message : String(error)}`);
   }
-  throw new CliError(`${path} contains no .yaml, .yml, .json or .xml files`);
+  throw new InputFileError(`${path} contains no .yaml, .yml, .json or .xml files`);
 }
 
 const isComment = (line: string): boolean => /^(?:#|\/\/|$)/.test(line);
@@ -65,13 +65,13 @@ export function refuseWrappedData(input: ImportInput): void {
   const isInData = formatBeginningWith(lines.find((line) => !isComment(line)) ?? '') !== null;
   const fenced = formatBeginningWith(lines.slice(fence + 1).find((line) => !isComment(line)) ?? '');
   if (fence >= 0 && !isInData && fenced !== null)
-    throw new CliError(
+    throw new InputFileError(
       `${name} contains ${fenced} in a code block of Markdown: remove the lines with ${lines[fence]?.slice(0, 3)}, and the text around the block`,
     );
   const start = lines.findIndex((line) => !isComment(line));
   const hasComment = lines.slice(0, start).some((line) => line.startsWith('//'));
   if (hasComment && formatBeginningWith(lines[start] ?? '') === 'JSON')
-    throw new CliError(`${name} contains JSON after a comment: remove everything before line ${start + 1}`);
+    throw new InputFileError(`${name} contains JSON after a comment: remove everything before line ${start + 1}`);
 }
 
 /** Throws if a text that no other importer has recognized is not a crontab either. */
@@ -85,10 +85,10 @@ export function refuseOtherFormats(input: ImportInput): void {
   if (format === null || parseCrontab(unindented, false).entries.length > 0) return;
   const name = nameOfInput(input.file);
   if (format === 'JSON' && lines.slice(0, start).some((line) => line !== ''))
-    throw new CliError(
+    throw new InputFileError(
       `${name} is not a crontab, but JSON after a comment: remove everything before line ${start + 1}`,
     );
-  throw new CliError(
+  throw new InputFileError(
     `${name} is not a crontab, but ${format}, and contains no jobs of Kubernetes, Rundeck or Cronicle. For jobs of Carillon or Dkron, use 'carillon jobs apply -f'`,
   );
 }

@@ -1,5 +1,5 @@
 import type { ImportedJobs } from '../../../importers/crontab/crontab-jobs.ts';
-import { CliError, type CliHost } from '../../program/types.ts';
+import { type CliHost, InputFileError } from '../../program/types.ts';
 
 /** Imported jobs from one crontab or file. */
 interface PrintedJobs extends ImportedJobs {
@@ -21,7 +21,7 @@ export function printImported(
 ): number {
   const refused = written.flatMap(({ text, prefix }) => refusalsIn(text).map((refusal) => `${prefix}${refusal}`));
   const count = written.reduce((sum, { jobs }) => sum + jobs, 0);
-  if (count === 0 && emptyMessage !== null && refused.length > 0) throw new CliError([emptyMessage, ...refused]);
+  if (count === 0 && emptyMessage !== null && refused.length > 0) throw new InputFileError([emptyMessage, ...refused]);
   for (const { text } of written) output.out(text);
   for (const refusal of refused) output.error(`${refusal}\n`);
   for (const note of new Set([...notes, ...written.flatMap((one) => one.notes)])) output.error(`${note}\n`);

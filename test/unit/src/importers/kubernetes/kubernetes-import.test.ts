@@ -126,6 +126,23 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
     ]);
   });
 
+  it('a time zone in the schedule takes precedence over timeZone, as in Kubernetes', async () => {
+    const { jobs } = await imported(simple('a', 'timeZone: Europe/Paris').replace('*/5', 'TZ=Asia/Tokyo 0'));
+    expect(jobs).toMatchObject([{ timezone: 'Asia/Tokyo' }]);
+  });
+
+  it('suggests --timezone and --namespace only if they are missing', async () => {
+    const suggestions = async (...flags: readonly string[]) =>
+      (await imported(simple('a'), ...flags)).error.match(/use --\w+/g);
+    expect(await suggestions()).toEqual(['use --namespace', 'use --timezone']);
+    expect(await suggestions('--timezone', 'UTC', '--namespace', 'default')).toBeNull();
+  });
+
+  it('reports that a retry gets a new pod if Kubernetes would restart the container', async () => {
+    expect((await imported(simple('a').replace('Never', 'OnFailure'))).error).toContain('each retry gets a new pod');
+    expect((await imported(simple('a'))).error).not.toContain('each retry');
+  });
+
   it('reads lists as printed by kubectl, in YAML and JSON, and ignores other objects', async () => {
     const items = [...parseAllDocuments(`${nightly}---${simple('a')}`)].map((one) => one.toJS());
     const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: [...items, { kind: 'Secret' }] });
@@ -156,6 +173,8 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
     ['a failure policy', simple('a', '', 'podFailurePolicy: { rules: [{ action: FailJob }] }'), /podFailurePolicy/],
     ['suspended Jobs', simple('a', '', 'suspend: yes'), /its Jobs wait/],
     ['a misspelled kind', simple('a').replace('CronJob', 'Cronjob'), /kind must be CronJob/],
+    ['a deadline of 0', simple('a', 'startingDeadlineSeconds: 0'), /Kubernetes never starts it/],
+    ['a pending deletion', simple('a, deletionTimestamp: "2026-01-01T00:00:00Z"'), /it is being deleted/],
     ['no pods', simple('a', '', 'parallelism: 0'), /it starts no pods/],
     ['a key at the wrong level', simple('a', 'backoffLimit: 0'), /no counterpart for spec.backoffLimit/],
     ['a misspelled policy', simple('a', 'concurrencyPolicy: Forbidden'), /must be Allow, Forbid or Replace/],
@@ -172,6 +191,7 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
   ])('refuses a manifest with %s, and prints the reason', async (_, manifest, reason) => {
     const { exitCode, out, error } = await imported(manifest);
     expect([exitCode, out, error]).toEqual([1, '', expect.stringMatching(reason)]);
+    expect(error).not.toContain('Usage:');
   });
 
   it('rejects --check, which compares times with those of cron', async () => {

@@ -182,6 +182,32 @@ function run(job: { executor_config: { command: string } }, variables: object = 
   };
 }
 
+it('converts a default that is written as defaultValue, unless there is a value', async () => {
+  const options = [
+    { name: 'a', defaultValue: 'one' },
+    { name: 'b', defaultValue: 'one', value: 'two' },
+  ];
+  const { jobs } = await importJob([{ exec: 'ls' }], { options });
+  expect(jobs).toMatchObject([{ params: [{ default: 'one' }, { default: 'two' }] }]);
+});
+
+it('ignores the threadcount of a sequence, as Rundeck does', async () => {
+  const { jobs } = await importJob([{ exec: 'ls' }], {}, { threadcount: 3 });
+  expect([jobs.length, jobs[0].rollout]).toEqual([1, undefined]);
+});
+
+it('refuses a command for Windows only if it needs variables', async () => {
+  const steps = [{ exec: 'powershell -Command Restart-Service ${option.db}' }];
+  expect(await importJob(steps)).toMatchObject(refusal('a command for Windows'));
+  expect((await importJob([{ exec: 'powershell -Command Get-Process' }], { options: [] })).exitCode).toBe(0);
+});
+
+it('suggests --timezone only if it is missing', async () => {
+  const text = JSON.stringify([definition([{ exec: 'ls' }], { schedule: { crontab: '0 0 9 * * ?' } })]);
+  expect((await imported(text)).error).toContain('--timezone');
+  expect((await imported(text, '--timezone', 'UTC')).error).not.toContain('--timezone');
+});
+
 describe('schedules of Rundeck', () => {
   const time = "<time hour='7' minute='45' seconds='0'/>";
 
