@@ -4,6 +4,7 @@ import { jsonStrings } from '../../../src/encoding/json-writer.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import { decodeJobs, explain, type JobDraft, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
+import { withPlaceholderMode } from '../../../src/state/jobs/definition/placeholder-modes.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
@@ -55,7 +56,9 @@ function findListWarnings(
   const drafts = new Set([...unknownKeys.keys(), ...trees.slice(0, checkedJobs).map(({ draft }) => draft)]);
   return [...drafts].slice(0, checkedJobs).flatMap((draft) => {
     const sent = { unknownKeys: unknownKeys.get(draft) ?? [] };
-    return findWarnings(services, submittedJob(draft), sent).map((warning) => `job ${draft.name}: ${warning}`);
+    return findWarnings(services, withPlaceholderMode(submittedJob(draft), 'basic'), sent).map(
+      (warning) => `job ${draft.name}: ${warning}`,
+    );
   });
 }
 

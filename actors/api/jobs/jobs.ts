@@ -28,6 +28,11 @@ import {
   jobWarnings,
   unknownKeyWarnings,
 } from '../../../src/state/jobs/definition/job-warnings.ts';
+import {
+  inheritedPlaceholderMode,
+  lacksPlaceholderMode,
+  withPlaceholderMode,
+} from '../../../src/state/jobs/definition/placeholder-modes.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
@@ -335,8 +340,11 @@ const saving = {
       const { error, field } = decoded;
       throw new Refusal({ code: 'payload_unreadable', message: messageOf(error), explanation, field });
     }
-    const { value: draft, unknownKeys } = decoded;
-    checkOutcome(refuseDraft(services, caller, draft, path.job));
+    const { value: sent, unknownKeys } = decoded;
+    checkOutcome(refuseDraft(services, caller, sent, path.job));
+    const draft = lacksPlaceholderMode(sent)
+      ? withPlaceholderMode(sent, inheritedPlaceholderMode(services.state.job(jobName(sent.name))))
+      : sent;
     const whole = withStoredSecrets(services, draft);
     if (!whole.ok) throw new Refusal(whole.failure);
     const { job } = whole.value;
@@ -394,9 +402,9 @@ function checkOutcome(failure: Failure | null): void {
 
 /**
  * Whether this server needs the latest state to save this definition. That is the case if the definition contains
- * hidden secrets, an interval, or calendars, or if the query parameter `check` is set, which requires looking for the
- * job's parents. Most new jobs need none of this, so they are saved without asking the leader first. The body is not
- * decoded here, so this returns true in case of doubt.
+ * hidden secrets, an interval, calendars or placeholders, or if the query parameter `check` is set, which requires looking
+ * for the job's parents. Most new jobs need none of this, so they are saved without asking the leader first. The body is
+ * not decoded here, so this returns true in case of doubt.
  */
 export function dependsOnStoredState({ body }: Pick<HttpRequest, 'body'>, query: Query): boolean {
   // False if the body may be compressed or use another encoding, or contains escaped characters. A search for
@@ -406,7 +414,7 @@ export function dependsOnStoredState({ body }: Pick<HttpRequest, 'body'>, query:
 }
 
 const openingBrace = 0x7b;
-const storedParts = [HIDDEN, '@every', '"calendars"'];
+const storedParts = [HIDDEN, '@every', '"calendars"', '${'];
 
 const has = (body: Uint8Array, text: string): boolean =>
   Buffer.from(body.buffer, body.byteOffset, body.byteLength).includes(text);

@@ -3,11 +3,16 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { resolvePath } from '../../config/file.ts';
-import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { fileFormat, formatKey, sectionKeys, sections } from '../../state/jobs/definition/file-format.ts';
 import { jobFileSchemaText } from '../../state/jobs/definition/file-schema.ts';
-import { HIDDEN } from '../../state/secrets/masked-command.ts';
+import {
+  findPasswords,
+  findPasswordsInVariable,
+  HIDDEN,
+  type PasswordPlace,
+} from '../../state/secrets/masked-command.ts';
 import { objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
@@ -84,9 +89,27 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
     else host.output.out(`Exported ${files.length} jobs to ${visible(folder)}, ${changed.length} of them changed\n`);
     if (!json && settings.length > 0)
       host.output.out(`Exported ${settings.length} shared settings to ${settingsFile}\n`);
+    const exposed = secrets ? [] : wanted.filter(hasReadablePassword).map((job) => visible(textOf(job, 'name')));
+    if (exposed.length > 0)
+      host.output.error(
+        `Warning: the command or env of these jobs seems to contain a password, which is now in their files: ${exposed.join(', ')}. Before you commit them, move the passwords to secrets, and use env_secrets\n`,
+      );
     if (left.length > 0)
       host.output.error(`These files belong to no job: ${left.slice(0, 20).map(visible).join(', ')}\n`);
   });
+}
+
+/** The server doesn't hide passwords in the settings that are passed to a program. */
+function hasReadablePassword({ executor_config: config }: JsonObject): boolean {
+  if (!isJsonObject(config)) return false;
+  const isReadable = (text: string, places: readonly PasswordPlace[]): boolean =>
+    places.some(({ start, end }) => text.slice(start, end) !== HIDDEN && !text.startsWith('${', start));
+  const command = textOf(config, 'command');
+  const variables = [...textOf(config, 'env').matchAll(/(?<![^,])([^,=]+)=([^,]*)/g)];
+  return (
+    isReadable(command, findPasswords(command)) ||
+    variables.some(([, name = '', value = '']) => isReadable(value, findPasswordsInVariable(name, value)))
+  );
 }
 
 interface JobFile {

@@ -2,6 +2,7 @@ import { stringify } from 'yaml';
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { renamedFromKey } from '../../../state/jobs/definition/file-format.ts';
 import { findNearest } from '../../../state/jobs/definition/job-warnings.ts';
+import { placeholderModeKey } from '../../../state/jobs/definition/placeholder-modes.ts';
 import { withUsualForms } from '../../../state/jobs/definition/usual-forms.ts';
 import { configKeys, resolveConfigKey } from '../../../state/jobs/executors.ts';
 import { namedFields } from '../../../state/jobs/job-fields.ts';
@@ -87,6 +88,7 @@ const meanings: Readonly<Record<string, Meaning>> = {
   method: config('method'),
   headers: config('headers'),
   body: config('body'),
+  [placeholderModeKey]: config(placeholderModeKey),
   // When it runs
   interval: setting('schedule', every),
   every: setting('schedule', every),
@@ -169,20 +171,36 @@ export function withOwnKeys(given: JsonObject): OwnKeys {
   const others = Object.entries(given).filter(([key]) => ownName(key) === undefined);
   const isInferred = others.length > 0 && !job.has('executor');
   const undecided: [string, unknown][] = [];
+  const decided: [string, JsonObject][] = [];
   for (const [key, value] of others) {
     const members = Object.hasOwn(meanings, plain(key)) ? meanings[plain(key)]?.(value) : undefined;
-    if (members !== undefined && members !== null) add(key, members);
+    if (members !== undefined && members !== null) decided.push([key, members]);
     else undecided.push([key, value]);
   }
-  if (isInferred) add('executor', executorFor(job.get('executor_config')));
+  const settings = [long, ...decided.map(([, members]) => members.executor_config)].flatMap(keysOf);
+  if (isInferred) add('executor', executorFor(settings));
+  const executor = String(job.get('executor'));
+  const isIgnored = (name: string): boolean =>
+    name !== placeholderModeKey && configKeys.get(executor)?.includes(name) === false;
+  const ignored: string[] = [];
+  for (const [key, members] of decided) {
+    if (keysOf(members.executor_config).some(isIgnored)) ignored.push(key);
+    else add(key, members);
+  }
   for (const [key, value] of undecided) {
-    const name = settingName(String(job.get('executor')), key);
+    const name = settingName(executor, key);
     if (name !== undefined) add(key, { executor_config: { [name]: value } });
-    else problems.push(describeUnknownKey(key, String(job.get('executor'))));
+    else problems.push(describeUnknownKey(key, executor));
   }
   const isShort = (name: string): boolean => !isJsonObject(long) || !Object.hasOwn(long, name);
-  return { ...withShortKeyDefaults(withUsualForms(Object.fromEntries(job)), isShort, isInferred), problems };
+  const completed = withShortKeyDefaults(withUsualForms(Object.fromEntries(job)), isShort, isInferred);
+  const warnings = ignored.map(
+    (key) => `${JSON.stringify(key)} is ignored, because the job uses the executor ${executor}: remove this key`,
+  );
+  return { job: completed.job, warnings: [...warnings, ...completed.warnings], problems };
 }
+
+const keysOf = (value: unknown): readonly string[] => (isJsonObject(value) ? Object.keys(value) : []);
 
 /** Returns the name that a key has in `executor_config`. Undefined if the executor has no such setting. */
 function settingName(executor: string, key: string): string | undefined {
@@ -209,9 +227,8 @@ function describeUnknownKey(key: string, executor: string): string {
 }
 
 /** If the job doesn't name its executor, the settings show which one is meant. */
-function executorFor(settings: unknown): JsonObject {
-  if (!isJsonObject(settings)) return {};
-  if ('image' in settings) return { executor: 'container' };
-  if ('url' in settings) return { executor: 'http' };
-  return 'command' in settings ? { executor: 'shell' } : {};
+function executorFor(settings: readonly string[]): JsonObject {
+  if (settings.includes('image')) return { executor: 'container' };
+  if (settings.includes('url')) return { executor: 'http' };
+  return settings.includes('command') ? { executor: 'shell' } : {};
 }

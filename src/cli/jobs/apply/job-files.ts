@@ -19,6 +19,7 @@ import { type FieldType, keyOf, namedFields } from '../../../state/jobs/job-fiel
 import { CliError, type CliHost } from '../../program/types.ts';
 import { type FiledSetting, readSection, type Setting } from './file-settings.ts';
 import { ownName, withOwnKeys } from './foreign-keys.ts';
+import { withPlaceholderModeInJson } from './placeholder-mode.ts';
 import { isImportedWith, originOf, readScope, type Scope } from './scopes.ts';
 
 /** Thrown if a file with jobs is invalid. The messages contain the reasons and, if known, the line. */
@@ -245,7 +246,7 @@ function withKnownKeys({ $schema: _, ...given }: JsonObject, problems: string[],
     problems.push(`${about}${renamedFromKey} must be the name of a job`);
   problems.push(...own.problems.map((problem) => about + problem));
   warnings.push(...own.warnings.map((warning) => about + warning));
-  return own.job;
+  return withPlaceholderModeInJson(own.job, 'strict');
 }
 
 /** A job from a file, and where it was found. */

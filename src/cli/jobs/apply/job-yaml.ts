@@ -1,9 +1,10 @@
 import { Document, visit } from 'yaml';
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
+import { withPlaceholderModeInJson } from './placeholder-mode.ts';
 import { isComputedKey } from './plan.ts';
 
 /** Formats the settings of a job as YAML. The result only changes if the job is changed. */
-export const jobYaml = (job: JsonObject): string => yamlOf(definedPart(job));
+export const jobYaml = (job: JsonObject): string => yamlOf(definedPart(withPlaceholderModeInJson(job, 'basic')));
 
 /** Formats a value so that `apply` reads exactly the same value. */
 export function yamlOf(value: JsonObject): string {

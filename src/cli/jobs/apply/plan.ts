@@ -4,6 +4,7 @@ import { visible } from '../../../encoding/visible-text.ts';
 import { unusedName } from '../../../importers/crontab/crontab-jobs.ts';
 import { decodeJob, explain, type JobDraft, submittedJob } from '../../../state/jobs/definition/job-json.ts';
 import { type JobRules, validateJob } from '../../../state/jobs/definition/job-rules.ts';
+import { withPlaceholderMode } from '../../../state/jobs/definition/placeholder-modes.ts';
 import { findAwsSchedule } from '../../../state/jobs/definition/schedule-warnings.ts';
 import { definitionFields, keyOf, namedFields } from '../../../state/jobs/job-fields.ts';
 import { findParentCycle } from '../../../state/runs/chains/after.ts';
@@ -621,7 +622,7 @@ const decode = (job: JsonObject): ReturnType<typeof decodeJob> =>
 function definitionOf(draft: JobDraft): Definition {
   const definition = new Map<string, string>();
   // The stored value is empty if the job was restored from a list of jobs without `concurrency`.
-  const submitted = submittedJob({ ...draft, concurrency: draft.concurrency || 'allow' });
+  const submitted = withPlaceholderMode(submittedJob({ ...draft, concurrency: draft.concurrency || 'allow' }), 'basic');
   for (const { property, key, type } of definitionFields) {
     const value: unknown = submitted[property];
     if (type.kind === 'parts') flatten(key, withKeys(value), definition);

@@ -30,7 +30,13 @@ export function withShortKeyDefaults(
   const has = (setting: string): boolean => setting in given && isShort(setting);
   const settings: Record<string, unknown> = { ...given };
   const warnings: string[] = [];
-  if (executor === 'http' && (has('url') || isInferred)) settings.method ??= 'GET';
+  if (executor === 'http' && (has('url') || isInferred) && (given.method ?? null) === null) {
+    settings.method = 'GET';
+    if (textOf(given, 'body') !== '')
+      warnings.push(
+        'the body is sent with GET, so most servers ignore it. To send it with POST, set "method": "POST"; if this is intended, set "method": "GET"',
+      );
+  }
   if (executor === 'http' && has('url')) settings.expectCode ??= '2xx';
   if (hasTimeoutInSeconds(executor) && has('timeout')) {
     const seconds = (durationMsOf(textOf(given, 'timeout')) ?? Number.NaN) / 1_000;

@@ -4,6 +4,7 @@ import type { Schema } from '../../../encoding/json-schema.ts';
 import { clientKinds, configKeys, executorNames } from '../executors.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
 import { fileFormat, formatKey, renamedFromKey, sectionKeys, sections } from './file-format.ts';
+import { placeholderModeKey } from './placeholder-modes.ts';
 import { hasCollectionForm, mainParts } from './usual-forms.ts';
 
 const anyOf = (...choices: readonly JsonObject[]): JsonObject => ({ anyOf: choices });
@@ -72,7 +73,8 @@ const settingSchema = (key: string): JsonObject =>
 
 function settingsOf(executor: string): readonly string[] {
   const keys = configKeys.get(executor) ?? [];
-  return clientKinds.some((kind) => kind === executor) ? keys.flatMap((key) => [key, `${key}.file`]) : keys;
+  const own = clientKinds.some((kind) => kind === executor) ? keys.flatMap((key) => [key, `${key}.file`]) : keys;
+  return [...own, placeholderModeKey];
 }
 
 /** The settings from which `apply` infers the executor, in the order in which it looks for them. */

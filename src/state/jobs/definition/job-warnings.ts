@@ -16,6 +16,7 @@ import { configKeys, hasTimeoutInSeconds, neededKeys, resolveConfigKey, runsOuts
 import { keyOf, namedFields } from '../job-fields.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules } from './job-rules.ts';
+import { placeholderModeKey } from './placeholder-modes.ts';
 import { placeholderWarnings } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
 import {
@@ -226,7 +227,7 @@ function executorWarnings({ executor, executorConfig }: CheckedJob): readonly st
   if (executor === '')
     return ['the job has no executor, so every run will fail. To run a command, set "executor": "shell"'];
   const config = executorConfig ?? {};
-  const keys = Object.keys(config);
+  const keys = Object.keys(config).filter((key) => key !== placeholderModeKey);
   const known = configKeys.get(executor) ?? keys;
   const unknown = keys.filter((key) => !known.includes(resolveConfigKey(executor, key)));
   const isGiven = (needed: string): boolean =>

@@ -4,11 +4,22 @@ import { findUsedVariables, missingVariableReason } from '../../variables/variab
 import { executorsWithEnvironment } from '../executors.ts';
 import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placeholder } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
+import { findStrictPlaceholder, hasStrictPlaceholders, placeholderModeKey } from './placeholder-modes.ts';
 
-type CheckedJob = Pick<SubmittedJob, 'executor' | 'executorConfig' | 'params' | 'processors' | 'notify' | 'parentJob'>;
+type CheckedJob = Pick<
+  SubmittedJob,
+  'schedule' | 'timezone' | 'executor' | 'executorConfig' | 'params' | 'processors' | 'notify' | 'parentJob'
+>;
 
 /** Warns about placeholders that aren't replaced. `hasVariable`: undefined if the variables aren't known. */
 export function placeholderWarnings(job: CheckedJob, hasVariable?: (name: string) => boolean): readonly string[] {
+  const mode = job.executorConfig?.[placeholderModeKey];
+  const affected = mode === undefined || hasStrictPlaceholders(job.executorConfig) ? null : findStrictPlaceholder(job);
+  // The other warnings describe the strict mode.
+  if (affected !== null)
+    return [
+      `${affected} may stay as it is or get a wrong value, because executor_config.${placeholderModeKey} is ${JSON.stringify(mode)}: set "${placeholderModeKey}": "strict"`,
+    ];
   const missing = hasVariable === undefined ? [] : findUsedVariables(job).filter((name) => !hasVariable(name));
   const all = [
     ...findPlaceholders(job.executorConfig ?? {}).flatMap((placeholder) => settingWarning(placeholder, job) ?? []),
@@ -81,8 +92,9 @@ function* otherPlaceWarnings({ processors, notify }: CheckedJob): Generator<stri
   }
 }
 
-/** Placeholders as in GitHub Actions, or with a plural: `${{ secrets.token }}` and `${vars.region}`. */
-const pluralForm = /\$\{\{? *(param|secret|value|var)s\.([\w-]+) *\}\}?/g;
+/** Placeholders as in GitHub Actions or Jinja, or with a plural: `${{ secrets.token }}`, `{{ var.x }}` and `${vars.x}`. */
+const foreignForm =
+  /\$?\{\{ *(param|secret|value|var)s?\.(?:(?<=var\.)value\.)?([\w-]+) *\}\}|\$\{ *(param|secret|value|var)s?\.([\w-]+) *\}/g;
 
 /** Warns about the placeholders of other tools. */
 function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob): Generator<string> {
@@ -95,9 +107,12 @@ function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob):
         ? `${date.macro} is not replaced: did you mean ${date.meant}?`
         : `${date.macro} is not replaced: add ${paramEntry('day', date.meant)} to params, and use $PARAM_DAY in the command`;
     }
-    for (const [text, kind, name] of isRead ? value.matchAll(pluralForm) : []) {
-      const written = text.startsWith('${{') ? text : text.replace(/\}\}$/, '}');
-      yield `${written} is not replaced: did you mean \${${kind}.${name}}?`;
+    for (const [text, ...groups] of value.matchAll(foreignForm)) {
+      const [kind, name] = groups.filter((group) => group !== undefined);
+      const [meant] = findPlaceholders({ [key]: `\${${kind}.${name}}` });
+      if (meant === undefined || meant.text === text) continue;
+      const works = isRead && !(key === 'env' && kind === 'secret');
+      yield `${text} is not replaced: ${works ? `did you mean ${meant.text}?` : adviceFor(meant, executor)}`;
     }
   }
 }

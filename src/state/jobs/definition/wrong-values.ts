@@ -110,8 +110,14 @@ export interface WrongValue {
   readonly isEntry?: boolean | undefined;
 }
 
+const hasCommaInString = (json: string): boolean =>
+  [...json.matchAll(/"(?:[^"\\]|\\.)*"/g)].some(([text]) => text.includes(','));
+
 /** Explains what is wrong with a value, and what it should look like. */
 export function describeWrongValue({ path, wanted, found, json, isEntry = false }: WrongValue): string {
+  // Without such a comma, a map or list would have been converted to a string.
+  if (path.join('.') === 'executor_config.env' && hasCommaInString(json))
+    return `a value in env contains a comma, but commas separate the variables. Set this variable in the command, or store its value with carillon vars set, and write \${var.NAME}`;
   const name = path.length === 0 ? 'a job' : `${isEntry ? 'each entry of ' : ''}${path.join('.')}`;
   const example = suggested(path, { wanted, found, json, isEntry });
   const form = wanted === 'bool' ? nouns.bool : `${nouns[wanted]} such as ${example}`;

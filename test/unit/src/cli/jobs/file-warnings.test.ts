@@ -40,7 +40,7 @@ const recipient = (notify: Keys) => (warning: string) => ({
 });
 
 const date = { command: 'date' };
-const call = { url: 'http://a.example/' };
+const call = { url: 'http://a.example/', method: 'POST' };
 const long = (executor: string, settings: Keys): Keys => ({ executor, executor_config: settings });
 const onFailure = { to: ['failure:mail:ann@example.com'] };
 
@@ -64,6 +64,10 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [{ executor: 'kubernetes' }, () => ({ image: 'alpine' })],
   [long('http', { ...call, method: 'GET' }), set],
   [{ url: 'a.example' }, () => call],
+  [{ url: call.url, body: 'a' }, set],
+  [{ ...call, script: 'date' }, (warning) => ({ [part(warning, /"(\w+)" is ignored/)]: undefined })],
+  [{ ...date, body: 'a' }, (warning) => ({ [part(warning, /"(\w+)" is ignored/)]: undefined })],
+  [{ command: 'echo {{ var.x }}' }, paramAndVariable],
   [{ ...call, headers: 'Accept: text/plain' }, (warning) => ({ headers: JSON.parse(meant(warning)) })],
   [{ ...call, expectCode: 'ok' }, (warning) => ({ expectCode: part(warning, /such as (\S+)/) })],
   [{ ...call, timeout: '1500ms' }, (warning) => ({ timeout: Number(part(warning, /such as (\d+)/)) })],
@@ -77,14 +81,22 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [{ command: 'echo ${secret.db}' }, () => ({ command: 'echo $DB', env_secrets: { DB: 'db' } })],
   [{ ...date, cwd: '/${var.region}' }, () => ({ cwd: '/eu' })],
   [{ ...call, body: '${param.day}' }, param],
+  [{ ...call, body: '${run.date}', placeholders: 'basic' }, set],
   [{ ...call, body: '${value.id}' }, () => ({ after: 'b' })],
-  ...['{{ ds }}', '${run.date:yyyyMMdd}', '${vars.region}', '${{ secrets.db }}'].map(
-    (body) => [{ ...call, body }, (warning: string) => ({ body: meant(warning) })] as const,
-  ),
+  ...[
+    '{{ ds }}',
+    '${run.date:yyyyMMdd}',
+    '${vars.region}',
+    '${{ secrets.db }}',
+    '{{ var.x }}',
+    '{{var.value.x}}',
+    '${ var.x }',
+  ].map((body) => [{ ...call, body }, (warning: string) => ({ body: meant(warning) })] as const),
   [{ ...date, params: { day: '${run.date:dd.MM.yy}' } }, (warning) => ({ params: { day: meant(warning) } })],
   [{ ...date, params: { day: '${value.day}' } }, () => ({ params: { day: '${run.date}' } })],
   ...['${secret.db}', '${var.a}'].map(
-    (url) => [{ ...date, processors: { webhook: { url } } }, () => ({ processors: { webhook: call } })] as const,
+    (url) =>
+      [{ ...date, processors: { webhook: { url } } }, () => ({ processors: { webhook: { url: call.url } } })] as const,
   ),
   ...[{ overdue_after: '1h' }, { slow_after: '1h' }, { done_by: '07:00' }, { on: ['recovery'] }].map(
     (notify) => [{ ...date, notify: { ...notify, ...onFailure } }, recipient(notify)] as const,

@@ -7,6 +7,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { contentOfText, jobsInText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { jobYaml } from '../../../../../src/cli/jobs/apply/job-yaml.ts';
 import { jobFileSchemaText } from '../../../../../src/state/jobs/definition/file-schema.ts';
+import { decodeJob, submittedJob } from '../../../../../src/state/jobs/definition/job-json.ts';
 import { configKeys } from '../../../../../src/state/jobs/executors.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { noTerminal } from '../../../../support/cli/cli.ts';
@@ -144,6 +145,60 @@ describe('with a server', () => {
     expect((await apply('{name: a, schedule: "@manually", command: rm *.tmp}')).out).toContain(
       'executor_config.shell: not set → "true"',
     );
+  });
+
+  const withDate = { name: 'a', schedule: '@manually', executor: 'shell' };
+  const dated = { command: 'date', env: 'DAY=${run.date}' };
+  const modeOfJob = () => api.harness.state.job('a')?.executorConfig?.placeholders;
+
+  it.each([
+    { executor_config: dated },
+    { executor: 'http', executor_config: { url: 'http://a/${var.region}' } },
+    { executor: 'http', executor_config: { url: 'http://a/${value.id}' } },
+    { executor_config: { command: 'date' }, params: [{ name: 'day', default: '${run.date:yyyyMMdd}' }] },
+    {
+      executor_config: { command: 'date' },
+      schedule: '@monthly',
+      timezone: 'America/New_York',
+      params: [{ name: 'month', default: '${run.month-1mo:%Y-%m}' }],
+    },
+  ])('only a file changes what the placeholders of a job from release 0.6 do, and shows it: %j', async (keys) => {
+    const job = JSON.stringify({ ...withDate, ...keys });
+    const decoded = decodeJob(Buffer.from(job));
+    if (!decoded.ok) throw new Error(decoded.error);
+    api.harness.state.setJob('a', submittedJob(decoded.value));
+    await run('jobs export out');
+    expect((await run('jobs diff out')).out).toContain('1 unchanged');
+    expect((await apply(job, '--dry-run')).out).toContain('executor_config.placeholders: "basic" → "strict"');
+    api.create(JSON.parse(job));
+    expect(modeOfJob()).toBe('basic');
+    await apply(job, '--yes');
+    expect(modeOfJob()).toBe('strict');
+    api.create(JSON.parse(job));
+    expect((await apply(job, '--dry-run')).out).toContain('1 unchanged');
+  });
+
+  it('a job that gets its first such placeholder through the API is strict, and other jobs get no mode', () => {
+    const url = 'http://a/${param.day}/${secret.key}/${run.scheduled_at}/${HOME}';
+    api.create({ ...withDate, executor: 'http', executor_config: { url }, params: [{ name: 'day' }] });
+    expect(modeOfJob()).toBeUndefined();
+    api.create({ ...withDate, executor_config: dated });
+    expect(modeOfJob()).toBe('strict');
+  });
+
+  it.each(['{A: "1,2"}', '["A=1,2"]'])('names the comma in env: %s, and accepts its advice', async (env) => {
+    expect((await apply(`{name: a, ${manual}, env: ${env}}`)).error).toContain('a value in env contains a comma');
+    await run('vars set list 1,2');
+    expect((await apply(`{name: a, ${manual}, env: {A: "\${var.list}"}}`)).out).toContain('Applied');
+  });
+
+  it('jobs export warns about the passwords that it writes', async () => {
+    api.create({ name: 'a', executor_config: { command: 'mysqldump -pTiger99 shop' } });
+    api.create({ name: 'b', executor_config: { command: 'psql', env: 'A=1,PGPASSWORD=Tiger99' } });
+    api.create({ name: 'c', executor_config: { command: 'mysqldump -p$PASSWORD', env: 'TOKEN=${var.token}' } });
+    api.create({ name: 'd', executor_config: { command: 'mysqldump -pTiger99' }, metadata: { crontab: 'db1' } });
+    expect((await run('jobs export out')).error).toContain('which is now in their files: a, b. ');
+    expect((await run('jobs export out --secrets')).error).toBe('');
   });
 
   it('suggests @manually for a job without a schedule, and names a missing variable', async () => {

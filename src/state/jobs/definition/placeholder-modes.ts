@@ -1,0 +1,56 @@
+import type { StringMap } from '../../../common/string-map.ts';
+import { dateFormatError } from '../../runs/run-dates.ts';
+import { isDueInDefaultZone } from '../../schedules/local-time.ts';
+import { findPlaceholders, hasPlaceholders, type Placeholder } from '../params.ts';
+import type { SubmittedJob } from '../records.ts';
+
+/*
+ * Release 0.6 sent variables, dates and placeholders without a value as they are. Jobs that it has stored must continue
+ * to do so, and their records look like all others. So the full rules only apply to jobs that have a setting for them.
+ * Files and the API add it to the jobs for which it matters.
+ */
+
+/** The key in `executor_config`. Every release stores such keys, and sends them to the node that runs the job. */
+export const placeholderModeKey = 'placeholders';
+
+export type PlaceholderMode = 'strict' | 'basic';
+
+export const hasStrictPlaceholders = (config: StringMap | null | undefined): boolean =>
+  config?.[placeholderModeKey] === 'strict';
+
+type CheckedJob = Pick<SubmittedJob, 'schedule' | 'timezone' | 'executor' | 'executorConfig' | 'params'>;
+
+/** Whether a placeholder in the settings works in the same way in both modes. `params`: the names of the job's parameters. */
+export function isBasicPlaceholder({ key, kind, name }: Placeholder, params: readonly string[]): boolean {
+  if (key === 'env') return false;
+  if (kind === 'run') return name === 'scheduled_at' && params.length > 0;
+  return kind === 'secret' || (kind === 'param' && params.includes(name));
+}
+
+/** Returns the first placeholder whose result depends on the mode. Null if there is none. */
+export function findStrictPlaceholder(job: CheckedJob): string | null {
+  const params = job.params ?? [];
+  const names = params.map(({ name }) => name);
+  const hasTwoZones = job.timezone !== '' && isDueInDefaultZone(job.schedule);
+  const inSettings = findPlaceholders(job.executorConfig ?? {}).filter(
+    (one) => hasPlaceholders(job.executor, one.key) && !isBasicPlaceholder(one, names),
+  );
+  const inDefaults = findPlaceholders(Object.fromEntries(params.map((one) => [one.name, one.default ?? '']))).filter(
+    ({ kind, text }) => kind === 'run' && (hasTwoZones || dateFormatError(text) !== null),
+  );
+  return (inSettings[0] ?? inDefaults[0])?.text ?? null;
+}
+
+/** Whether the job names no mode, although its results depend on it. */
+export const lacksPlaceholderMode = (job: CheckedJob): boolean =>
+  job.executorConfig?.[placeholderModeKey] === undefined && findStrictPlaceholder(job) !== null;
+
+/** Sets the mode if the job lacks one. */
+export const withPlaceholderMode = <Job extends CheckedJob>(job: Job, mode: PlaceholderMode): Job =>
+  lacksPlaceholderMode(job) ? { ...job, executorConfig: { ...job.executorConfig, [placeholderModeKey]: mode } } : job;
+
+/** Returns the mode for a definition that replaces `stored`. Saving a job again doesn't change what its placeholders do. */
+export const inheritedPlaceholderMode = (stored: CheckedJob | undefined): PlaceholderMode =>
+  stored === undefined || hasStrictPlaceholders(stored.executorConfig) || findStrictPlaceholder(stored) === null
+    ? 'strict'
+    : 'basic';
