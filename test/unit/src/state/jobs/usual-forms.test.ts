@@ -71,7 +71,10 @@ describe('withUsualForms', () => {
   });
 
   it.each([
-    [{ env: { A: 'b,c' } }, 'executor_config.env must be a string such as "LEVEL=1,MODE=full", but is {"A":"b,c"}'],
+    [
+      { env: { A: 'b,c' } },
+      'a value in env contains a comma, but commas separate the variables. Set this variable in the command, or store its value with carillon vars set, and write ${var.NAME}',
+    ],
     [{ version: 1.1 }, 'executor_config.version must be a string such as "1.1", but is 1.1'],
     [{ command: { a: 1 } }, 'executor_config.command must be a string such as "df -h", but is {"a":1}'],
   ])('leaves ambiguous executor settings to the decoder: %j', (config, error) => {
