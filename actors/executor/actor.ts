@@ -19,6 +19,7 @@ import {
   type Ref,
   type ReplyToken,
 } from '../../src/runtime/types.ts';
+import { hasStrictPlaceholders } from '../../src/state/jobs/definition/placeholder-modes.ts';
 import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../src/state/jobs/executors.ts';
 import { fillEnvironment, fillPlaceholders, findPlaceholders, hasPlaceholders } from '../../src/state/jobs/params.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
@@ -467,7 +468,8 @@ function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'vari
   if (!isFilled && envSecrets === undefined) return { config: given };
   const lookup = placeholderLookupOf(start);
   const config = executor === 'shell' ? given : fillPlaceholders(given, lookup, executor);
-  const own = given.env !== undefined && hasPlaceholders(executor, 'env') ? fillEnvironment(given.env, lookup) : null;
+  const fillsEnv = hasStrictPlaceholders(given) && hasPlaceholders(executor, 'env');
+  const own = given.env !== undefined && fillsEnv ? fillEnvironment(given.env, lookup) : null;
   const variables = [
     ...Object.entries(own?.variables ?? {}),
     ...Object.entries(envSecrets ?? {}).map(([name, secret]) => [name, lookup('secret', secret) ?? '']),

@@ -2,6 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import { type WallMs, wallMs } from '../../common/units.ts';
 import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
+import { hasStrictPlaceholders } from '../jobs/definition/placeholder-modes.ts';
 import type { TimedDefinition } from '../jobs/job-changes.ts';
 import { isDueInDefaultZone, type Zone, zoneOfJob } from '../schedules/local-time.ts';
 import {
@@ -71,7 +72,8 @@ export function fillRunDates(
 ): StringMap {
   if (!hasRunDates(values)) return values;
   // In the time zone of the job, a run of `@monthly` could be due on the last day of the previous month.
-  const zone = zoneOfJob(rules, isDueInDefaultZone(job?.schedule ?? '') ? undefined : job);
+  const usesDefaultZone = hasStrictPlaceholders(job?.executorConfig) && isDueInDefaultZone(job?.schedule ?? '');
+  const zone = zoneOfJob(rules, usesDefaultZone ? undefined : job);
   const fill = (all: string, inner: string): string => {
     const [, base, offsets = '', layout = '%Y-%m-%d'] = valid.exec(inner) ?? [];
     if (runDateError(all) !== null) return all;

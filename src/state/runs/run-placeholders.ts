@@ -1,5 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
+import { hasStrictPlaceholders, isBasicPlaceholder } from '../jobs/definition/placeholder-modes.ts';
 import {
   findPlaceholders,
   hasPlaceholders,
@@ -15,11 +16,18 @@ import { dateFormatError, runDateError } from './run-dates.ts';
 /** Returns the values for the placeholders in the settings of an execution. */
 export function placeholderLookupOf(start: ExecutionStart): PlaceholderLookup {
   const { params = {}, secrets, parents = [], clusterValues = {} } = start;
+  const values = parents.flatMap((parent) => Object.entries(parent.values));
+  // Release 0.6 only replaced the due time in runs that had other values too.
+  const hasDueTime =
+    hasStrictPlaceholders(start.executorConfig) ||
+    start.params !== undefined ||
+    secrets !== undefined ||
+    values.length > 0;
   const own: Readonly<Partial<Record<PlaceholderKind, StringMap>>> = {
     param: params,
     secret: secrets?.values ?? {},
-    value: Object.fromEntries(parents.flatMap((parent) => Object.entries(parent.values))),
-    run: { scheduled_at: timeWithMilliseconds(start.scheduledAtMs) },
+    value: Object.fromEntries(values),
+    run: hasDueTime ? { scheduled_at: timeWithMilliseconds(start.scheduledAtMs) } : {},
   };
   return (kind, name) => ownValue(own[kind] ?? {}, name) ?? ownValue(clusterValues, `${kind}.${name}`);
 }
@@ -52,8 +60,11 @@ export function resolvePlaceholders(
 ): { readonly start: ExecutionStart; readonly problem: string | null } {
   const { params, executor, executorConfig } = given;
   const dated = params === undefined ? given : { ...given, params: fillDates(params) };
-  const inParams = Object.values(params ?? {}).flatMap((value) => dateFormatError(value) ?? []);
-  const used = findPlaceholders(executorConfig ?? {}).filter(({ key }) => hasPlaceholders(executor, key));
+  const isStrict = hasStrictPlaceholders(executorConfig);
+  const inParams = isStrict ? Object.values(params ?? {}).flatMap((value) => dateFormatError(value) ?? []) : [];
+  const used = findPlaceholders(executorConfig ?? {}).filter(
+    (one) => hasPlaceholders(executor, one.key) && (isStrict || isBasicPlaceholder(one, Object.keys(params ?? {}))),
+  );
   if (used.length === 0) return { start: dated, problem: inParams[0] ?? null };
   const values = used.flatMap((placeholder): [string, string][] => {
     const { kind, name, text } = placeholder;

@@ -287,7 +287,7 @@ describe('an execution', () => {
     );
   });
 
-  it('an execution gets its parameters, and its due time even if its job has no parameters', () => {
+  it('an execution gets its parameters, and placeholders stay unchanged if its job has no parameters', () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
@@ -299,7 +299,7 @@ describe('an execution', () => {
     const outputs = run.events().flatMap((event) => (event.type === 'executionFinished' ? [event.output] : []));
     expect(outputs.map((bytes) => Buffer.from(bytes).toString())).toEqual([
       '${param.day} of 1970-01-01T00:00:00.000Z, ${param.other}',
-      '${param.day} of 1970-01-01T00:00:00.000Z, ${param.other}',
+      output,
     ]);
   });
 

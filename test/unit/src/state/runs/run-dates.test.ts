@@ -75,6 +75,12 @@ it.each([
   'the dates of %s are in the time zone in which it is due, even if the job has another one',
   (schedule, day, expected) => {
     const dueMs = wallMs(Date.parse('2026-12-01T00:00:00Z'));
-    expect(fillRunDates({ day }, testRules, jobWith(schedule, 'America/New_York'), dueMs)).toEqual({ day: expected });
+    const job = { ...jobWith(schedule, 'America/New_York'), executorConfig: { placeholders: 'strict' } };
+    expect(fillRunDates({ day }, testRules, job, dueMs)).toEqual({ day: expected });
   },
 );
+
+it('the dates of a job from release 0.6 stay in its own time zone', () => {
+  const [job, dueMs] = [jobWith('@monthly', 'America/New_York'), wallMs(Date.parse('2026-12-01T00:00:00Z'))];
+  expect(fillRunDates({ day: '${run.month-1mo:%Y-%m}' }, testRules, job, dueMs)).toEqual({ day: '2026-10' });
+});

@@ -13,11 +13,14 @@ import { StateHarness } from '../../../../support/state/state-harness.ts';
 const variables: StringMap = { region: 'eu west', list: 'a,PATH=/x', sly: '${secret.token}', up: '..' };
 const scheduledAtMs = wallMs(Date.parse('2026-03-01T06:00:00.050Z'));
 
-const resolved = (executor: string, executorConfig: StringMap, fields: Partial<ExecutionStart> = {}) =>
-  resolvePlaceholders(executionStart(1n, { executor, executorConfig, scheduledAtMs, ...fields }), {
-    variable: (name) => variables[name],
-    fillDates: (texts) => fillRunDates(texts, testRules, undefined, scheduledAtMs),
-  });
+const resolved = (executor: string, config: StringMap, fields: Partial<ExecutionStart> = {}) =>
+  resolvePlaceholders(
+    executionStart(1n, { executor, executorConfig: { placeholders: 'strict', ...config }, scheduledAtMs, ...fields }),
+    {
+      variable: (name) => variables[name],
+      fillDates: (texts) => fillRunDates(texts, testRules, undefined, scheduledAtMs),
+    },
+  );
 
 it.each([
   ['url', 'http://a/${var.region}/${run.date-1d}', 'http://a/eu%20west/2026-02-28'],
@@ -53,6 +56,18 @@ it('a run fails if a date in a parameter has the format of another language', ()
     'did you mean ${run.date-1d:%Y-%m-%d}?',
   );
   expect(resolved('shell', {}, { params: { day: '${run.date:summary-%Y%m%d}' } }).problem).toBeNull();
+});
+
+it.each([{}, { placeholders: 'basic' }])('a job with %j runs with its placeholders as in release 0.6', (mode) => {
+  const rest = '${var.region} ${var.tenant} ${run.date} ${run.today} ${value.id} ${param.other}';
+  const sent = (body: string, fields: Partial<ExecutionStart> = {}) => {
+    const { start, problem } = resolved('http', {}, { executorConfig: { ...mode, body }, ...fields });
+    return problem ?? fillPlaceholders({ body }, placeholderLookupOf(start)).body;
+  };
+  expect(sent(`\${run.scheduled_at} ${rest}`)).toBe(`\${run.scheduled_at} ${rest}`);
+  expect(sent(`\${param.day} \${run.scheduled_at} ${rest}`, { params: { day: '${run.date:yyyy}' } })).toBe(
+    `yyyy 2026-03-01T06:00:00.050Z ${rest}`,
+  );
 });
 
 it('the command of a program is never changed', () => {
