@@ -24,7 +24,6 @@ import {
 import type { CommittedEntry, LogCommand } from '../log/protocol.ts';
 import { type CheckState, ConsistencyCheck, ConsistencyCheckSchedule } from './consistency-check.ts';
 import { type Applier, type SharedContext, StateLifecycle } from './lifecycle.ts';
-import { snapshotLimits } from './limits.ts';
 import { type ProposalResult, resultsOf } from './proposal-results.ts';
 import type { AppliedCommand, ProposalApplied, StateCommand } from './protocol.ts';
 import type { VisibleBatch } from './subscribers.ts';
@@ -43,6 +42,8 @@ export const limits = {
   changesPerBatch: 8_192,
   /** The delay before the first step of the scan that verifies all records. */
   scanAfterMs: 5_000,
+  /** The pause between its steps, which leaves time for jobs. */
+  scanPauseMs: 20,
 } as const;
 
 /**
@@ -439,7 +440,7 @@ class StateActor implements Applier {
     this.#context.stopNode(exitCodes.stateDiffers, withRecoverAdvice(difference));
   }
 
-  #armScan(pauseMs: number = snapshotLimits.scanPauseMs): void {
+  #armScan(pauseMs: number = limits.scanPauseMs): void {
     this.#context.arm(SCAN_TIMER, monoMs(this.#context.monoNow() + pauseMs));
   }
 

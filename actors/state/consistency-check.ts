@@ -16,7 +16,6 @@ import {
 } from '../../src/state/machine/state-hash.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
-import { snapshotLimits } from './limits.ts';
 import type { StateCommand } from './protocol.ts';
 
 export const limits = {
@@ -28,6 +27,8 @@ export const limits = {
    * entry.
    */
   stateMarks: 4,
+  /** Number of records that are verified in one step after the start. */
+  scannedRecords: 1_000,
 } as const;
 
 /** Reads all records that the hash covers, a few at a time, while the state continues to change. */
@@ -210,7 +211,7 @@ export class ConsistencyCheck {
    * Reads more records. Must not be called while a batch is being written. After the last record, returns a description
    * of the damage if the store differs from what was written. Otherwise returns null.
    */
-  scanNext(records: number = snapshotLimits.scannedRecords): string | null {
+  scanNext(records: number = limits.scannedRecords): string | null {
     if (this.#scan === null || !this.#scan.readOn(this.#store, records)) return null;
     const found = this.#scan.sum.hash;
     this.#scan = null;

@@ -10,8 +10,9 @@ import { diffStores, type SnapshotManifest, SnapshotReceiver, SnapshotSender } f
 import { Subscribers } from './subscribers.ts';
 
 const limits = {
-  /** Maximum number of bytes that are written without interruption when a snapshot replaces the state. */
+  /** Maximum number of bytes and records that are written without interruption when a snapshot replaces the state. */
   replacedBytes: 4 << 20,
+  replacedRecords: 4_096,
   /** Interval at which a server asks whether it is its turn to replace its converted state with the leader's. */
   turnMs: 3_000,
 } as const;
@@ -206,7 +207,7 @@ export class StateLifecycle implements Actor<StateCommand> {
       const { key, value } = next.value;
       (isPositionKey(key) ? last : chunk).push(next.value);
       bytes += key.length + (value?.length ?? 0);
-      if (bytes >= limits.replacedBytes || chunk.length >= snapshotLimits.replacedRecords) break;
+      if (bytes >= limits.replacedBytes || chunk.length >= limits.replacedRecords) break;
       next = writes.next();
     }
     try {

@@ -1,5 +1,6 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, type JobName, type Stamp, stamp } from '../../../src/common/units.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { RunEntry, StateReads } from '../../../src/state/machine/reads.ts';
 import { type LinePattern, OutputLines } from '../../../src/state/outputs/output-lines.ts';
 import { type ExecutionRecord, type RunRef, startedRuns } from '../../../src/state/runs/records.ts';
@@ -75,7 +76,7 @@ function* partsOf(state: StateReads, { since, before, jobs }: OutputQuery): Gene
   if (jobs !== null && jobs.length <= FEW_JOBS) {
     const runs: RunRef[] = [];
     for (const job of jobs) {
-      for (const key of state.lastKeys('runs', startedRuns(job), Number.MAX_SAFE_INTEGER)) {
+      for (const key of state.lastKeys('runs', startedRuns(job), jobLimits.maxRetentionCount)) {
         const runStamp = stamp(BigInt(key.slice(startedRuns(job).length)));
         if (runStamp >= since && runStamp < before) runs.push({ job, runStamp });
       }

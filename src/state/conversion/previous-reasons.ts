@@ -1,4 +1,5 @@
-import { wallMs } from '../../common/units.ts';
+import { wallMsOfInstant } from '../../common/units.ts';
+import { readTime } from '../../encoding/json-time.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { because, type Reason, type ReasonCode, reasonCodes } from '../runs/reasons.ts';
 import type { RunNote } from '../runs/records.ts';
@@ -43,8 +44,13 @@ const withoutValues: ReadonlyMap<string, ReasonCode> = new Map(
 export function reasonOfText(stored: string, kind: RunNote['kind'] = 'skipped'): Reason {
   const [prefix = '', planned, time] = /^run by hand(?:(, planned)? for (\S+))?: /.exec(stored) ?? [];
   const reason = withoutRequest(stored.slice(prefix.length), kind);
-  if (time === undefined) return prefix === '' ? reason : { ...reason, request: 'manual' };
-  return { ...reason, request: planned === undefined ? 'repetition' : 'plan', requestedMs: wallMs(Date.parse(time)) };
+  const requested = readTime(time ?? '');
+  if (!requested.ok) return prefix === '' ? reason : { ...reason, request: 'manual' };
+  return {
+    ...reason,
+    request: planned === undefined ? 'repetition' : 'plan',
+    requestedMs: wallMsOfInstant(requested.time.instant),
+  };
 }
 
 function withoutRequest(text: string, kind: RunNote['kind']): Reason {

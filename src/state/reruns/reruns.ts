@@ -3,12 +3,13 @@ import { everyJob } from '../jobs/job-selector.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import { because, type Reason } from '../runs/reasons.ts';
 import type { RerunRef, Run, RunInput } from '../runs/records.ts';
-import { rerunLimits } from './limits.ts';
 import type { PlannedStep, Rerun, RerunRequest, RerunStep } from './records.ts';
 
 export const limits = {
   /** Number of finished reruns that are stored. */
   finishedReruns: 20,
+  /** The same for the reruns that release 0.6 creates for planned runs. */
+  finishedPlannedRuns: 100,
 } as const;
 
 /** Zero-padded, so that keys sort by number. */
@@ -137,7 +138,7 @@ export class RerunLedger {
       ...given,
       jobsPrefix: commonPrefix(steps.map(({ job }) => job)),
     };
-    const most = rerun.kind === 'plan' ? rerunLimits.finishedPlannedRuns : limits.finishedReruns;
+    const most = rerun.kind === 'plan' ? limits.finishedPlannedRuns : limits.finishedReruns;
     const ended = this.all(rerun.kind).filter(({ endedAtMs }) => endedAtMs !== null);
     for (const old of ended.slice(0, Math.max(0, ended.length - most + 1))) this.#delete(old);
     for (const [at, planned] of steps.entries()) {

@@ -2,9 +2,11 @@ import { type JobName, type Stamp, stamp, type WallMs, type WallNs, wallMsOf, wa
 import { changedJob } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { lateLaunches } from '../schedules/catchup.ts';
+import { awaitsPool } from './capacity.ts';
 import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
 import { isPlanned } from './plan-ledger.ts';
@@ -60,17 +62,15 @@ export const startedByParents = (parents: readonly ParentEnd[]): StartedBy => ({
 });
 
 /** Begins a run whose first attempt has no node yet. */
-export function openUnplacedRun(
-  ledger: Ledger,
-  planned: NewRun,
-  waitsFor: WaitCause | null,
-  out: Change[],
-): Stamp | null {
+export function openUnplacedRun(ledger: Ledger, planned: NewRun, given: WaitCause | null, out: Change[]): Stamp | null {
   const { job: name, cause, scheduledAtMs, stampAtNs, nowNs, input } = planned;
   const job = ledger.job(name);
   if (job === undefined) return null;
   const runStamp = ledger.allotStamp(stampAtNs);
   const sinceMs = wallMsOf(nowNs);
+  // The end of a parent frees a place in its pool. A child can only get it by its priority if it is in the queue by then.
+  const isQueued = cause === 'parent' && ledger.hasRules(release07Level) && awaitsPool(ledger, job);
+  const waitsFor = given ?? (isQueued ? 'pool' : null);
   const work: UnplacedWork = {
     stamp: runStamp,
     job: name,

@@ -67,3 +67,7 @@ export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Ta
   const counted = job.rollout === null ? queued + waiting : queued;
   return waiting > 0 && counted > most ? because('too_many_executions') : null;
 }
+
+/** Whether a new execution of the job would join the queue of its pool. */
+export const awaitsPool = (ledger: Capacity, job: JobRecord): boolean =>
+  job.pool !== null && freeOfJob(ledger, job, true) > 0 && freeInPool(ledger, job, true) <= 0;

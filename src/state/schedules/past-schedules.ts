@@ -1,6 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
-import type { JobRecord } from '../jobs/records.ts';
 import type { DefaultTimezone } from '../settings/records.ts';
 
 /** Everything that determined when a job was due at some time in the past. */
@@ -16,7 +15,7 @@ export type PastSchedule = Static<typeof pastSchedule>;
 
 /** Returns the current schedule of a job, to be stored with due times that it has missed. */
 export const currentSchedule = (
-  { schedule, timezone, anchorMs, clockChange, calendars }: JobRecord,
+  { schedule, timezone, anchorMs, clockChange, calendars }: PastSchedule,
   defaultZone: Pick<DefaultTimezone, 'name'> | null,
 ): PastSchedule => ({
   schedule,

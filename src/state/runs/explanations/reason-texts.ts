@@ -24,7 +24,6 @@ type Wording = readonly [kind: SkipText['kind'], text: Sentence, explanation?: S
 
 const notStartedOn = (nodes = ''): string => `not started on ${nodes} more ${nodes === '1' ? 'node' : 'nodes'}`;
 const byUser = (who = ''): string => (who === '' ? '' : ` by ${who}`);
-const { openRunsPerJob, queuedExecutionsPerJob } = runLimits;
 
 const wordings: Readonly<Record<ReasonCode, Wording>> = {
   disabled: ['disabled', 'job is disabled', 'the job was disabled before the run could start'],
@@ -41,13 +40,13 @@ const wordings: Readonly<Record<ReasonCode, Wording>> = {
   passed_before_restore: ['run', 'its time passed between the backup and the restore, so it may already have run'],
   too_many_runs: [
     'limit',
-    `${openRunsPerJob} launches of the job have not ended: it takes no more`,
-    `the job had reached the maximum of ${openRunsPerJob} unfinished runs`,
+    `${runLimits.openRunsPerJob} launches of the job have not ended: it takes no more`,
+    `the job had reached the maximum of ${runLimits.openRunsPerJob} unfinished runs`,
   ],
   too_many_executions: [
     'limit',
-    `${queuedExecutionsPerJob} executions of the job wait: no more may`,
-    `more than ${queuedExecutionsPerJob} executions of the job would have been waiting`,
+    `${runLimits.queuedExecutionsPerJob} executions of the job wait: no more may`,
+    `more than ${runLimits.queuedExecutionsPerJob} executions of the job would have been waiting`,
   ],
   job_deleted: ['run', 'the job was deleted'],
   job_deleted_during_run: ['run', 'the job was deleted during the run'],

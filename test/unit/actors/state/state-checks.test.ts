@@ -155,7 +155,7 @@ describe('checks of the state hash', () => {
 describe('the scan of the state store after a start', () => {
   const jobs = Array.from({ length: snapshotLimits.scannedRecords + 100 }, (_, index) => jobAt(index + 1));
   /** Long enough for the scan to read all records. */
-  const scanMs = stateActorLimits.scanAfterMs + snapshotLimits.scanPauseMs * 20;
+  const scanMs = stateActorLimits.scanAfterMs + stateActorLimits.scanPauseMs * 20;
 
   it("the scan of the store stops the node if the store doesn't contain what was written, even in the last records", () => {
     const server = new Server();
@@ -164,7 +164,7 @@ describe('the scan of the state store after a start', () => {
     server.boot();
     server.actor.advance(stateActorLimits.scanAfterMs);
     expect(server.actor.stoppedNode).toBeNull();
-    server.actor.advance(snapshotLimits.scanPauseMs * 20);
+    server.actor.advance(stateActorLimits.scanPauseMs * 20);
     expect(server.actor.stoppedNode?.exitCode).toBe(exitCodes.stateDiffers);
     server.commit(jobAt(jobs.length + 1));
     expect(new StateReader(server.store).job(jobName(`job${jobs.length + 1}`))).toBeUndefined();
@@ -174,9 +174,9 @@ describe('the scan of the state store after a start', () => {
     const server = new Server();
     server.commit(...jobs);
     server.boot();
-    server.actor.advance(stateActorLimits.scanAfterMs - snapshotLimits.scanPauseMs);
+    server.actor.advance(stateActorLimits.scanAfterMs - stateActorLimits.scanPauseMs);
     for (let turn = 0; turn < 20; turn += 1) {
-      server.actor.advance(snapshotLimits.scanPauseMs);
+      server.actor.advance(stateActorLimits.scanPauseMs);
       server.commit(jobAt(jobs.length + turn + 1));
     }
     expect(server.actor.stoppedNode).toBeNull();
@@ -191,7 +191,7 @@ describe('the scan of the state store after a start', () => {
     server.actor.advance(scanMs);
     server.store.failure = null;
     server.actor.advance(1_000);
-    server.actor.advance(snapshotLimits.scanPauseMs * 20);
+    server.actor.advance(stateActorLimits.scanPauseMs * 20);
     expect(server.actor.stoppedNode).toBeNull();
     server.damage('job1');
     server.boot();
