@@ -1,0 +1,225 @@
+import { describe, expect, it, vi } from 'vitest';
+import { runToCompletion } from '../../../../../src/common/time-slices.ts';
+import { epoch, type JobName, jobName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
+import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
+import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
+import { dateOfRun } from '../../../../../src/state/runs/fill-run-dates.ts';
+import { noRetry } from '../../../../../src/state/runs/launch-rules.ts';
+import { absentRuns, type ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import { reportRuns, type StepTotals } from '../../../../../src/state/runs/report/report.ts';
+import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
+
+function adopted(): StateHarness {
+  const harness = new StateHarness();
+  harness.adoptRules();
+  return harness;
+}
+
+const follower = (parent: string, on: 'success' | 'failure' | 'end') =>
+  ({ schedule: '', parentJob: parent, after: { jobs: [parent], when: 'all', on, within: '12h' } }) as const;
+
+/** Creates a job with a child for its success and one for its failure. */
+function withChildren(harness: StateHarness, fields: Partial<SubmittedJob> = {}): void {
+  harness.setJob('parent', fields);
+  harness.setJob('on-success', follower('parent', 'success'));
+  harness.setJob('on-failure', follower('parent', 'failure'));
+}
+
+const verdictOf = (harness: StateHarness) => ({
+  result: harness.reader.runs(jobName('parent')).at(-1)?.result,
+  status: harness.job('parent').status,
+  children: ['on-success', 'on-failure'].filter((child) => harness.job(child).openRuns > 0),
+});
+
+function runningOn(harness: StateHarness, node: string, job = 'parent'): ExecutionRecord {
+  const found = harness.running(job).find((one) => one.node === node);
+  if (found === undefined) throw new Error(`${job} is not running on ${node}`);
+  return found;
+}
+
+function totals(harness: StateHarness) {
+  const index = { find: () => ({ owner: '' }), ownedBy: () => [] };
+  const query = { fromMs: wallMs(T0 - 1), toMs: wallMs(T0 + 3_600_000), owner: '', prefix: '' };
+  const { steps } = runToCompletion(
+    reportRuns({ state: harness.reader, rules: { dueTimes: () => [].values() } }, index, query),
+  );
+  const sum = (kind: keyof StepTotals): number => steps.reduce((total, step) => total + step[kind], 0);
+  return { succeeded: sum('succeeded'), failed: sum('failed'), skipped: sum('skipped'), missed: sum('missed') };
+}
+
+describe('runs that start at the same instant', () => {
+  it.each([
+    ['stored', 100],
+    ['deleted by retention', 1],
+  ])('are counted separately when they are %s', (_, count) => {
+    const harness = adopted();
+    harness.setJob('par', { retention: { count, age: null } });
+    for (let started = 0; started < 8; started += 1) harness.run('par');
+    for (const [at, one] of harness.running('par').entries()) harness.finish(one, at === 2 ? 'failed' : 'success');
+    harness.apply({ type: 'prune', items: [{ job: jobName('par'), endedBeforeMs: null }] });
+    expect(harness.reader.runs(jobName('par'))).toHaveLength(Math.min(count, 8));
+    expect(totals(harness)).toMatchObject({ succeeded: 7, failed: 1 });
+  });
+});
+
+describe('status, result and children agree', () => {
+  it('if a lost node reports a success while the retry of another node waits', () => {
+    const harness = adopted();
+    withChildren(harness, { retries: 1 });
+    harness.launch('parent', 1_000, ['n1', 'n2']);
+    const lost = runningOn(harness, 'n1');
+    harness.finish(lost, 'lost');
+    harness.finish(runningOn(harness, 'n2'), 'failed');
+    harness.finish(lost, 'success');
+    harness.assignAll(['n2']);
+    const retry = runningOn(harness, 'n2');
+    expect(retry.repeats).toBe(`${lost.stamp}-n2`);
+    harness.finish(retry, 'success');
+    expect(verdictOf(harness)).toEqual({ result: 'succeeded', status: 'success', children: ['on-success'] });
+  });
+
+  it('if the lost attempt succeeds late, and its repetition can then find no node', () => {
+    const harness = adopted();
+    withChildren(harness, { onLost: 'rerun' });
+    harness.launch('parent', 1_000, ['n1']);
+    const lost = runningOn(harness, 'n1');
+    harness.finish(lost, 'lost');
+    harness.finish(lost, 'success');
+    harness.assignAll([]);
+    expect(verdictOf(harness)).toEqual({ result: 'succeeded', status: 'success', children: ['on-success'] });
+  });
+
+  it('if a stop is committed just after the process has succeeded', () => {
+    const harness = adopted();
+    withChildren(harness);
+    harness.launch('parent', 1_000, ['n1']);
+    const running = runningOn(harness, 'n1');
+    harness.apply({
+      type: 'stop',
+      nowNs: wallNsOf(harness.nowMs),
+      job: running.job,
+      stamp: running.stamp,
+      node: running.node,
+    });
+    harness.finish(running, 'success');
+    expect(verdictOf(harness)).toEqual({ result: 'stopped', status: 'failed', children: [] });
+  });
+
+  it('if a rollout is stopped between two nodes', () => {
+    const harness = adopted();
+    withChildren(harness, { rollout: { atOnce: 1, stopAfter: null } });
+    harness.launch('parent', 1_000, ['n1', 'n2']);
+    const first = runningOn(harness, 'n1');
+    harness.finish(first, 'success');
+    harness.apply({ type: 'stopRun', nowNs: wallNsOf(harness.nowMs), job: first.job, runStamp: first.runStamp });
+    expect(verdictOf(harness)).toEqual({ result: 'stopped', status: 'failed', children: [] });
+  });
+});
+
+it.each(['billing job is quarantined until audit', 'no target nodes found to run job x', 'x: node_cordoned: n1'])(
+  'a run that a pause with the reason "%s" prevents is skipped, not missed',
+  (reason) => {
+    const harness = adopted();
+    harness.setJob('billing');
+    const times = { fromMs: T0, untilMs: wallMs(T0 + 60_000), isEnded: false };
+    harness.apply({
+      type: 'pauseSchedules',
+      pause: { id: 'p', selector: everyJob, reason, onResume: 'skip', by: '', ...times },
+    });
+    harness.launch('billing', 1_000);
+    expect(totals(harness)).toMatchObject({ skipped: 1, missed: 0 });
+  },
+);
+
+it('a run that waited and then found no node keeps its ID', () => {
+  const harness = adopted();
+  withChildren(harness);
+  harness.launch('parent', 1_000);
+  harness.finish(runningOn(harness, 'n0'), 'success');
+  const [waiting] = harness.reader.openRuns(jobName('on-success'));
+  harness.assignAll([]);
+  const key = `${absentRuns(jobName('on-success'))}${waiting?.runStamp}`;
+  expect(harness.reader.get('runs', key)).toMatchObject({ result: 'missed', reason: { code: 'no_targets' } });
+});
+
+describe('the date of a chain', () => {
+  const dateOf = (harness: StateHarness, name: string) => {
+    const { job, dueMs } = dateOfRun(harness.reader, runningOn(harness, 'n0', name), harness.job(name));
+    return [dueMs, job?.timezone];
+  };
+
+  it('is that of the run that began it, in its time zone, unless the child has its own', () => {
+    const harness = adopted();
+    harness.setJob('extract', { timezone: 'Asia/Tokyo' });
+    harness.setJob('load', follower('extract', 'success'));
+    harness.setJob('report', { ...follower('load', 'success'), timezone: 'America/Lima' });
+    const dueMs = wallMs(T0 - 10 * 86_400_000);
+    harness.apply({ type: 'backfill', nowNs: wallNsOf(T0), name: jobName('extract'), dueTimes: [dueMs], atOnce: 1 });
+    const dates = ['extract', 'load', 'report'].map((name) => {
+      harness.assignAll();
+      const date = dateOf(harness, name);
+      harness.nowMs = wallMs(harness.nowMs + 86_400_000);
+      harness.finish(runningOn(harness, 'n0', name), 'success');
+      return date;
+    });
+    expect(dates).toEqual([
+      [dueMs, 'Asia/Tokyo'],
+      [dueMs, 'Asia/Tokyo'],
+      [dueMs, 'America/Lima'],
+    ]);
+  });
+
+  it('also applies to the rerun of a child that has failed', () => {
+    const harness = adopted();
+    harness.setJob('extract');
+    harness.setJob('load', follower('extract', 'success'));
+    harness.launch('extract', 1_000);
+    harness.nowMs = wallMs(T0 + 86_400_000);
+    harness.finish(runningOn(harness, 'n0', 'extract'), 'success');
+    harness.assignAll();
+    const failed = runningOn(harness, 'n0', 'load');
+    harness.finish(failed, 'failed');
+    harness.apply({
+      type: 'backfill',
+      nowNs: wallNsOf(harness.nowMs),
+      name: failed.job,
+      dueTimes: [failed.scheduledAtMs],
+      atOnce: 1,
+    });
+    harness.assignAll();
+    expect(dateOf(harness, 'load')[0]).toBe(T0 + 1_000);
+  });
+});
+
+it('a launch causes at most six writes to the state, including those of retention', () => {
+  const harness = adopted();
+  const names = Array.from({ length: 24 }, (_, at) => jobName(`job-${at}`));
+  for (const name of names) harness.apply({ type: 'setJob', nowMs: T0, job: submitted(name), next: null });
+  const round = (second: number): void => {
+    const scheduledAtMs = wallMs(T0 + second * 1_000);
+    const nowNs = wallNsOf(scheduledAtMs);
+    const node = { node: NODE, epoch: epoch(1) };
+    const next = [scheduledAtMs / 1_000 + 1, 0] as const;
+    harness.changes.length = 0;
+    const launch = (name: JobName) => ({
+      name,
+      scheduleRevision: harness.job(name).scheduleRevision,
+      scheduledAtMs,
+      targets: [node],
+      next,
+    });
+    harness.apply({ type: 'launch', nowNs, items: names.map(launch) });
+    const end = { ...node, startedAtNs: nowNs, finishedAtNs: wallNs(nowNs + 5_000_000n), outcome: 'success' } as const;
+    const result = { output: new TextEncoder().encode('done\n'), droppedBytes: 0, retryAtMs: noRetry };
+    const items = harness
+      .changesOf('executionOpened')
+      .map(({ start: { job, stamp } }) => ({ job, stamp, ...end, ...result }));
+    harness.apply({ type: 'finish', nowNs, items });
+  };
+  for (let second = 1; second <= 110; second += 1) round(second);
+  const commit = vi.spyOn(harness.store, 'commit');
+  for (let second = 111; second <= 130; second += 1) round(second);
+  const writes = commit.mock.calls.reduce((sum, [batch]) => sum + batch.length, 0);
+  expect(harness.job('job-0')).toMatchObject({ successCount: 130, executionsKept: 100 });
+  expect(writes / (20 * names.length)).toBeLessThanOrEqual(6);
+});
