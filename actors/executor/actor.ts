@@ -25,28 +25,21 @@ import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
 import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
-import { type AppendFiles, isStoreDamage, StoreFull, type StorePort } from '../../src/store/port.ts';
+import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { AttachRefusal, LeaderClaim, RefusedAttach } from './core/leader-fence.ts';
 import { MaskedRun, OutputMask } from './core/output-mask.ts';
 import type { JournalWrite, WorkerEffect, WorkerEvent, WorkerInput } from './core/types.ts';
 import { Worker } from './core/worker.ts';
 import type { Guard } from './guard.ts';
-import { Journal } from './journal.ts';
+import { Journal, type JournalFile } from './journal.ts';
 import type { OutputArchive } from './output-archive.ts';
 import type { ExecutorCommand, ExecutorEvent, RunningCount } from './protocol.ts';
 import { ExecutorStartup, type StartedEpoch } from './startup.ts';
 
 export const limits = {
-  /**
-   * Interval at which the journal's write-ahead files are merged into its store. Most records are deleted before that.
-   */
-  journalCheckpointMs: 1_000,
-  /**
-   * If the write-ahead files exceed this size in bytes, they are merged earlier. They are also held in memory, and read
-   * at startup.
-   */
-  journalCheckpointBytes: 4 << 20,
+  /** Longest time until a change of the journal is flushed. The start of an execution is flushed immediately. */
+  journalFlushMs: 1_000,
 } as const;
 
 export interface ExecutorConfig {
@@ -65,9 +58,7 @@ export interface ExecutorConfig {
 }
 
 export interface ExecutorPorts {
-  readonly store: StorePort;
-  /** Opens the files to which journal changes are written first. Later, the changes are moved to the store. */
-  readonly openFiles: () => AppendFiles;
+  readonly journal: JournalFile;
   readonly executors: ReadonlyMap<string, Executor>;
   /** Identifies the current boot of the operating system. Empty if unknown. */
   readonly bootId: string;
@@ -81,7 +72,7 @@ export interface ExecutorPorts {
  * the previous leader after a new one was elected.
  */
 const rememberedDispatchers = 4;
-const CHECKPOINT_TIMER = 'checkpoint';
+const FLUSH_TIMER = 'flush';
 const MAX_NAMED_JOBS = 10;
 
 type LoggedRefusal = Exclude<AttachRefusal, 'undecided'>;
@@ -120,9 +111,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #isWindingDown = false;
   /** True if writing to the journal has failed. A shutdown then doesn't wait for running executions. */
   #isBroken = false;
-  #isCheckpointPlanned = false;
-  /** True if all executors are closed because of a shutdown. The last journal changes are then moved to the store. */
-  #areExecutorsClosed = false;
+  #isFlushPlanned = false;
+  #isClosing = false;
   /** True if the journal is closed, which is the last step of a shutdown. All messages are then ignored. */
   #isJournalClosed = false;
 
@@ -130,7 +120,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#context = context;
     this.#config = config;
     this.#ports = ports;
-    this.#journal = new Journal(ports.store.open('work', 'write'), ports.openFiles());
+    this.#journal = new Journal(ports.journal);
     this.#archive = ports.archive?.(context.log) ?? null;
     const { executors, bootId } = ports;
     this.#startup = new ExecutorStartup(
@@ -197,8 +187,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   }
 
   timer(key: string): void {
-    if (key === CHECKPOINT_TIMER) this.#checkpoint();
-    else this.#startup.timer(key);
+    if (key !== FLUSH_TIMER) this.#startup.timer(key);
+    else if (!this.#isClosing && !this.#isBroken) this.#flush();
   }
 
   peerStarted(actor: string): void {
@@ -338,50 +328,56 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   }
 
   #write(changes: readonly JournalWrite[]): void {
+    if (this.#isClosing) return;
     try {
       this.#journal.append(changes);
     } catch (error) {
-      if (!(error instanceof StoreFull)) {
-        this.#journalBroken(error);
-        return;
-      }
-      const { lacks } = error;
-      const why = lacks === 'space' ? 'the disk of the data directory is full' : 'too many files are open';
-      this.#context.log.error(`${why}: no jobs can be started`);
-      this.#context.count('journal_full');
-      this.#planCheckpoint();
-      this.#step({ type: 'journalFull', lacks });
+      this.#notWritten(error);
       return;
     }
-    this.#planCheckpoint();
+    if (changes.some(isStart)) this.#flush((error) => (error === null ? this.#written() : this.#notWritten(error)));
+    else {
+      this.#planFlush();
+      this.#written();
+    }
+  }
+
+  #written(): void {
+    if (this.#isClosing) return;
     this.#step({ type: 'journalled' });
     // A shutdown may have been waiting until this journal write was complete.
     if (this.#whenStopped !== null || this.#isWindingDown) this.#step({ type: 'tick' });
   }
 
-  #planCheckpoint(): void {
-    const { fileBytes, isCheckpointing } = this.#journal;
-    const isLarge = fileBytes >= limits.journalCheckpointBytes;
-    if (isCheckpointing || (this.#isCheckpointPlanned && !isLarge)) return;
-    this.#isCheckpointPlanned = true;
-    const delayMs = isLarge ? 0 : limits.journalCheckpointMs;
-    this.#context.arm(CHECKPOINT_TIMER, monoMs(this.#context.monoNow() + delayMs));
+  #notWritten(error: unknown): void {
+    if (!(error instanceof StoreFull)) {
+      this.#journalBroken(error);
+      return;
+    }
+    const { lacks } = error;
+    const why = lacks === 'space' ? 'the disk of the data directory is full' : 'too many files are open';
+    this.#context.log.error(`${why}: no jobs can be started`);
+    this.#context.count('journal_full');
+    this.#planFlush();
+    this.#step({ type: 'journalFull', lacks });
   }
 
-  #checkpoint(): void {
-    this.#isCheckpointPlanned = false;
-    if (this.#isBroken || this.#journal.isCheckpointing) return;
-    this.#journal.checkpoint([], (error) => this.#context.enter(() => this.#checkpointed(error)));
+  #planFlush(): void {
+    if (this.#isFlushPlanned) return;
+    this.#isFlushPlanned = true;
+    this.#context.arm(FLUSH_TIMER, monoMs(this.#context.monoNow() + limits.journalFlushMs));
   }
 
-  /**
-   * Called after a checkpoint, which moves changes of the journal from files to the store. If the disk was full, the
-   * changes stay in the files until the next checkpoint.
-   */
-  #checkpointed(error: Error | null): void {
-    if (error !== null && !(error instanceof StoreFull)) this.#journalBroken(error);
-    else if (this.#areExecutorsClosed) this.#closeJournal();
-    else if (error !== null || this.#journal.fileBytes > 0) this.#planCheckpoint();
+  #flush(then?: (error: Error | null) => void): void {
+    this.#isFlushPlanned = false;
+    this.#context.disarm(FLUSH_TIMER);
+    this.#journal.flush((error) =>
+      this.#context.enter(() => {
+        if (error instanceof StoreFull) this.#planFlush();
+        else if (error !== null) this.#journalBroken(error);
+        then?.(error);
+      }),
+    );
   }
 
   #begin(start: ExecutionStart): void {
@@ -425,13 +421,15 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   }
 
   #close(): void {
+    if (this.#isClosing) return;
+    this.#isClosing = true;
     let open = 1;
     const oneClosed = (): void => {
       open -= 1;
       if (open > 0) return;
-      this.#areExecutorsClosed = true;
-      if (this.#isBroken) this.#closeJournal();
-      else if (!this.#journal.isCheckpointing) this.#checkpoint();
+      // Without an epoch, nothing was appended, and the file may not exist.
+      if (this.#epoch === null || (this.#isBroken && !this.#journal.isFlushing)) this.#closeJournal();
+      else this.#flush(() => this.#closeJournal());
     };
     for (const executor of this.#ports.executors.values()) {
       open += 1;
@@ -441,11 +439,12 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   }
 
   #closeJournal(): void {
-    this.#context.disarm(CHECKPOINT_TIMER);
+    this.#context.disarm(FLUSH_TIMER);
     this.#isJournalClosed = true;
     this.#context.gauge('executions_running', 0);
     this.#ports.guard.close();
-    this.#journal.close(() => this.#whenStopped?.());
+    this.#journal.close();
+    this.#whenStopped?.();
   }
 
   #journalBroken(failure: unknown): void {
@@ -477,6 +476,10 @@ function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'vari
     ...(variables.length === 0 ? {} : { variables: Object.fromEntries(variables) }),
   };
 }
+
+/** Whether the change records an execution that begins as soon as the change is stored. */
+const isStart = (write: JournalWrite): boolean =>
+  write.type === 'entry' && write.entry.process === null && write.entry.end === null;
 
 /**
  * True if a message to the leader may be delayed for a moment, because the leader handles such messages in batches

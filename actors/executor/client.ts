@@ -1,10 +1,7 @@
-import { join } from 'node:path';
 import type { Term } from '../../src/common/units.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
-import { readBootId } from '../../src/platform/boot-id.ts';
-import { lmdbStores } from '../../src/store/lmdb-store.ts';
-import { openAppendFiles } from './append-files.ts';
-import { Journal } from './journal.ts';
+import { journalFileOf } from '../../src/store/store-check.ts';
+import { readJournal } from './open-journal.ts';
 
 export interface FollowedLeader {
   readonly term: Term;
@@ -16,15 +13,22 @@ export interface FollowedLeader {
  * journal can't be read.
  */
 export async function readFollowedLeader(dataDirectory: string): Promise<FollowedLeader | null> {
-  const files = openAppendFiles(join(dataDirectory, 'work'));
-  const journal = new Journal(lmdbStores(dataDirectory).open('work', 'write'), files);
   try {
-    const { term, clusterId } = journal.read(readBootId());
+    const { term, clusterId } = await readJournal(dataDirectory);
     return { term, clusterId };
   } catch (error) {
     if (error instanceof DecodeError) return null;
     throw error;
-  } finally {
-    await new Promise<void>((resolve) => journal.close(resolve));
+  }
+}
+
+/** Returns why the journal of a stopped node can't be read, or null if it can. */
+export async function findJournalProblem(dataDirectory: string): Promise<string | null> {
+  try {
+    await readJournal(dataDirectory);
+    return null;
+  } catch (error) {
+    if (error instanceof DecodeError) return `${journalFileOf(dataDirectory)} can't be read: ${error.message}`;
+    throw error;
   }
 }

@@ -15,10 +15,9 @@ import { FileWork } from '../../src/platform/file-work.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
 import type { Executor, ExecutorName } from '../../src/state/jobs/executors.ts';
 import { dataDirectoryKey } from '../../src/store/data-directory.ts';
-import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { ExecutorConfig, ExecutorPorts } from './actor.ts';
-import { openAppendFiles } from './append-files.ts';
 import { createGuard } from './guard.ts';
+import { openJournalFile } from './open-journal.ts';
 import { OutputArchive } from './output-archive.ts';
 
 export { executorActor as definition } from './actor.ts';
@@ -40,8 +39,7 @@ export interface ExecutorPortsConfig extends ExecutorConfig {
 const scripts = new URL('../../src/executors/plugins/', import.meta.url);
 
 export const openPorts = async (config: ExecutorPortsConfig): Promise<ExecutorPorts> => ({
-  store: lmdbStores(config.dataDirectory),
-  openFiles: () => openAppendFiles(join(config.dataDirectory, 'work')),
+  journal: await openJournalFile(config.dataDirectory),
   executors: new Map([
     ...(config.kubernetes.mode === 'off' ? [] : [['kubernetes', await openKubernetes(config)] as const]),
     ...(config.kubernetes.mode === 'only' ? [] : openOthers(config)),

@@ -79,7 +79,7 @@ export class ExecutorStartup {
   /** Called when the node shuts down. The startup then stops waiting for free disk space. */
   stop(): void {
     this.#isStopping = true;
-    if (this.#ports.journal.isCheckpointing) return;
+    if (this.#ports.journal.isFlushing) return;
     this.#context.disarm('epoch');
     this.#arrived('epoch');
   }

@@ -1,18 +1,14 @@
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerEngine, defaultSockets, labels } from '../../src/executors/container/engine.ts';
 import { executionLimits } from '../../src/executors/limits.ts';
 import { findOrphan, TreeKiller } from '../../src/executors/shell/execution.ts';
 import { CachedProcessTable, openProcessTable } from '../../src/executors/shell/process-table.ts';
-import { readBootId } from '../../src/platform/boot-id.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
 import { dataDirectoryKey } from '../../src/store/data-directory.ts';
-import { lmdbStores } from '../../src/store/lmdb-store.ts';
-import { openAppendFiles } from './append-files.ts';
 import { executorLimits } from './core/limits.ts';
 import type { JournalEntry } from './core/types.ts';
 import type { StopOrder } from './guard.ts';
-import { Journal } from './journal.ts';
+import { readJournal } from './open-journal.ts';
 
 /**
  * The guard runs this script to stop the executions that need a lease, because the node was killed or is frozen. As the node itself would, it first
@@ -20,7 +16,7 @@ import { Journal } from './journal.ts';
  * new process has already killed them.
  */
 async function stopLeasedJobs({ dataDirectory, containerSocket, epoch }: StopOrder): Promise<void> {
-  const running = readRunning(dataDirectory, epoch);
+  const running = await readRunning(dataDirectory, epoch);
   if (running.length === 0) return;
   const nodeKey = dataDirectoryKey(dataDirectory);
   const [containers, others] = [true, false].map((isContainer) =>
@@ -32,11 +28,8 @@ async function stopLeasedJobs({ dataDirectory, containerSocket, epoch }: StopOrd
   ]);
 }
 
-function readRunning(directory: string, epoch: number): readonly JournalEntry[] {
-  const stores = lmdbStores(directory);
-  // If the data directory was deleted, nobody knows the executions any more.
-  if (!stores.has('work')) return [];
-  const journal = new Journal(stores.open('work', 'read'), openAppendFiles(join(directory, 'work'))).read(readBootId());
+async function readRunning(directory: string, epoch: number): Promise<readonly JournalEntry[]> {
+  const journal = await readJournal(directory);
   return journal.epoch === epoch
     ? journal.entries.filter(({ end, needsLease }) => end === null && needsLease === true)
     : [];

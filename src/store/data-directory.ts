@@ -16,7 +16,9 @@ import { join, resolve } from 'node:path';
 import { NODE_NAME_FILE } from '../common/servers.ts';
 import { oldestCompatibleRelease, version } from '../common/version.ts';
 import { readBootId } from '../platform/boot-id.ts';
+import { flushDirectory } from '../platform/flush-directory.ts';
 import { restoreCheckpoint } from './lmdb-checkpoint.ts';
+import { StoreFull } from './port.ts';
 
 /** Thrown if the data directory can't be used. The message contains the reason and a solution. */
 export class DataDirectoryError extends Error {
@@ -98,6 +100,17 @@ const RELEASE_FILE = 'oldest-release';
 export function storeOldestRelease(directory: string, release: string = oldestCompatibleRelease): void {
   const kept = oldestReleaseOf(directory);
   if (kept === null || compareReleases(kept, release) < 0) note(directory, RELEASE_FILE, release);
+}
+
+/**
+ * Ensures that older releases refuse the directory, even after a power failure. Must be called before data is converted.
+ * Throws `StoreFull`.
+ */
+export async function flushOldestRelease(directory: string): Promise<void> {
+  storeOldestRelease(directory);
+  const stored = oldestReleaseOf(directory);
+  if (stored === null || compareReleases(stored, oldestCompatibleRelease) < 0) throw new StoreFull('the disk is full');
+  await flushDirectory(directory);
 }
 
 /**

@@ -1,7 +1,7 @@
 import { type BigIntStats, statSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { checkedStores } from './store-check.ts';
+import { journalFileOf } from './store-check.ts';
 
 /**
  * The files of a store that exist from its first start on, and are never replaced while the node is running. `anchor`
@@ -36,7 +36,9 @@ export class DataWatch {
   /** Must be created when all stores are open. */
   constructor(directory: string) {
     this.#directory = directory;
-    const paths = checkedStores.flatMap((store) => STORE_FILES.map((file) => join(directory, store, file)));
+    const paths = ['log', 'state'].flatMap((store) => STORE_FILES.map((file) => join(directory, store, file)));
+    // The executor replaces its journal regularly, and notices by itself if somebody else does.
+    paths.push(dirname(journalFileOf(directory)));
     this.#files = paths.flatMap((path) => {
       const found = statOf(path);
       return found instanceof Error ? [] : [{ path, inode: found.ino, createdNs: found.birthtimeNs }];

@@ -21,7 +21,7 @@ export interface StoreSnapshot extends StoreReads {
 /**
  * An ordered key-value store with atomic commits: LMDB in production (`lmdb-store.ts`), a simulated disk in
  * simulations. Keys are sorted bytewise. A store has one writer and any number of readers, which must be opened after
- * the writer. The stores `log` and `work` are written with `commit`, which waits for the disk. `state` is written with
+ * the writer. The store `log` is written with `commit`, which waits for the disk. `state` is written with
  * `publish`, which doesn't wait, because this store can be rebuilt from the log.
  */
 export interface Store extends StoreReads {
@@ -129,21 +129,9 @@ export const isStoreDamage = (error: unknown): error is Error =>
 export type Lack = 'space' | 'files';
 
 /**
- * Numbered files to which data can only be appended, on a real or simulated disk. Data survives a crash of the process
- * once `append` has returned. After a crash of the machine, any part of it may be missing.
+ * `snapshot` contains the state of another server while it is being received. `work` is the executor's journal of an
+ * older release, until it is converted.
  */
-export interface AppendFiles {
-  /** Returns the numbers of all files in ascending order. */
-  numbers(): readonly number[];
-  read(number: number): Uint8Array;
-  /** Appends all bytes or none. Creates the file if necessary. Throws `StoreFull`. */
-  append(number: number, bytes: Uint8Array): void;
-  remove(number: number): void;
-  /** Closes the files, which can't be used after this. */
-  close(): void;
-}
-
-/** `snapshot` contains the state of another server while it is being received. */
 export type StoreName = 'log' | 'state' | 'work' | 'snapshot';
 
 export interface StorePort {

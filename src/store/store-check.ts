@@ -18,6 +18,9 @@ export type CheckStores = (directory: string) => readonly DamagedStore[];
 
 export const dataFileOf = (directory: string, name: StoreName): string => join(directory, name, 'data.mdb');
 
+/** The executor's journal. It is a plain file, so that an agent needs no store. */
+export const journalFileOf = (directory: string): string => join(directory, 'work', 'journal');
+
 /** Whether the store exists. If its file is empty, the store counts as missing, because LMDB would create a new one. */
 export const hasStore = (directory: string, name: StoreName): boolean =>
   existsSync(dataFileOf(directory, name)) && statSync(dataFileOf(directory, name)).size > 0;

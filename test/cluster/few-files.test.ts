@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -30,17 +30,14 @@ async function takeAllFiles(node: NodeProcess): Promise<readonly Socket[]> {
   return clients;
 }
 
-/**
- * Waits until the journal has written to more than this number of files. While jobs are being started, it creates a new
- * file about every second.
- */
-async function untilJournalContinues(node: NodeProcess, files: number): Promise<void> {
-  const seen = new Set<string>();
+/** Waits until the journal has had more than this number of sizes. */
+async function untilJournalContinues(node: NodeProcess, sizes: number): Promise<void> {
+  const seen = new Set<number>();
   const look = (): boolean => {
-    for (const name of readdirSync(path.join(node.dataDir, 'data/work'))) if (name.startsWith('ahead-')) seen.add(name);
-    return !node.running || seen.size > files;
+    seen.add(statSync(path.join(node.dataDir, 'data/work/journal')).size);
+    return !node.running || seen.size > sizes;
   };
-  await waitUntil(look, { what: 'the journal begins new files', deadlineMs: 60_000, seen: () => [...seen].join() });
+  await waitUntil(look, { what: 'the journal grows', deadlineMs: 60_000, seen: () => [...seen].join() });
 }
 
 describe.runIf(process.platform === 'linux')('a node with a low limit of open files', () => {
@@ -62,7 +59,7 @@ describe.runIf(process.platform === 'linux')('a node with a low limit of open fi
       // be written.
       await dkron.create({ name: 'beat', schedule: '@every 1s', executor_config: { command: 'echo rung' }, retention });
       const clients = await takeAllFiles(node);
-      await untilJournalContinues(node, 3);
+      await untilJournalContinues(node, 6);
       for (const client of clients) client.destroy();
       // The node closes new connections until it has noticed that the clients are gone.
       const responds = () =>

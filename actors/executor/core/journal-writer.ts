@@ -103,7 +103,8 @@ export class JournalWriter {
   }
 }
 
-function keyOf(write: JournalWrite): string {
+/** A change replaces the earlier changes with the same key. */
+export function keyOf(write: JournalWrite): string {
   switch (write.type) {
     case 'epoch':
     case 'term':

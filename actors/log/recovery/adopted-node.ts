@@ -37,7 +37,7 @@ export async function findAdoptionProblem(
   log: Store | null,
   createsCluster: boolean,
 ): Promise<string | null> {
-  if (!hasRunAsAgent(directory) || !hasStore(directory, 'work')) return null;
+  if (!hasRunAsAgent(directory)) return null;
   const followed = (await readFollowedLeader(directory))?.clusterId ?? null;
   return adoptionProblem({ own: log === null ? null : ownClusterOf(log), followed }, createsCluster, directory);
 }

@@ -8,7 +8,7 @@ import { DataDirectoryError, hasRunAsAgent } from '../../../src/store/data-direc
 import { StoreDamaged, withRecoverAdvice } from '../../../src/store/port.ts';
 import { checkStores as checkStoresHere } from '../../../src/store/read-stores.ts';
 import { type CheckStores, hasStore } from '../../../src/store/store-check.ts';
-import { readFollowedLeader } from '../../executor/client.ts';
+import { findJournalProblem, readFollowedLeader } from '../../executor/client.ts';
 import { decodeHardState, decodeIdentity, LogDamaged, logKeys, membersOf, writeMembers } from '../records.ts';
 import { findAdoptionProblem } from './adopted-node.ts';
 import {
@@ -115,7 +115,7 @@ async function look(node: StoppedNode, host: CliHost): Promise<void> {
   const findings = { ...examineLog(node.log), state };
   const text = findingsText(findings);
   if (state !== null && !state.isReadable) throw refused(text.trimEnd().split('\n'));
-  const journal = node.problemOf('work');
+  const journal = node.problemOf('work') ?? (await findJournalProblem(node.directory));
   const adoption = journal === null ? await findAdoptionProblem(node.directory, node.log, false) : null;
   if (adoption !== null) throw refused(adoption);
   if (journal === null || adviceFor(findings) !== null) host.output.out(text);

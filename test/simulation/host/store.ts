@@ -1,8 +1,8 @@
+import type { JournalFile } from '../../../actors/executor/journal.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { storeLimits } from '../../../src/store/limits.ts';
 import {
-  type AppendFiles,
   type RangeOptions,
   type Store,
   type StoreDirectory,
@@ -13,7 +13,7 @@ import {
   type StoreWrite,
 } from '../../../src/store/port.ts';
 import type { SortedBytes } from '../../support/fakes/sorted-bytes.ts';
-import { SimulatedFiles } from './append-files.ts';
+import { SimulatedJournal } from './journal-file.ts';
 import type { Simulation } from './simulation.ts';
 import { StoreFile } from './store-file.ts';
 import type { SimulatedWorld } from './thread.ts';
@@ -34,7 +34,7 @@ const FLUSH_US = [100, 3_000] as const;
 /** The content of a data directory. */
 export interface DiskCopy {
   readonly stores: ReadonlyMap<StoreName, SortedBytes>;
-  readonly files: ReadonlyMap<number, Uint8Array>;
+  readonly journal: Uint8Array;
 }
 
 /** The disk of a simulated node. It survives crashes of actors and of the node, except for data that wasn't flushed. */
@@ -70,7 +70,7 @@ export class SimulatedDisk {
   /** Called after each write, in the same event. */
   onWritten: (store: StoreName, writes: readonly StoreWrite[]) => void = () => {};
   readonly #files = new Map<StoreName, StoreFile>();
-  readonly #appendFiles = new SimulatedFiles();
+  readonly journal = new SimulatedJournal();
 
   constructor(simulation: Simulation, random: Prng) {
     this.simulation = simulation;
@@ -78,7 +78,7 @@ export class SimulatedDisk {
   }
 
   get usedBytes(): number {
-    let bytes = this.#appendFiles.bytes;
+    let bytes = this.journal.content.length;
     for (const { content } of this.#files.values()) bytes += content.bytes;
     return bytes;
   }
@@ -90,7 +90,7 @@ export class SimulatedDisk {
   copy(): DiskCopy {
     return {
       stores: new Map([...this.#files].map(([name, { content }]) => [name, content.copy()])),
-      files: this.#appendFiles.copy(),
+      journal: this.journal.content,
     };
   }
 
@@ -102,7 +102,7 @@ export class SimulatedDisk {
       file.content = content.copy();
       this.#files.set(name, file);
     }
-    this.#appendFiles.putBack(copy?.files ?? new Map());
+    this.journal.putBack(copy?.journal ?? new Uint8Array(0));
   }
 
   /**
@@ -122,7 +122,7 @@ export class SimulatedDisk {
    */
   machineDied(): void {
     for (const [name, file] of this.#files) if (file.unflushed.length > 0) this.#keepOrTakeBack(name, file);
-    this.lostBytes += this.#appendFiles.machineDied(this.random);
+    this.lostBytes += this.journal.machineDied(this.random);
   }
 
   #keepOrTakeBack(name: StoreName, file: StoreFile): void {
@@ -162,9 +162,9 @@ export class SimulatedDisk {
     };
   }
 
-  /** Returns the files for one incarnation of an actor. */
-  openFiles(): AppendFiles {
-    return this.#appendFiles.open(this);
+  /** Returns the journal for one incarnation of an actor. */
+  openJournal(world: StoreWorld): JournalFile {
+    return this.journal.open(this, world);
   }
 
   flushDelayMs(): number {

@@ -162,8 +162,7 @@ export class OneNode {
         const timer = (delayMs: number, fire: () => void) => ({ cancel: world.after(delayMs, fire) });
         const simulated = createSimulatedExecutor(this.machine, timer, slowestDeathMs);
         return {
-          store,
-          openFiles: () => world.disk.openFiles(),
+          journal: world.disk.openJournal(world),
           executors: new Map(['simulated', 'shell'].map((name) => [name, simulated])),
           bootId: this.machine.bootId,
           guard: noGuard,

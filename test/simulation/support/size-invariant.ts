@@ -5,7 +5,7 @@ import type { Tally } from './tally.ts';
 
 /** Maximum size of the log: slightly more entries than are retained for other servers. Thousands were written. */
 const mostEntries = 100;
-/** Maximum size of the executor's journal. Its files are deleted when nothing in them is needed any more. */
+/** Maximum size of the executor's journal. Its file is replaced when most of it is obsolete. */
 const mostJournalBytes = 2_000;
 
 /**
@@ -22,8 +22,6 @@ export function checkSizes(disk: SimulatedDisk, tally: Tally): void {
       return true;
     });
   expect(entries, 'P7: records in the log').toBeLessThanOrEqual(mostEntries);
-  const files = disk.openFiles();
-  const journalBytes = files.numbers().reduce((sum, number) => sum + files.read(number).length, 0);
-  expect(journalBytes, 'P7: bytes in the journal').toBeLessThanOrEqual(mostJournalBytes);
+  expect(disk.journal.content.length, 'P7: bytes in the journal').toBeLessThanOrEqual(mostJournalBytes);
   tally.count('P7: old entries of the log and the journal deleted');
 }

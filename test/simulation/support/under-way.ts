@@ -6,7 +6,7 @@ export function countUnderWay(under: OneNode, tally: Tally): void {
   const { node, machine } = under;
   if (node.disk.isFlushing('log')) tally.count('crash while the log was flushed');
   if (node.disk.isFlushing('state')) tally.count('crash while the state was written');
-  if (node.disk.isFlushing('work')) tally.count('crash while the journal was flushed');
+  if (node.disk.journal.isFlushing) tally.count('crash while the journal was flushed');
   const begun = new Set(machine.begun.map(({ executionId }) => executionId));
   const running = new Set(machine.running);
   under.read()?.eachOpenExecution(({ stamp, node: name }) => {

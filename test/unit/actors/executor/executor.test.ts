@@ -3,6 +3,7 @@ import { executorActor, limits as executorActorLimits } from '../../../../actors
 import { limits as journalWriterLimits } from '../../../../actors/executor/core/journal-writer.ts';
 import { executorLimits } from '../../../../actors/executor/core/limits.ts';
 import { noGuard } from '../../../../actors/executor/guard.ts';
+import { Journal } from '../../../../actors/executor/journal.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor/protocol.ts';
 import {
   type Epoch,
@@ -25,33 +26,31 @@ import {
   type VirtualTimer,
 } from '../../../simulation/support/simulated-executor.ts';
 import { ActorHarness, startWallMs } from '../../../support/fakes/fake-context.ts';
-import { MemoryFiles } from '../../../support/fakes/memory-files.ts';
-import { MemoryStores } from '../../../support/fakes/memory-store.ts';
+import { MemoryJournalFile } from '../../../support/fakes/memory-journal.ts';
 
 const node = nodeName('n0');
 const dispatcher = localRef<ExecutorEvent>('dispatcher');
 
 /** A node's machine. Its disk and processes remain when the executor actor restarts. */
 class Machine {
-  stores = new MemoryStores();
-  files = new MemoryFiles();
+  journal = new MemoryJournalFile();
   processes = new SimulatedMachine('boot-1');
 
   /** Starts the node, and waits until it is ready. */
   run(wallStartMs?: number): NodeRun {
     const run = this.startingRun(wallStartMs);
-    this.stores.open('work').settle();
+    this.journal.settle();
     run.harness.advance(0);
     expect(run.harness.isReady).toBe(true);
     return run;
   }
 
   wipeJournal(): void {
-    this.stores = new MemoryStores();
-    this.files = new MemoryFiles();
+    this.journal = new MemoryJournalFile();
   }
 
   startingRun(wallStartMs?: number): NodeRun {
+    this.journal.crash();
     const harness = new ActorHarness<ExecutorCommand>('executor', wallStartMs);
     const timer: VirtualTimer = (delayMs, fire) => harness.after(delayMs, fire);
     const { bootId } = this.processes;
@@ -59,7 +58,7 @@ class Machine {
     harness.start(
       executorActor,
       { nodeName: node, outputLimitBytes: 1_000, maxExecutions: 0, stopGraceMs: 3_000, drainMs: 10_000 },
-      { store: this.stores, openFiles: () => this.files, executors, bootId, guard: noGuard },
+      { journal: this.journal, executors, bootId, guard: noGuard },
     );
     return new NodeRun(harness, this);
   }
@@ -92,10 +91,11 @@ class NodeRun {
   }
 
   flush(): void {
-    this.#machine.stores.open('work').settle();
+    this.#machine.journal.settle();
   }
 
   advance(durationMs: number): void {
+    this.flush();
     this.harness.advance(durationMs);
     this.flush();
   }
@@ -143,7 +143,7 @@ describe('the executor of a starting node', () => {
     const first = machine.startingRun();
     expect(first.harness.isReady).toBe(false);
     expect(first.harness.sent).toEqual([]);
-    machine.stores.open('work').settle();
+    machine.journal.settle();
     expect(first.harness.isReady).toBe(true);
     const second = machine.run();
     const third = machine.run();
@@ -162,7 +162,7 @@ describe('the executor of a starting node', () => {
     const run = machine.startingRun();
     run.attach();
     expect(run.events()).toEqual([]);
-    machine.stores.open('work').settle();
+    machine.journal.settle();
     expect(run.eventTypes()).toEqual(['workerReport']);
   });
 
@@ -178,12 +178,12 @@ describe('the executor of a starting node', () => {
   it('if the disk is full, the executor waits for space without delaying other actors', () => {
     const machine = new Machine();
     const { harness } = machine.startingRun();
-    const journal = machine.stores.open('work');
-    journal.failure = new StoreFull('full');
+    const { journal } = machine;
+    journal.failures = { replace: new StoreFull('full') };
     journal.settle();
     harness.advance(0);
     expect([harness.isReady, harness.stoppedNode, harness.messages('membership')]).toEqual([true, null, []]);
-    journal.failure = null;
+    journal.failures = {};
     harness.advance(executorLimits.journalRetryMs);
     journal.settle();
     harness.advance(0);
@@ -196,8 +196,8 @@ describe('the executor of a starting node', () => {
   ])('a starting executor can be stopped while it %s', async (_, isWaiting) => {
     const machine = new Machine();
     const { harness } = machine.startingRun();
-    const journal = machine.stores.open('work');
-    journal.failure = new StoreFull('full');
+    const { journal } = machine;
+    journal.failures = { replace: new StoreFull('full') };
     if (isWaiting) journal.settle();
     harness.advance(0);
     let isStopped = false;
@@ -216,7 +216,7 @@ describe('the executor of a starting node', () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
-    machine.files.failure = new Error('EIO');
+    machine.journal.failures.append = new Error('EIO');
     run.start(1, {});
     expect(run.harness.stoppedNode).toMatchObject({ exitCode: exitCodes.logNotFlushed });
     expect(machine.processes.begun).toEqual([]);
@@ -228,7 +228,7 @@ describe('the executor of a starting node', () => {
     run.attach();
     run.start(1, { run_ms: '60000' });
     expect(machine.processes.running).toHaveLength(1);
-    machine.files.failure = new Error('EIO');
+    machine.journal.failures.append = new Error('EIO');
     run.start(2, {});
     expect(run.harness.stoppedNode).toMatchObject({ exitCode: exitCodes.logNotFlushed });
     let isStopped = false;
@@ -255,9 +255,33 @@ describe('an execution', () => {
     expect(end).toMatchObject({ type: 'executionFinished', id: idOf(1), success: true, droppedBytes: 0 });
     expect(end?.type === 'executionFinished' && end.finishedAtNs - end.startedAtNs).toBe(200_000_000n);
     run.harness.deliver({ type: 'committed', ids: [idOf(1)] });
-    run.advance(executorActorLimits.journalCheckpointMs);
-    expect(machine.stores.open('work').size).toBe(2);
-    expect(machine.files.numbers()).toEqual([]);
+    run.advance(journalWriterLimits.journalBatchDelayMs + executorActorLimits.journalFlushMs);
+    expect(new Journal(machine.journal).read('').entries).toEqual([]);
+    expect(machine.journal.flushedBytes).toBe(machine.journal.content.length);
+  });
+
+  it('executions begin only when their records are flushed, and those that arrive meanwhile share one flush', () => {
+    const machine = new Machine();
+    const run = machine.run();
+    run.attach();
+    const { flushes } = machine.journal;
+    for (const number of [1, 2, 3])
+      run.harness.deliver({ type: 'start', term: term(3), start: startOf(number, run.epoch, { run_ms: '200' }) });
+    expect([machine.processes.begun, run.eventTypes()]).toEqual([[], ['workerReport']]);
+    run.advance(0);
+    expect([machine.processes.begun.length, machine.journal.flushes - flushes]).toEqual([3, 2]);
+  });
+
+  it('an execution does not begin if the flush of its record fails', () => {
+    const machine = new Machine();
+    const run = machine.run();
+    run.attach();
+    machine.journal.failures.flush = new Error('EIO');
+    run.start(1, {});
+    expect([machine.processes.begun, run.harness.stoppedNode]).toMatchObject([
+      [],
+      { exitCode: exitCodes.logNotFlushed },
+    ]);
   });
 
   it('an execution gets its secrets, which are masked in everything that leaves the node', () => {
@@ -271,7 +295,7 @@ describe('an execution', () => {
     const start = startOf(1, run.epoch, { output, fail: `no \${secret.token}` });
     const ofSecret = { ...start, envSecrets: { TOKEN: 'token' }, secrets: given };
     run.harness.deliver({ type: 'start', term: term(3), start: ofSecret });
-    run.advance(executorActorLimits.journalCheckpointMs);
+    run.advance(executorActorLimits.journalFlushMs);
     expect(requests).toMatchObject([
       { config: { output: 'it is hunter22, indeed' }, variables: { TOKEN: 'hunter22' } },
     ]);
@@ -348,11 +372,11 @@ describe('an execution', () => {
     const run = machine.run();
     run.attach();
     run.flush();
-    machine.files.failure = new StoreFull();
+    machine.journal.failures.append = new StoreFull();
     run.harness.deliver({ type: 'start', term: term(3), start: startOf(1, run.epoch, {}) });
     expect(machine.processes.begun).toEqual([]);
     expect(run.events().at(-1)).toMatchObject({ type: 'executionFinished', success: false });
-    machine.files.failure = null;
+    machine.journal.failures = {};
     run.advance(executorLimits.journalRetryMs);
     run.start(2, { run_ms: '5' });
     expect(machine.processes.begun).toMatchObject([{ executionId: idOf(2) }]);
@@ -366,7 +390,6 @@ describe('a node whose process was killed', () => {
     before.attach();
     before.start(1, { run_ms: '60000' });
     before.advance(10);
-    machine.stores.open('work').crash();
     expect(machine.processes.running).toEqual([idOf(1)]);
 
     const run = machine.run();
@@ -380,7 +403,7 @@ describe('a node whose process was killed', () => {
     expect(machine.processes.begun).toHaveLength(1);
   });
 
-  it('a restarted node knows which executions started and ended, even if the journal was not flushed to disk', () => {
+  it('a restarted node knows which executions started and ended, even if the ends were not flushed to disk', () => {
     const machine = new Machine();
     const before = machine.run();
     before.attach();
@@ -389,11 +412,10 @@ describe('a node whose process was killed', () => {
       [2, '5'],
     ] as const) {
       const config = { run_ms: runMs };
-      before.harness.deliver({ type: 'start', term: term(3), start: startOf(number, before.epoch, config) });
+      before.start(number, config);
     }
     before.harness.advance(5 + journalWriterLimits.journalBatchDelayMs);
     expect(machine.processes.begun).toHaveLength(2);
-    machine.stores.open('work').crash();
 
     const run = machine.run();
     run.attach(4);
@@ -406,10 +428,9 @@ describe('a node whose process was killed', () => {
     const before = machine.run();
     before.attach();
     before.start(1, { run_ms: '60000' });
-    const [file = 0] = machine.files.numbers();
-    const whole = machine.files.read(file);
+    const whole = machine.journal.read();
     before.start(2, { run_ms: '60000' });
-    machine.files.replace(file, machine.files.read(file).slice(0, whole.length + 20));
+    machine.journal.truncate(whole.length + 20);
 
     const run = machine.run();
     run.attach(4);
@@ -421,10 +442,9 @@ describe('a node whose process was killed', () => {
     const before = machine.run();
     before.attach();
     before.start(1, { run_ms: '60000' });
-    const [file = 0] = machine.files.numbers();
-    const bytes = machine.files.read(file);
+    const bytes = machine.journal.read();
     bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
-    machine.files.replace(file, bytes);
+    machine.journal.content = bytes;
     const { harness } = machine.startingRun();
     expect([harness.isReady, harness.stoppedNode]).toMatchObject([false, { exitCode: exitCodes.journalBroken }]);
 
@@ -432,7 +452,7 @@ describe('a node whose process was killed', () => {
     const run = machine.run();
     run.attach(4);
     expect(run.events()).toMatchObject([{ type: 'workerReport', sameBoot: false }]);
-    expect(machine.files.numbers()).not.toContain(file);
+    expect(machine.run().harness.stoppedNode).toBeNull();
   });
 
   it('a restarted node reports the results that were not committed before the restart', () => {
@@ -441,7 +461,6 @@ describe('a node whose process was killed', () => {
     before.attach();
     before.start(1, { output: 'kept' });
     before.advance(1 + journalWriterLimits.journalBatchDelayMs);
-    machine.stores.open('work').crash();
 
     const run = machine.run();
     run.attach(4);
@@ -490,7 +509,6 @@ describe('a node whose process was killed', () => {
     const before = machine.run();
     before.attach(7);
     before.flush();
-    machine.stores.open('work').crash();
     const run = machine.run();
     run.attach(7);
     run.events();

@@ -1,192 +1,111 @@
-import { describe, expect, it } from 'vitest';
-import type { JournalEntry } from '../../../../actors/executor/core/types.ts';
+import { expect, it } from 'vitest';
 import { Journal } from '../../../../actors/executor/journal.ts';
-import { epoch, executionId, jobName, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
+import { DecodeError } from '../../../../src/encoding/msgpack.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
-import { MemoryFiles } from '../../../support/fakes/memory-files.ts';
-import { MemoryStore } from '../../../support/fakes/memory-store.ts';
-
-const idOf = (number: number) => executionId(stamp(1_700_000_000_000_000_000n + BigInt(number)), nodeName('n0'));
-
-const begun = (number: number): { readonly type: 'entry'; readonly entry: JournalEntry } => ({
-  type: 'entry',
-  entry: {
-    id: idOf(number),
-    job: jobName('job1'),
-    executor: 'shell',
-    startedAtNs: wallNs(5n),
-    process: null,
-    end: null,
-  },
-});
-
-const forgotten = (number: number) => ({ type: 'forget', id: idOf(number) }) as const;
+import { MemoryJournalFile } from '../../../support/fakes/memory-journal.ts';
+import { begun, epochWrite, forgotten, idOf } from '../../../support/journal-writes.ts';
 
 class Disk {
-  readonly store = new MemoryStore();
-  readonly files = new MemoryFiles();
+  readonly file = new MemoryJournalFile();
+  /** The outcomes of all flushes that have ended. */
+  readonly outcomes: (Error | null)[] = [];
+  readonly done = (error: Error | null): void => void this.outcomes.push(error);
 
-  open(): Journal {
-    return new Journal(this.store, this.files);
+  start(epoch = 1, bootId = 'boot'): Journal {
+    const journal = new Journal(this.file);
+    journal.read(bootId);
+    journal.beginEpoch(epochWrite(epoch, bootId), this.done);
+    this.file.settle();
+    return journal;
   }
 
-  checkpoint(journal: Journal): Error | null | undefined {
-    let outcome: Error | null | undefined;
-    journal.checkpoint([], (error) => {
-      outcome = error;
-    });
-    this.store.flush();
-    return outcome;
+  flush(journal: Journal): void {
+    journal.flush(this.done);
+    this.file.settle();
   }
 
   /** Returns the executions that the journal contains after a restart. */
-  found(): string[] {
-    return this.open()
-      .read('')
-      .entries.map(({ id }) => id);
+  found(bootId = 'boot'): string[] {
+    return new Journal(this.file).read(bootId).entries.map(({ id }) => id);
   }
 }
 
-describe("the journal of a node's executions", () => {
-  it('returns all appended entries after a restart, whether or not they are in the store', () => {
-    const disk = new Disk();
-    const journal = disk.open();
-    journal.read('');
-    journal.append([begun(1), begun(2)]);
-    expect(disk.found()).toEqual([idOf(1), idOf(2)]);
-    expect(disk.checkpoint(journal)).toBe(null);
-    expect([disk.store.size, disk.files.numbers()]).toEqual([2, []]);
-    journal.append([forgotten(1), begun(3)]);
-    expect(disk.found()).toEqual([idOf(2), idOf(3)]);
-    expect(disk.checkpoint(journal)).toBe(null);
-    expect(disk.found()).toEqual([idOf(2), idOf(3)]);
-  });
+it('returns the appended entries that were not forgotten, even without a flush', () => {
+  const disk = new Disk();
+  const journal = disk.start();
+  journal.append([begun(2), begun(1)]);
+  expect(disk.found()).toEqual([idOf(1), idOf(2)]);
+  journal.append([forgotten(1), begun(3)]);
+  expect(disk.found()).toEqual([idOf(2), idOf(3)]);
+});
 
-  it('the journal writes nothing to the store for executions that began and were forgotten between two checkpoints', () => {
-    const disk = new Disk();
-    const journal = disk.open();
-    journal.read('');
-    journal.append([begun(1)]);
-    journal.append([forgotten(1)]);
-    let keys = 0;
-    const commit = disk.store.commit.bind(disk.store);
-    disk.store.commit = (writes, done) => {
-      keys += writes.length;
-      commit(writes, done);
-    };
-    disk.checkpoint(journal);
-    expect([keys, disk.files.numbers()]).toEqual([0, []]);
-  });
+it('stays small while executions come and go, and keeps those that are live', () => {
+  const disk = new Disk();
+  const journal = disk.start();
+  journal.append([begun(0)]);
+  for (let number = 1; number <= 200; number += 1) {
+    journal.flush(disk.done);
+    // These changes arrive while the file is flushed or replaced.
+    journal.append([begun(number)]);
+    if (number > 1) journal.append([forgotten(number - 1)]);
+    disk.file.settle();
+    expect(disk.found()).toEqual([idOf(0), idOf(number)]);
+    expect(disk.file.content.length).toBeLessThan(2 * disk.file.slackBytes);
+  }
+});
 
-  it('keeps changes made during a checkpoint', () => {
-    const disk = new Disk();
-    const journal = disk.open();
-    journal.read('');
-    journal.append([begun(1), begun(2)]);
-    journal.checkpoint([], () => undefined);
-    expect(journal.isCheckpointing).toBe(true);
-    journal.append([forgotten(1), begun(3)]);
-    expect(disk.found()).toEqual([idOf(2), idOf(3)]);
-    disk.store.flush();
-    expect(journal.isCheckpointing).toBe(false);
-    expect(disk.found()).toEqual([idOf(2), idOf(3)]);
-    disk.checkpoint(journal);
-    expect([disk.store.size, disk.files.numbers()]).toEqual([2, []]);
+it('a flush that is requested during another one also covers the later changes', () => {
+  const disk = new Disk();
+  const journal = disk.start();
+  const flushedBytes: number[] = [];
+  const lengths = [1, 2, 3].map((number) => {
+    journal.append([begun(number)]);
+    journal.flush(() => flushedBytes.push(disk.file.flushedBytes));
+    return disk.file.content.length;
   });
+  disk.file.settle();
+  expect(flushedBytes).toEqual([lengths[0], lengths[2], lengths[2]]);
+});
 
-  it('the journal keeps its files until their entries are in the store, so that a full disk causes no loss', () => {
-    const disk = new Disk();
-    const journal = disk.open();
-    journal.read('');
-    journal.append([begun(1), begun(2)]);
-    disk.store.failure = new StoreFull();
-    expect(disk.checkpoint(journal)).toBeInstanceOf(StoreFull);
-    journal.append([forgotten(1)]);
-    expect(disk.found()).toEqual([idOf(2)]);
-    disk.store.failure = null;
-    expect(disk.checkpoint(journal)).toBe(null);
-    expect(disk.files.numbers()).toEqual([]);
-    expect(disk.found()).toEqual([idOf(2)]);
-  });
+it('never reports a flush as successful after one has failed', () => {
+  const disk = new Disk();
+  const journal = disk.start();
+  const failure = new Error('EIO');
+  disk.file.failures = { flush: failure };
+  disk.flush(journal);
+  disk.file.failures = {};
+  disk.flush(journal);
+  expect(disk.outcomes).toEqual([null, failure, failure]);
+});
 
-  it('forgotten entries free disk space, even if the disk is too full to record that they are forgotten', () => {
-    const disk = new Disk();
-    const journal = disk.open();
-    journal.read('');
-    journal.append([begun(1), begun(2)]);
-    disk.files.failure = new StoreFull('no space');
-    expect(() => journal.append([forgotten(1), begun(3)])).toThrow(StoreFull);
-    expect(disk.found()).toEqual([idOf(1), idOf(2)]);
-    expect(disk.checkpoint(journal)).toBe(null);
-    expect(disk.files.numbers()).toEqual([]);
-    expect(disk.found()).toEqual([idOf(2)]);
-  });
+it('on a full disk, frees the space of forgotten executions, and records no start', () => {
+  const disk = new Disk();
+  const journal = disk.start();
+  journal.append([begun(1), begun(2)]);
+  disk.file.failures = { append: new StoreFull() };
+  expect(() => journal.append([forgotten(1), begun(3)])).toThrow(StoreFull);
+  disk.flush(journal);
+  expect(disk.found()).toEqual([idOf(2)]);
+});
 
-  it('returns the same entries if a file was not deleted after its checkpoint', () => {
-    const disk = new Disk();
-    const journal = disk.open();
-    journal.read('');
-    journal.append([begun(1), begun(2), forgotten(1)]);
-    const [file = 0] = disk.files.numbers();
-    const bytes = disk.files.read(file);
-    disk.checkpoint(journal);
-    disk.files.replace(file, bytes);
-    expect(disk.found()).toEqual([idOf(2)]);
-  });
+it('without space for a new file, appends the epoch in place of an incomplete frame', () => {
+  const disk = new Disk();
+  const journal = disk.start();
+  for (const number of [1, 2]) journal.append([begun(number)]);
+  disk.file.truncate(disk.file.content.length - 1);
+  disk.file.failures = { replace: new StoreFull() };
+  disk.start(2);
+  expect(disk.outcomes).toEqual([null, null]);
+  expect(new Journal(disk.file).read('boot')).toMatchObject({ epoch: 2, entries: [{ id: idOf(1) }] });
+});
 
-  it('a file that a machine crash has damaged is no longer read once its readable part is in the store', () => {
-    const disk = new Disk();
-    const before = disk.open();
-    before.read('');
-    before.append([begun(1)]);
-    const [file = 0] = disk.files.numbers();
-    const damaged = new Uint8Array([...disk.files.read(file), ...new Uint8Array(20)]);
-    disk.files.replace(file, damaged);
-    const journal = disk.open();
-    journal.read('boot-2');
-    journal.checkpoint([{ type: 'epoch', epoch: epoch(7), bootId: 'boot-2', since: epoch(7) }], () => undefined);
-    disk.store.flush();
-    // The node crashed after the checkpoint, but before the file was deleted.
-    disk.files.replace(file, damaged);
-    const next = disk.open();
-    expect(next.read('boot-2')).toMatchObject({ epoch: 7, entries: [{ id: idOf(1) }] });
-    next.append([begun(2)]);
-    expect(disk.open().read('boot-2').entries).toHaveLength(2);
-  });
-
-  it('the first checkpoint after a restart moves the earlier entries to the store, together with the new epoch', () => {
-    const disk = new Disk();
-    const before = disk.open();
-    before.read('');
-    before.append([begun(1)]);
-    const journal = disk.open();
-    journal.read('');
-    journal.checkpoint([{ type: 'epoch', epoch: epoch(7), bootId: 'boot', since: epoch(7) }], () => undefined);
-    disk.store.flush();
-    expect([disk.store.size, disk.files.numbers()]).toEqual([2, []]);
-    expect(disk.open().read('boot')).toMatchObject({ epoch: 7, entries: [{ id: idOf(1) }] });
-  });
-
-  it('the journal can be opened even if the disk has no space to move older entries to the store', () => {
-    const disk = new Disk();
-    const before = disk.open();
-    before.read('');
-    before.append([begun(1), begun(2)]);
-    const commit = disk.store.commit.bind(disk.store);
-    disk.store.commit = (writes, done) => (writes.length > 1 ? done(new StoreFull()) : commit(writes, done));
-    const journal = disk.open();
-    journal.read('boot');
-    let outcome: Error | null | undefined;
-    journal.beginEpoch({ type: 'epoch', epoch: epoch(7), bootId: 'boot', since: epoch(7) }, (error) => {
-      outcome = error;
-    });
-    disk.store.flush();
-    expect(outcome).toBe(null);
-    expect(disk.open().read('boot')).toMatchObject({ epoch: 7, entries: [{ id: idOf(1) }, { id: idOf(2) }] });
-    disk.files.failure = new StoreFull('no space');
-    expect(() => journal.append([forgotten(1), forgotten(2)])).toThrow(StoreFull);
-    expect(disk.checkpoint(journal)).toBe(null);
-    expect(disk.files.numbers()).toEqual([]);
-    expect(disk.open().read('boot')).toMatchObject({ epoch: 7, entries: [] });
-  });
+it('accepts damage only after a reboot, and never in the first frame', () => {
+  const disk = new Disk();
+  disk.start().append([begun(1)]);
+  disk.file.append(new Uint8Array(20));
+  expect(() => disk.found()).toThrow(DecodeError);
+  disk.start(2, 'next boot');
+  expect(disk.found('next boot')).toEqual([idOf(1)]);
+  disk.file.content.fill(0, 20, 30);
+  expect(() => disk.found('third boot')).toThrow(DecodeError);
 });

@@ -13,9 +13,9 @@ let data: string;
 beforeEach(() => {
   folder = new TemporaryFolder();
   data = path.join(folder.path, 'data');
-  mkdirSync(data);
+  mkdirSync(path.join(data, 'work'), { recursive: true });
   const directory = lmdbStores(data, { mapSizeBytes: 1 << 20 });
-  stores = (['log', 'state', 'work'] as const).map((name) => directory.open(name, 'write'));
+  stores = (['log', 'state'] as const).map((name) => directory.open(name, 'write'));
 });
 
 afterEach(async () => {
@@ -48,9 +48,9 @@ const losses: readonly (readonly [title: string, lose: () => void, told: string]
   ],
   ['log/ was deleted', () => remove('log'), 'data/log was deleted'],
   ['state/ was renamed', () => rename('state'), 'data/state was deleted, moved'],
-  ['work/ was replaced', () => replace('work'), 'data/work/data.mdb was replaced'],
+  ['work/ was replaced', () => replace('work'), 'data/work was replaced'],
   ['a data file was deleted', () => remove('state', 'data.mdb'), 'data/state/data.mdb was deleted'],
-  ['a lock file was deleted', () => remove('work', 'lock.mdb'), 'data/work/lock.mdb was deleted'],
+  ['a lock file was deleted', () => remove('log', 'lock.mdb'), 'data/log/lock.mdb was deleted'],
   ['the checkpoint was deleted', () => remove('state', 'anchor'), 'data/state/anchor was deleted'],
 ];
 

@@ -5,13 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { executorActor } from '../../actors/executor/actor.ts';
-import { openAppendFiles } from '../../actors/executor/append-files.ts';
 import { noGuard } from '../../actors/executor/guard.ts';
+import { openJournalFile } from '../../actors/executor/open-journal.ts';
 import type { ExecutorCommand, ExecutorEvent } from '../../actors/executor/protocol.ts';
 import { type Epoch, executionId, jobName, nodeName, stamp, term, wallMs, wallNs } from '../../src/common/units.ts';
 import { createHttpExecutor } from '../../src/executors/http/executor.ts';
 import { localRef } from '../../src/runtime/types.ts';
-import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import { ActorHarness } from '../support/fakes/fake-context.ts';
 
 const node = nodeName('n0');
@@ -41,8 +40,7 @@ class Life {
       executorActor,
       { nodeName: node, outputLimitBytes: 1_000, maxExecutions: 0, stopGraceMs: 1_000, drainMs: 1_000 },
       {
-        store: lmdbStores(folder),
-        openFiles: () => openAppendFiles(join(folder, 'work')),
+        journal: await openJournalFile(folder),
         executors: new Map([['http', createHttpExecutor({ version: '0' })]]),
         bootId: 'boot',
         guard: noGuard,
