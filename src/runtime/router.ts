@@ -3,7 +3,7 @@ import { type MonoMs, monoMs } from '../common/units.ts';
 import { type Batch, CARRIER, type Carry, type Envelope } from './envelope.ts';
 import { DeadLetters } from './inspection.ts';
 import type { Platform } from './platform.ts';
-import { checkTable, type SupervisionTable } from './supervision.ts';
+import { checkTable, type SupervisionTable, startOrder } from './supervision.ts';
 import { type PostBatch, ThreadLink } from './thread-link.ts';
 
 export const limits = {
@@ -149,7 +149,7 @@ export const MAIN = 'main';
 
 /**
  * How actors are distributed to threads. `threads`: each actor has its own thread, except those with
- * `ChildSpec.isOnMainThread`. `grouped`: only actors with
+ * `ChildSpec.isOnMainThread` or `ChildSpec.guestOf`. `grouped`: only actors with
  * `ChildSpec.hasOwnThread` have their own thread, and the others share the main thread. `compact`: all actors run on
  * the main thread. The code of the actors is the same in all three cases.
  */
@@ -158,9 +158,10 @@ export type PlacementKind = 'threads' | 'grouped' | 'compact';
 /** Returns the thread for each actor in the table. */
 export function placeActors(table: SupervisionTable, kind: PlacementKind): Placement {
   checkTable(table);
-  const placed = table.children.map(({ id, hasOwnThread = false, isOnMainThread = false }) => {
+  const placement = new Map([[MAIN, MAIN]]);
+  for (const { id, guestOf, hasOwnThread = false, isOnMainThread = false } of startOrder(table)) {
     const hasThread = kind === 'threads' ? !isOnMainThread : kind === 'grouped' && hasOwnThread;
-    return [id, hasThread ? id : MAIN] as const;
-  });
-  return new Map([[MAIN, MAIN], ...placed]);
+    placement.set(id, placement.get(guestOf ?? id) ?? (hasThread ? id : MAIN));
+  }
+  return placement;
 }

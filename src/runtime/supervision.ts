@@ -56,6 +56,11 @@ export interface ChildSpec {
    * justify the memory of a thread. Defaults to false.
    */
   readonly isOnMainThread?: boolean;
+  /**
+   * An actor that starts earlier, and on whose thread this one runs, because they exchange many messages. This actor can
+   * fail and restart alone, but it also ends when that thread does.
+   */
+  readonly guestOf?: string;
 }
 
 /** The supervision tree of a node. Actors are started in this order, group by group, and stopped in reverse order. */
@@ -97,8 +102,15 @@ export function checkTable(table: SupervisionTable): void {
       `the restart delay of ${id} must have 0 <= firstMs <= maxMs`,
     );
   }
+  const order = startOrder(table);
   for (const child of table.children) {
     assert(child.id !== 'main' && child.id !== '', `"${child.id}" can't be the ID of an actor`);
+    const { guestOf } = child;
+    const earlier = order.slice(0, order.indexOf(child));
+    assert(
+      guestOf === undefined || earlier.some((host) => host.id === guestOf && host.guestOf === undefined),
+      `${child.id} must be the guest of an actor that starts earlier and is no guest itself`,
+    );
     assert(groups.has(child.group), `the group ${child.group} of ${child.id} does not exist`);
     assert(
       child.shutdownMs > 0 && startLimitMs(child) > 0 && (child.hangMs ?? 1) > 0,

@@ -9,7 +9,7 @@ import { MAIN, type Placement } from '../router.ts';
 import { type ChildSpec, isTerminable, type SupervisionTable } from '../supervision.ts';
 import type { LogLevel } from '../types.ts';
 import { loadActor } from './module.ts';
-import type { PeerPort } from './protocol.ts';
+import type { GuestTask, PeerPort } from './protocol.ts';
 import { getHangTimeoutMs } from './test-faults.ts';
 import { ActorWorker, FreshThread, type ThreadOptions, type ThreadReport } from './worker.ts';
 
@@ -159,14 +159,25 @@ interface WorkerLauncherOptions {
   readonly checkAlways: boolean;
 }
 
+/** An actor that runs on the thread of another one, its host. */
+interface Guest {
+  readonly host: string;
+  readonly task: GuestTask;
+  /** False while it waits until its host is ready. */
+  isSent: boolean;
+}
+
 /**
- * Runs each actor on its own thread. Each thread has direct message ports to all other threads, including the main
+ * Runs each actor on its own thread, and guests on that of their host. Each thread has direct message ports to all other threads, including the main
  * thread.
  */
 export class WorkerLauncher implements ActorLauncher {
   readonly #options: WorkerLauncherOptions;
   readonly #listener: LaunchListener;
   readonly #workers = new Map<string, ActorWorker>();
+  readonly #guests = new Map<string, Guest>();
+  /** The actors with their own thread that are ready, or that wait for the end of their guests before they stop. */
+  readonly #hosts = new Map<string, 'ready' | 'stopping'>();
   /** Threads of actors that haven't been started yet. */
   readonly #prepared = new Map<string, FreshThread>();
   /** Actors that don't have a thread yet, in the order in which they will start. */
@@ -182,7 +193,7 @@ export class WorkerLauncher implements ActorLauncher {
    * there are CPUs load code at the same time, because more would delay the first actors.
    */
   async prepare(rows: readonly ThreadRow[]): Promise<void> {
-    for (const row of rows) this.#toPrepare.set(row.id, row);
+    for (const row of rows) if (row.guestOf === undefined) this.#toPrepare.set(row.id, row);
     await Promise.all(Array.from({ length: availableParallelism() }, () => this.#prepareOneByOne()));
   }
 
@@ -196,7 +207,12 @@ export class WorkerLauncher implements ActorLauncher {
   }
 
   start(row: ThreadRow, incarnation: number): void {
-    const { id: actor, module, config } = row;
+    const { id: actor, module, config, guestOf: host } = row;
+    if (host !== undefined) {
+      this.#guests.set(actor, { host, task: { actor, incarnation, module: module.href, config }, isSent: false });
+      this.#sendGuests(host);
+      return;
+    }
     const { placement, threadMain: _, ...options } = this.#options;
     const task = { ...options, actor, incarnation, module: module.href, config, placement: [...placement] };
     const toMain = new MessageChannel();
@@ -207,23 +223,67 @@ export class WorkerLauncher implements ActorLauncher {
     const worker = new ActorWorker(task, toMain.port2, fresh, {
       introduce: () => this.#introduce(actor),
       message: (message) => {
-        if (message.type === 'event' && message.event.type === 'ready') this.#watch(row, incarnation);
+        if (message.type === 'event' && message.event.type === 'ready' && message.event.actor === actor) {
+          this.#watch(row, incarnation);
+          if (!this.#hosts.has(actor)) this.#hosts.set(actor, 'ready');
+          this.#sendGuests(actor);
+        }
         this.#heard(message);
       },
       ended: (error) => {
         this.#workers.delete(actor);
+        this.#hosts.delete(actor);
+        const guests = this.#runningGuestsOf(actor);
         this.#listener.ended(actor, incarnation, error === null ? null : describeError(error));
+        for (const guest of guests) this.#guestEnded(guest, `the thread of ${actor} has ended`);
       },
     });
     this.#workers.set(actor, worker);
   }
 
   stop(actor: string): void {
-    this.#workers.get(actor)?.post({ type: 'stop' });
+    const guest = this.#guests.get(actor);
+    if (guest?.isSent === false) this.#dropGuest(actor);
+    else if (guest !== undefined) this.#workers.get(guest.host)?.post({ type: 'stop', actor });
+    else {
+      // The thread ends with this actor, so its guests are stopped first.
+      const guests = this.#runningGuestsOf(actor);
+      if (this.#workers.has(actor)) this.#hosts.set(actor, 'stopping');
+      for (const stopped of guests.length > 0 ? guests : [actor])
+        this.#workers.get(actor)?.post({ type: 'stop', actor: stopped });
+    }
   }
 
   kill(actor: string): void {
-    this.#workers.get(actor)?.kill();
+    const guest = this.#guests.get(actor);
+    if (guest?.isSent === false) this.#dropGuest(actor);
+    else this.#workers.get(guest?.host ?? actor)?.kill();
+  }
+
+  #sendGuests(host: string): void {
+    if (this.#hosts.get(host) !== 'ready') return;
+    for (const guest of this.#guests.values()) {
+      if (guest.host !== host || guest.isSent) continue;
+      guest.isSent = true;
+      this.#workers.get(host)?.post({ type: 'startGuest', ...guest.task });
+    }
+  }
+
+  #runningGuestsOf(actor: string): readonly string[] {
+    return [...this.#guests].flatMap(([id, { host, isSent }]) => (host === actor && isSent ? [id] : []));
+  }
+
+  /** Ends a guest that still waits for its host. The supervisor must not learn of this during its own call. */
+  #dropGuest(actor: string): void {
+    queueMicrotask(() => this.#guestEnded(actor, null));
+  }
+
+  #guestEnded(actor: string, error: string | null): void {
+    const guest = this.#guests.get(actor);
+    if (guest === undefined) return;
+    this.#guests.delete(actor);
+    if (guest.isSent && this.#hosts.get(guest.host) === 'stopping') this.stop(guest.host);
+    this.#listener.ended(actor, guest.task.incarnation, error);
   }
 
   /** Ends the threads of actors that were never started. */
@@ -264,6 +324,9 @@ export class WorkerLauncher implements ActorLauncher {
     switch (message.type) {
       case 'event':
         this.#listener.event(message.event);
+        break;
+      case 'guestEnded':
+        this.#guestEnded(message.actor, message.error);
         break;
       case 'log':
         for (const line of message.lines) this.#listener.log(line);

@@ -30,17 +30,23 @@ export interface ThreadTask {
   readonly peers: readonly PeerPort[];
 }
 
+/** A further actor for a thread that is already running (`ChildSpec.guestOf`). */
+export type GuestTask = Pick<ThreadTask, 'actor' | 'incarnation' | 'module' | 'config'>;
+
 export type ToThread =
-  | { readonly type: 'stop' }
+  | { readonly type: 'stop'; readonly actor: string }
+  | ({ readonly type: 'startGuest' } & GuestTask)
   | { readonly type: 'ping'; readonly everyMs: number }
   | ({ readonly type: 'connect' } & PeerPort);
 
 /**
- * Messages from a thread to the main thread. There is none for failures: if the actor fails, the thread ends with the
- * error.
+ * Messages from a thread to the main thread. There is none for a failure of the thread's own actor, because the
+ * thread then ends with the error.
  */
 export type FromThread =
   | { readonly type: 'event'; readonly event: Exclude<HostEvent, { type: 'failed' }> }
+  /** `error` is null if the guest has stopped normally. */
+  | { readonly type: 'guestEnded'; readonly actor: string; readonly error: string | null }
   /** Response to a ping. It shows that the thread's event loop isn't blocked. */
   | { readonly type: 'pong' }
   /** Path of the file in which the system reports how long the thread has waited for CPU time. */

@@ -2,14 +2,14 @@ import { assertNever } from '../../common/assert.ts';
 import { ActorHost } from '../actor-host.ts';
 import { Counters } from '../counters.ts';
 import { endProcess } from '../exit-codes.ts';
-import { type LogLine, writeFatal } from '../log.ts';
+import { describeError, type LogLine, writeFatal } from '../log.ts';
 import type { HostEvent } from '../platform.ts';
 import { exitCodes } from '../supervision.ts';
 import { findSchedulerStatFile, MainWatch } from './hang-watch.ts';
 import { collectWhenIdle } from './idle-collector.ts';
 import { loadActor } from './module.ts';
 import { type ClosablePlatform, makeThreadPlatform, Peers } from './platform.ts';
-import type { FromThread, ThreadTask, ToThread } from './protocol.ts';
+import type { FromThread, GuestTask, ThreadTask, ToThread } from './protocol.ts';
 import { armTestFaults } from './test-faults.ts';
 
 /** Main function of a worker thread. Runs the actor until it has stopped or failed. */
@@ -37,11 +37,15 @@ class ActorThread {
   readonly #stopped: () => void;
   readonly #stopCollecting: () => void;
   readonly #mainWatch = new MainWatch(() => this.#mainHangs());
+  readonly #metrics: Counters;
+  /** Resolves when all guests so far have been started. A request to stop one must wait for this. */
+  #guestsStarted = Promise.resolve();
   #lines: LogLine[] = [];
   #ending = false;
 
   constructor(task: ThreadTask, metrics: Counters, stopped: () => void) {
     this.#task = task;
+    this.#metrics = metrics;
     this.#stopped = stopped;
     this.#platform = makeThreadPlatform({
       metrics,
@@ -76,11 +80,28 @@ class ActorThread {
         this.#tell({ type: 'pong' });
         break;
       case 'stop':
-        this.#host.stop(this.#task.actor);
+        void this.#guestsStarted.then(() => this.#host.stop(message.actor));
+        break;
+      case 'startGuest':
+        this.#guestsStarted = this.#guestsStarted
+          .then(() => this.#startGuest(message))
+          .catch((error: unknown) => this.#guestEnded(message.actor, describeError(error)));
         break;
       default:
         assertNever(message);
     }
+  }
+
+  async #startGuest({ actor, incarnation, module, config }: GuestTask): Promise<void> {
+    const { definition, openPorts } = await loadActor(module);
+    armTestFaults(actor);
+    const ports = await openPorts(config, { node: this.#task.node, actor, metrics: this.#metrics });
+    this.#host.start({ id: actor, incarnation, definition, config, ports });
+  }
+
+  #guestEnded(actor: string, error: string | null): void {
+    this.#flushLines();
+    this.#tell({ type: 'guestEnded', actor, error });
   }
 
   #pump(): void {
@@ -90,6 +111,10 @@ class ActorThread {
   }
 
   #report(event: HostEvent): void {
+    if ((event.type === 'failed' || event.type === 'stopped') && event.actor !== this.#task.actor) {
+      this.#guestEnded(event.actor, event.type === 'failed' ? describeError(event.error) : null);
+      return;
+    }
     if (event.type === 'failed') {
       this.#flushLines();
       // The error is thrown in a separate turn of the event loop, where no library can catch it. So it ends the thread,

@@ -76,7 +76,9 @@ const restForOne = [
 /** Returns the actor and those that are restarted with it. */
 function dependants(actor: string): readonly string[] {
   const group = restForOne.find((members) => members.includes(actor)) ?? [actor];
-  return group.slice(group.indexOf(actor));
+  const restarted = group.slice(group.indexOf(actor));
+  // These two actors share a thread.
+  return restarted.includes('state') || actor === 'dispatcher' ? [...restarted, 'state', 'dispatcher'] : restarted;
 }
 
 /**

@@ -237,3 +237,35 @@ describe('the log of a node', () => {
     expect(lines).toContainEqual(expect.objectContaining({ msg: 'started', opened: true }));
   });
 });
+
+describe('an actor that is a guest on the thread of another one', () => {
+  const actors = [{ id: 'first' }, { id: 'host' }, { id: 'guest', guestOf: 'host' }];
+  const sumOf = (node: ThreadNode) => node.ask('guest', { type: 'relay', to: 'host', timeoutMs: 10_000 });
+
+  it('fails and restarts alone, and stops before its host', async () => {
+    const node = await start({ actors });
+    await node.seen({ type: 'nodeStarted' });
+    node.send('host', { type: 'add', bytes: new Uint8Array(5) });
+    await node.ask('host', { type: 'read' });
+    node.send('guest', { type: 'fault', fault: 'throw' });
+    await node.seen({ type: 'actorReady', actor: 'guest', incarnation: 2 });
+    expect(await sumOf(node)).toMatchObject({ reply: { reply: { sum: 5 } } });
+    expect(await node.stop()).toBe(0);
+    expect([node.actorsOf('actorFailed'), node.actorsOf('actorStopped')]).toEqual([
+      ['guest'],
+      ['guest', 'host', 'first'],
+    ]);
+  });
+
+  it.each([
+    ['host', 'throw'],
+    ['guest', 'exit'],
+  ] as const)('restarts after its host if the %s ends the thread with %s', async (actor, fault) => {
+    const node = await start({ actors });
+    await node.seen({ type: 'nodeStarted' });
+    node.send(actor, { type: 'fault', fault });
+    await node.seen({ type: 'actorReady', actor: 'guest', incarnation: 2 });
+    expect(node.actorsOf('actorReady').slice(3)).toEqual(['host', 'guest']);
+    expect(await sumOf(node)).toMatchObject({ reply: { ok: true } });
+  });
+});
