@@ -17,19 +17,21 @@ exec "$node" "$0" "$@"
 */
 
 // Runs Carillon in this process, so that signals and the exit code don't have to be passed on. This file is not an ES
-// module, because Node.js reads modules with its thread pool, whose size can't be changed after its first use. An agent
-// needs more threads than the default (the limit `poolThreads`).
+// module, because Node.js reads modules with its thread pool, whose size can't be changed after its first use. A node
+// sets this size when it has read its settings (src/platform/thread-pool.ts).
+const { spawn } = require('node:child_process');
+const { once } = require('node:events');
 const { existsSync } = require('node:fs');
 const { join } = require('node:path');
 
 const isAgent = process.argv[2] === 'agent';
-if (isAgent) process.env.UV_THREADPOOL_SIZE ??= '64';
 
 // Without a listener for this signal, Node.js would open its debugger port. The program has a listener, too, but may
 // have to be compiled first.
 process.on('SIGUSR1', () => {});
 
-const program = join(__dirname, '..', 'dist', 'bundle', 'actors', 'main.js');
+const bundle = join(__dirname, '..', 'dist', 'bundle');
+const program = join(bundle, 'actors', 'main.js');
 
 /**
  * Compiles Carillon if necessary. An installed package is already compiled. In a clone, only an agent updates an
@@ -37,20 +39,21 @@ const program = join(__dirname, '..', 'dist', 'bundle', 'actors', 'main.js');
  * may run with a different version of Node.js than that server.
  */
 async function prepare() {
-  const isClone = existsSync(join(__dirname, '..', 'src', 'packaging', 'build', 'ensure.mjs'));
-  if (!isClone || (existsSync(program) && !isAgent)) return;
-  const { ensure } = await import('../src/packaging/build/ensure.mjs');
-  await ensure();
+  const ensure = join(__dirname, '..', 'src', 'packaging', 'build', 'ensure.mjs');
+  if (!existsSync(ensure) || (existsSync(program) && !isAgent)) return;
+  // The script is a module, so it runs in another process. That process ends when its channel to this one closes.
+  const [exitCode] = await once(spawn(process.execPath, [ensure], { stdio: ['ignore', 2, 2, 'ipc'] }), 'exit');
+  if (exitCode !== 0) process.exit(1);
 }
 
 async function start() {
-  try {
-    await prepare();
-  } catch (error) {
-    process.stderr.write(`carillon: ${error.message}\n`);
-    process.exit(1);
+  await prepare();
+  if (existsSync(join(bundle, 'package.json'))) require(program);
+  else {
+    // A build with Node.js before 20.12 consists of modules. Every node then gets the thread pool of a server.
+    if (isAgent) process.env.UV_THREADPOOL_SIZE ??= '64';
+    await import('../dist/bundle/actors/main.js');
   }
-  await import('../dist/bundle/actors/main.js');
 }
 
 void start();

@@ -24,6 +24,8 @@ export interface ConfigHost {
   isWorldReadable(path: string): boolean;
   /** Returns the addresses of this machine. Those of the interface with the default route come first. */
   addresses(): readonly InterfaceAddress[];
+  /** Called as soon as the settings show whether the node is a server, and before any name is resolved. */
+  roleKnown?(isServer: boolean): void;
   /** Resolves a host name. Returns an empty list if it is unknown. */
   lookUp(host: string): Promise<readonly string[]>;
 }

@@ -136,6 +136,7 @@ class ConfigReader {
     const refuse = (flag: string, problem: string): void => this.#refuse(flag, problem);
     const given = readToken(this.#host, settings, refuse);
     const isServer = given === null ? settings.boolean('server') : given.token.identity.kind === 'server';
+    this.#host.roleKnown?.(isServer);
     this.#problems.push(...findIgnoredSettings(settings, this.#file, isServer));
     const join = readJoin(this.#host, settings, refuse);
     const clusterKey = given === null ? readClusterKey(settings, refuse) : gossipKeyOf(given.token);

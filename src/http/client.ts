@@ -8,7 +8,10 @@ import Agent from 'undici/lib/dispatcher/agent.js';
 import { parseGoBool, parseGoInteger } from '../encoding/go-text.ts';
 import { type FileWork, UnresponsivePathError } from '../platform/file-work.ts';
 import { openFileLimits } from '../platform/limits.ts';
+import { LookupHelper, limitedLookup } from '../platform/name-lookup.ts';
 import { FileReserve } from '../platform/open-files.ts';
+import { poolShares } from '../platform/thread-pool.ts';
+import { systemTimers } from '../platform/timers.ts';
 import { httpLimits } from './limits.ts';
 import { ResponseCorrector } from './response-corrector.ts';
 import { systemRoots } from './system-roots.ts';
@@ -193,12 +196,20 @@ const messageOf = (error: unknown): string => (error instanceof Error ? error.me
 
 type Callback = Parameters<LookupFunction>[2];
 
+/** All clients of a thread share this function, and with it their part of the thread pool. */
+const systemLookup = limitedLookup(
+  lookup,
+  new LookupHelper(lookup, systemTimers).lookup,
+  () => poolShares().lookups,
+  systemTimers,
+);
+
 /**
  * Resolves host names with the system's resolver. If a name is already being resolved, all requests for it wait for the
  * same result. This is necessary because each lookup blocks one of a few threads (`poolThreads`), for 10 s or
  * more if no DNS server responds.
  */
-export function sharedLookup(ask: LookupFunction = lookup): LookupFunction {
+export function sharedLookup(ask: LookupFunction = systemLookup): LookupFunction {
   const waiting = new Map<string, Callback[]>();
   return (hostname, options, callback) => {
     const key = JSON.stringify([hostname, options.family, options.hints, options.all]);

@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
+import { poolShares } from './thread-pool.ts';
 import type { Timers } from './timers.ts';
 
 export const limits = {
   /**
    * Maximum number of concurrent file operations for jobs, in total and per mount. Each can block a thread if a network
    * mount is unreachable. After the timeout, the folder counts as unreachable, and isn't accessed again until it
-   * responds.
+   * responds. With a small thread pool, the limits are lower.
    */
   maxConcurrentFileTasks: 16,
   maxFileTasksPerMount: 4,
@@ -76,6 +77,8 @@ export class FileWork {
   readonly #timers: Timers;
   readonly #mounts = new Map<string, Mount>();
   readonly #waiting = new Set<Task>();
+  readonly #maxRunning = Math.min(limits.maxConcurrentFileTasks, poolShares().files);
+  readonly #maxPerMount = Math.min(limits.maxFileTasksPerMount, Math.ceil(this.#maxRunning / 4));
   #running = 0;
 
   constructor(timers: Timers) {
@@ -130,8 +133,8 @@ export class FileWork {
 
   #beginNext(): void {
     for (const task of this.#waiting) {
-      if (this.#running >= limits.maxConcurrentFileTasks) return;
-      if (task.mount.running >= limits.maxFileTasksPerMount) continue;
+      if (this.#running >= this.#maxRunning) return;
+      if (task.mount.running >= this.#maxPerMount) continue;
       this.#waiting.delete(task);
       task.begin();
     }

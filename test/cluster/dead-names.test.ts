@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { withNode } from '../support/processes/node-process.ts';
+import { declaredLimits, limitNamed } from '../support/repository/limits.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 const repository = path.resolve(import.meta.dirname, '../..');
@@ -31,13 +32,17 @@ describe.runIf(mayMount)('host names whose DNS servers do not respond', () => {
     rmSync(directory, { recursive: true });
   });
 
-  it.each(['dist/bundle/actors/main.js', 'bin/carillon.cjs'])(
-    'do not delay jobs of %s that use other hosts',
+  it.each([
+    ['dist/bundle/actors/main.js', 'poolThreads'],
+    ['bin/carillon.cjs', 'agentPoolThreads'],
+  ])(
+    'do not delay jobs of %s that use other hosts, with %s',
     {
       timeout: 120_000,
     },
-    async (program) => {
-      await withNode({ startedBy, program: path.join(repository, program) }, async (node) => {
+    async (program, pool) => {
+      const env = { UV_THREADPOOL_SIZE: String(limitNamed(declaredLimits(), pool).value) };
+      await withNode({ startedBy, env, program: path.join(repository, program) }, async (node) => {
         const dkron = new DkronClient(node);
         const request = { method: 'GET', timeout: '25' };
         // More connections than the thread pool has threads, but only eight different names.

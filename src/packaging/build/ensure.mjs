@@ -291,6 +291,9 @@ const say = (text) => process.stderr.write(`carillon: ${text}\n`);
 const isProgram = process.argv[1] !== undefined && fs.realpathSync(process.argv[1]) === fileURLToPath(import.meta.url);
 if (isProgram && process.argv[2] === CHILD) await prepareHere();
 else if (isProgram) {
+  // If bin/carillon.cjs has started this process, the build ends when that program does.
+  process.once('disconnect', () => process.exit(1));
+  process.channel?.unref();
   try {
     await ensure();
   } catch (error) {

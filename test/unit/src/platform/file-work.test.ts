@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { FileWork, limits, UnresponsivePathError } from '../../../../src/platform/file-work.ts';
 import { HeldTimers } from '../../../support/fakes/held-timers.ts';
 import { declaredLimits, limitNamed } from '../../../support/repository/limits.ts';
@@ -69,6 +69,15 @@ describe('file operations', () => {
     times(2 * limits.maxConcurrentFileTasks, (at) => void tasks.run(`folder ${at}`));
     expect(tasks.begun).toHaveLength(limits.maxConcurrentFileTasks);
     expect(limits.maxConcurrentFileTasks).toBeLessThanOrEqual(limitNamed(declaredLimits(), 'poolThreads').value / 4);
+    tasks.end();
+  });
+
+  it("with an agent's thread pool, three folders that do not respond leave a thread for another one", () => {
+    vi.stubEnv('UV_THREADPOOL_SIZE', String(limitNamed(declaredLimits(), 'agentPoolThreads').value));
+    const tasks = new Tasks();
+    vi.unstubAllEnvs();
+    for (const folder of ['a', 'a', 'b', 'b', 'c', 'c', 'other', 'fifth']) void tasks.run(folder);
+    expect(tasks.begun).toEqual(['a', 'b', 'c', 'other']);
     tasks.end();
   });
 });
