@@ -1,7 +1,7 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { freePorts } from '../support/processes/free-ports.ts';
-import { withNode } from '../support/processes/node-process.ts';
+import { NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { declaredLimits, limitNamed } from '../support/repository/limits.ts';
 
 it.runIf(process.platform === 'linux')(
@@ -14,5 +14,21 @@ it.runIf(process.platform === 'linux')(
         limitNamed(declaredLimits(), 'poolThreads').value,
       );
     });
+  },
+);
+
+it.runIf(process.platform === 'linux')(
+  'an agent has few threads, and does not load LMDB',
+  { timeout: 60_000 },
+  async () => {
+    const nodes = await NodeProcess.startCluster({ servers: 1, agents: 1 });
+    try {
+      const hasLmdb = nodes.map(({ pid }) => /lmdb/.test(readFileSync(`/proc/${pid}/maps`, 'utf8')));
+      expect(hasLmdb).toEqual([true, false]);
+      // Later versions of Node.js may have a few more threads of their own.
+      expect(readdirSync(`/proc/${nodes[1]?.pid}/task`).length).toBeLessThan(20);
+    } finally {
+      await Promise.all(nodes.map((node) => node.dispose()));
+    }
   },
 );
