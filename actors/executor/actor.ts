@@ -39,7 +39,7 @@ import type { ExecutorCommand, ExecutorEvent, RunningCount } from './protocol.ts
 import { ExecutorStartup, type StartedEpoch } from './startup.ts';
 
 export const limits = {
-  /** Longest time until a change of the journal is flushed. The start of an execution is flushed immediately. */
+  /** Longest time until a change of the journal is flushed. */
   journalFlushMs: 1_000,
 } as const;
 
@@ -336,15 +336,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       this.#notWritten(error);
       return;
     }
-    if (changes.some(isStart)) this.#flush((error) => (error === null ? this.#written() : this.#notWritten(error)));
-    else {
-      this.#planFlush();
-      this.#written();
-    }
-  }
-
-  #written(): void {
-    if (this.#isClosing) return;
+    this.#planFlush();
     this.#step({ type: 'journalled' });
     // A shutdown may have been waiting until this journal write was complete.
     if (this.#whenStopped !== null || this.#isWindingDown) this.#step({ type: 'tick' });
@@ -369,14 +361,14 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#context.arm(FLUSH_TIMER, monoMs(this.#context.monoNow() + limits.journalFlushMs));
   }
 
-  #flush(then?: (error: Error | null) => void): void {
+  #flush(then?: () => void): void {
     this.#isFlushPlanned = false;
     this.#context.disarm(FLUSH_TIMER);
     this.#journal.flush((error) =>
       this.#context.enter(() => {
         if (error instanceof StoreFull) this.#planFlush();
         else if (error !== null) this.#journalBroken(error);
-        then?.(error);
+        then?.();
       }),
     );
   }
@@ -478,10 +470,6 @@ function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'vari
     ...(variables.length === 0 ? {} : { variables: Object.fromEntries(variables) }),
   };
 }
-
-/** Whether the change records an execution that begins as soon as the change is stored. */
-const isStart = (write: JournalWrite): boolean =>
-  write.type === 'entry' && write.entry.process === null && write.entry.end === null;
 
 /**
  * True if a message to the leader may be delayed for a moment, because the leader handles such messages in batches

@@ -260,28 +260,14 @@ describe('an execution', () => {
     expect(machine.journal.flushedBytes).toBe(machine.journal.content.length);
   });
 
-  it('executions begin only when their records are flushed, and those that arrive meanwhile share one flush', () => {
-    const machine = new Machine();
-    const run = machine.run();
-    run.attach();
-    const { flushes } = machine.journal;
-    for (const number of [1, 2, 3])
-      run.harness.deliver({ type: 'start', term: term(3), start: startOf(number, run.epoch, { run_ms: '200' }) });
-    expect([machine.processes.begun, run.eventTypes()]).toEqual([[], ['workerReport']]);
-    run.advance(0);
-    expect([machine.processes.begun.length, machine.journal.flushes - flushes]).toEqual([3, 2]);
-  });
-
-  it('an execution does not begin if the flush of its record fails', () => {
+  it('the node stops if the journal cannot be flushed', () => {
     const machine = new Machine();
     const run = machine.run();
     run.attach();
     machine.journal.failures.flush = new Error('EIO');
     run.start(1, {});
-    expect([machine.processes.begun, run.harness.stoppedNode]).toMatchObject([
-      [],
-      { exitCode: exitCodes.logNotFlushed },
-    ]);
+    run.advance(executorActorLimits.journalFlushMs);
+    expect(run.harness.stoppedNode).toMatchObject({ exitCode: exitCodes.logNotFlushed });
   });
 
   it('an execution gets its secrets, which are masked in everything that leaves the node', () => {
