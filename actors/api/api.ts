@@ -119,6 +119,9 @@ function matchSegments(pattern: readonly string[], segments: readonly string[]):
   return parameters;
 }
 
+const converting =
+  'This server is converting the data of an earlier release: use another server, or wait. Its log shows the progress.';
+
 /** Handles the requests to one node. It does no I/O itself: everything it needs comes from `services`. */
 export class Api implements HttpHandler {
   readonly #services: Services;
@@ -194,6 +197,8 @@ export class Api implements HttpHandler {
       exchange.answer(emptyError('foreign_page', sentenceOf('foreign_page')));
     } else if (!this.#services.access.isKnownHost(request.headers.host)) {
       exchange.answer(jsonError('foreign_name'));
+    } else if (match.route.pattern !== '/health' && this.#services.state.isConverting()) {
+      exchange.answer(jsonError('not_ready', converting));
     } else if (!match.route.isVital && !this.#services.hasCapacity()) {
       exchange.answer(emptyError('overloaded', 'Too many concurrent requests: try again in a moment.'));
     } else {

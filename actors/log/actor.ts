@@ -105,6 +105,9 @@ class LogActor implements Actor<LogCommand> {
         if (message.mark === undefined) this.#follow(message.after, new Feed(message.follower, message.after));
         else this.#halt(exitCodes.logRolledBack, STATE_OF_ETCD);
         return;
+      case 'abstain':
+        this.#step({ type: 'abstain', abstains: true });
+        return;
       case 'applied':
         this.#feed?.applied(message.index);
         this.#space.stateReported(message.durable, message.reusableBytes);
@@ -325,6 +328,7 @@ class LogActor implements Actor<LogCommand> {
 
   #follow(after: LogIndex, feed: Feed): void {
     const { compactedIndex, lastIndex } = this.#core;
+    this.#step({ type: 'abstain', abstains: false });
     if (after < compactedIndex && this.#core.membership.servers.length > 1) {
       this.#snapshots.fetch(this.#peers.findSnapshotSource(this.#core));
     } else if (after < compactedIndex) {

@@ -275,6 +275,8 @@ export class EtcdLogActor implements Actor<LogCommand> {
       case 'members':
         this.#members.update(message.members);
         return;
+      // With etcd, a server only tries to lead when its state has received all entries.
+      case 'abstain':
       case 'linkUp':
       case 'raft':
       case 'founding':
@@ -416,7 +418,7 @@ export class EtcdLogActor implements Actor<LogCommand> {
 
   #beginWatch(revision: number): void {
     this.#watch?.close();
-    const watch = this.#etcd.watch({ from: etcdKeys.entries, to: etcdKeys.snapshots, revision }, (event) =>
+    const watch = this.#etcd.watch({ from: etcdKeys.entries, to: etcdKeys.previousSnapshots, revision }, (event) =>
       this.#context.enter(() => {
         if (!this.#isHalted && this.#watch === watch) this.#step({ type: 'watched', event });
       }),

@@ -44,6 +44,11 @@ export type LogCommand =
       readonly follower: Ref<LogEvent>;
     }
   /**
+   * Sent by the `state` actor while it converts the state. Until it sends `follow`, another server should lead, because
+   * this one could launch nothing.
+   */
+  | { readonly type: 'abstain' }
+  /**
    * Sent by the `state` actor: the entries up to `index` are applied and visible, so it can receive more. Entries up to
    * `durable` may be deleted from the log.
    */
@@ -212,6 +217,8 @@ export type SnapshotQuestion =
       readonly format?: number;
       /** Set by a server that replaces its converted state. Only one of them may do so at a time. */
       readonly needsTurn?: boolean;
+      /** Set if the snapshot is stored for all servers, so that none of them may run the previous release. */
+      readonly isForAll?: boolean;
     } & Replies<SnapshotOpening>)
   /** Requests the records whose keys follow `after`. */
   | ({ readonly type: 'readSnapshot'; readonly id: string; readonly after: Uint8Array } & Replies<SnapshotPart>);

@@ -1,8 +1,9 @@
 import { type LogIndex, logIndex, monoMs, type NodeName } from '../../src/common/units.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
-import type { Actor, Context, ReplyToken } from '../../src/runtime/types.ts';
+import { type Actor, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import { isPositionKey, needsConversion } from '../../src/state/machine/keys.ts';
 import { type Store, type StoreDirectory, StoreFull, type StoreWrite } from '../../src/store/port.ts';
+import type { LogCommand } from '../log/protocol.ts';
 import { StateConversion } from './conversion.ts';
 import { snapshotLimits } from './limits.ts';
 import type { AppliedCommand, StateCommand } from './protocol.ts';
@@ -40,8 +41,8 @@ export interface SharedContext {
 const TURN_TIMER = 'turn';
 
 /**
- * Runs the applier (`StateActor`), after converting the state of an earlier release. If another server's state must replace this one, the applier is stopped, the store
- * is rewritten, and a new applier starts.
+ * Runs the applier (`StateActor`), after converting the state of an earlier release. If another server's state must
+ * replace this one, the applier is stopped, the store is rewritten, and a new applier starts.
  */
 export class StateLifecycle implements Actor<StateCommand> {
   readonly #context: Context<StateCommand>;
@@ -116,6 +117,7 @@ export class StateLifecycle implements Actor<StateCommand> {
   peerStarted(actor: string): void {
     if (actor !== 'log') return;
     this.#hasLog = true;
+    if (this.#applier === null) this.#context.send(localRef<LogCommand>(actor), { type: 'abstain' });
     if (this.#receiver.isWhole) this.#receiver.adopt();
     else this.#continue();
   }

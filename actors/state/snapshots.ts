@@ -3,9 +3,11 @@ import { type LogIndex, logIndex, type MonoMs, monoMs, term } from '../../src/co
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type AskOutcome, type Context, localRef, type Ref, type ReplyToken } from '../../src/runtime/types.ts';
 import { convertNext } from '../../src/state/conversion/convert-state.ts';
+import { release07Level } from '../../src/state/machine/command-levels.ts';
 import { needsConversion } from '../../src/state/machine/keys.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { STATE_HASH_FORMAT } from '../../src/state/machine/state-hash.ts';
+import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { decodePart, encodePart, recordsAfter, SnapshotDamaged, type SnapshotRecord } from '../../src/store/parts.ts';
 import {
   type Store,
@@ -425,7 +427,8 @@ export class SnapshotSender {
     if (
       appliedIndex === null ||
       question.format !== STATE_HASH_FORMAT ||
-      (question.needsTurn === true && this.#open !== null)
+      (question.needsTurn === true && this.#open !== null) ||
+      (question.isForAll === true && (new StateReader(this.#store).single('ruleLevel') ?? 0) < release07Level)
     ) {
       answer({ type: 'unavailable' });
       return;

@@ -287,7 +287,7 @@ export const messageRows: readonly MessageRow[] = [
   toState(
     7,
     'openSnapshot',
-    { format: optional(count()), needsTurn: optional(flag) },
+    { format: optional(count()), needsTurn: optional(flag), isForAll: optional(flag) },
     { reply: snapshotOpening, ...bulk },
   ),
   toState(8, 'readSnapshot', { id: text(), after: bytes }, { reply: snapshotPart, ...bulk }),

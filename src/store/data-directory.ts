@@ -103,6 +103,27 @@ export function storeOldestRelease(directory: string, release: string = oldestCo
 }
 
 /**
+ * Refuses a state of an earlier release if the disk lacks the space to convert it. Must be called before
+ * `storeOldestRelease`, so that the earlier release can still use the directory.
+ */
+export function checkRoomForConversion(directory: string, freeBytes = freeBytesOf(directory)): void {
+  const stored = oldestReleaseOf(directory);
+  if (stored !== null && compareReleases(stored, oldestCompatibleRelease) >= 0) return;
+  // The new records mostly reuse the space of the old ones, but a follower then receives a copy of the leader's state.
+  const neededBytes = statSync(join(directory, 'state', 'data.mdb'), { throwIfNoEntry: false })?.size ?? 0;
+  if (freeBytes >= neededBytes) return;
+  const mib = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
+  throw new DataDirectoryError(
+    `converting the data in ${directory} needs ${mib(neededBytes)} MiB of free disk space, but only ${mib(freeBytes)} MiB are free: free disk space, or start the previous release again. The data is unchanged`,
+  );
+}
+
+function freeBytesOf(directory: string): number {
+  const { bavail, bsize } = statfsSync(directory);
+  return bavail * bsize;
+}
+
+/**
  * Ensures that older releases refuse the directory, even after a power failure. Must be called before data is converted.
  * Throws `StoreFull`.
  */

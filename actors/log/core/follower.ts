@@ -34,7 +34,11 @@ export class Follower implements Role {
   }
 
   get deadline(): MonoMs | null {
-    return this.#state.canLead ? this.#timer.at : null;
+    return this.#callsElections ? this.#timer.at : null;
+  }
+
+  get #callsElections(): boolean {
+    return this.#state.canLead && !this.#state.abstains;
   }
 
   enter(): Transition | null {
@@ -56,14 +60,14 @@ export class Follower implements Role {
         this.#snapshotOffered(message);
         return null;
       case 'timeoutNow':
-        return this.#state.canLead ? { to: 'candidate', transfer: true } : null;
+        return this.#callsElections ? { to: 'candidate', transfer: true } : null;
       default:
         return null;
     }
   }
 
   tick(): Transition | null {
-    return this.#state.canLead && this.#timer.isDue(this.#state.now) ? { to: 'preCandidate' } : null;
+    return this.#callsElections && this.#timer.isDue(this.#state.now) ? { to: 'preCandidate' } : null;
   }
 
   persisted(): Transition | null {

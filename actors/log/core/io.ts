@@ -41,6 +41,8 @@ export type RaftInput =
    * again with `follow`.
    */
   | { readonly type: 'adoptSnapshot'; readonly now: MonoMs; readonly snapshot: SnapshotPosition }
+  /** While a server abstains, it calls no elections. It still votes, and stores the entries of the leader. */
+  | { readonly type: 'abstain'; readonly now: MonoMs; readonly abstains: boolean }
   /** The link to a peer was reset. If that peer leads, an election starts soon. */
   | { readonly type: 'peerLost'; readonly now: MonoMs; readonly peer: VoterId };
 

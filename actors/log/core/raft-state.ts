@@ -28,6 +28,7 @@ export class RaftState {
   readonly config: RaftConfig;
   readonly random: RaftRandom;
   readonly log: RaftLog;
+  abstains = false;
   #now: MonoMs;
   #term: Term;
   #vote: VoterId | null;

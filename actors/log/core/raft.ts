@@ -174,6 +174,9 @@ export class RaftCore {
         assert(input.index <= this.#state.applied, 'only applied entries may be compacted');
         this.#state.log.compactTo(input.index);
         break;
+      case 'abstain':
+        this.#state.abstains = input.abstains;
+        break;
       case 'peerLost':
         if (this.#role instanceof Follower) this.#role.lost(input.peer);
         break;

@@ -286,7 +286,7 @@ export class EtcdCore {
     this.#lookFloor = this.#revision;
     this.#placeBeforeLook = this.#stream.place;
     this.#lookAt = monoMs(now.monoMs + limits.etcdPollIntervalMs);
-    out.push({ type: 'read', of: 'look', range: { from: FROM_CONTROL, to: etcdKeys.snapshots } });
+    out.push({ type: 'read', of: 'look', range: { from: FROM_CONTROL, to: etcdKeys.previousSnapshots } });
   }
 
   #looked(reply: EtcdReadReply, now: Moment, out: EtcdEffect[]): void {

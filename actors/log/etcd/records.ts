@@ -14,8 +14,9 @@ import type { EtcdRecord } from './port.ts';
  *   leader                        the leader, with the lease of its server
  *   lost                          the last entry that a restored etcd lacks, until a leader has taken it into account
  *   servers/ID                    a running server, with its lease
- *   snapshot/INDEX/PART           the state up to INDEX
- *   snapshot/manifest             describes the complete snapshot
+ *   snapshot/                     like `state/`, in the format of releases before 0.7, which they read without a check
+ *   state/INDEX/PART              a snapshot of the state up to INDEX
+ *   state/manifest                describes the complete snapshot
  * Text values are JSON arrays that begin with a format number. Later versions may append fields.
  */
 const FORMAT = 1;
@@ -30,9 +31,13 @@ export const etcdKeys = {
   leader: 'leader',
   lost: 'lost',
   servers: 'servers/',
-  snapshots: 'snapshot/',
-  manifest: 'snapshot/manifest',
+  previousSnapshots: 'snapshot/',
+  snapshots: 'state/',
 } as const;
+
+export type SnapshotFolder = typeof etcdKeys.snapshots | typeof etcdKeys.previousSnapshots;
+
+export const manifestKey = (folder: SnapshotFolder): string => `${folder}manifest`;
 
 /** The key of a batch of entries that were written together. `last` is the index of the last one. */
 export const batchKey = (last: LogIndex): string => `${etcdKeys.entries}${digits(last)}/all`;
@@ -41,15 +46,15 @@ export const pieceKey = (last: LogIndex, inTerm: Term, piece: number): string =>
 /** The first key to read in order to get the entries after `index`. */
 export const entriesAfter = (index: LogIndex): string => `${etcdKeys.entries}${digits(index + 1)}`;
 export const serverKey = (id: VoterId): string => `${etcdKeys.servers}${id}`;
-export const partKey = (index: LogIndex, part: number): string =>
-  `${etcdKeys.snapshots}${digits(index)}/${digits(part)}`;
+export const partKey = (folder: SnapshotFolder, index: LogIndex, part: number): string =>
+  `${folder}${digits(index)}/${digits(part)}`;
 export const partsOf = (index: LogIndex): { readonly from: string; readonly to: string } => ({
   from: `${etcdKeys.snapshots}${digits(index)}/`,
   to: `${etcdKeys.snapshots}${digits(index)}0`,
 });
-/** The key range of the parts of all snapshots that were made before the entry `index`. */
+/** The key range of the snapshots that were made before the entry `index`, including those of earlier releases. */
 export const partsBefore = (index: LogIndex): { readonly from: string; readonly to: string } => ({
-  from: `${etcdKeys.snapshots}0`,
+  from: etcdKeys.previousSnapshots,
   to: `${etcdKeys.snapshots}${digits(index)}/`,
 });
 
@@ -252,6 +257,7 @@ export function decodeServer({ value }: EtcdRecord): RegisteredServer {
 
 /** Describes a complete snapshot of the state. `ends` has the last key of each part, in base64. */
 export interface Manifest {
+  readonly folder: SnapshotFolder;
   readonly index: LogIndex;
   readonly term: Term;
   readonly bytes: number;
@@ -265,9 +271,9 @@ export interface Manifest {
 export const encodeManifest = ({ index, term: atIndex, bytes, logBytes, ends }: Manifest): Uint8Array =>
   encodeRow(index, atIndex, bytes, logBytes, ends);
 
-export function decodeManifest({ value }: EtcdRecord): Manifest {
+export function decodeManifest(folder: SnapshotFolder, { value }: EtcdRecord): Manifest {
   const [index, atIndex, bytes, logBytes, ends] = rowOf(value, 'the manifest');
   const place = { index: logIndex(Number(index)), term: term(Number(atIndex)) };
   const keys = Array.isArray(ends) ? ends.map(String) : [];
-  return { ...place, bytes: Number(bytes), logBytes: Number(logBytes), ends: keys };
+  return { folder, ...place, bytes: Number(bytes), logBytes: Number(logBytes), ends: keys };
 }

@@ -15,9 +15,11 @@ import {
   type Head,
   type LeaderRecord,
   type Manifest,
+  manifestKey,
   partKey,
   partsBefore,
   partsOf,
+  type SnapshotFolder,
 } from './records.ts';
 
 const limits = {
@@ -37,7 +39,6 @@ const RETRY_MS = 10_000;
 const TOO_LARGE_MS = 600_000;
 
 const textOf = (key: Uint8Array): string => Buffer.from(key).toString('base64');
-const manifestRange = { from: etcdKeys.manifest, to: `${etcdKeys.manifest}\0` };
 
 /** A snapshot that the leader copies from its `state` into etcd, part by part. */
 interface Copying {
@@ -55,6 +56,9 @@ interface Copying {
  * Stores snapshots of the state in etcd. The leader writes a new snapshot when the entries since the last one take up
  * more space than that snapshot. Then it deletes the entries that the previous snapshot covers. A server that needs
  * deleted entries fetches the snapshot from here, with the same messages as from the state of another server.
+ *
+ * While servers of the previous release remain, the leader writes no snapshot and deletes nothing, because these servers
+ * still need their own snapshot and all entries after it.
  */
 export class SnapshotKeeper {
   readonly #context: Pick<Context<LogCommand>, 'ask' | 'send' | 'reply' | 'enter' | 'log' | 'monoNow' | 'count'>;
@@ -122,7 +126,7 @@ export class SnapshotKeeper {
       gone();
       return;
     }
-    const from = partKey(manifest.index, part);
+    const from = partKey(manifest.folder, manifest.index, part);
     this.#etcd.read({ from, to: `${from}~` }, (outcome) =>
       this.#context.enter(() => {
         if (outcome.type !== 'done' || outcome.reply.records.length === 0) {
@@ -139,12 +143,18 @@ export class SnapshotKeeper {
    * Reads the description of the snapshot in etcd. Calls `done` with null if there is no snapshot, and with undefined
    * if etcd can't be read now.
    */
-  #readManifest(done: (manifest: Manifest | null | undefined) => void): void {
-    this.#etcd.read(manifestRange, (outcome) =>
+  #readManifest(
+    done: (manifest: Manifest | null | undefined) => void,
+    folder: SnapshotFolder = etcdKeys.snapshots,
+  ): void {
+    const from = manifestKey(folder);
+    this.#etcd.read({ from, to: `${from}\0` }, (outcome) =>
       this.#context.enter(() => {
         const record = outcome.type === 'done' ? outcome.reply.records[0] : undefined;
         if (outcome.type !== 'done') done(undefined);
-        else done(record === undefined ? null : decodeManifest(record));
+        else if (record !== undefined) done(decodeManifest(folder, record));
+        else if (folder === etcdKeys.snapshots) this.#readManifest(done, etcdKeys.previousSnapshots);
+        else done(null);
       }),
     );
   }
@@ -154,7 +164,7 @@ export class SnapshotKeeper {
     const state = localRef<StateCommand>('state');
     this.#context.ask<StateCommand, SnapshotOpening>(
       state,
-      { type: 'openSnapshot', format: STATE_HASH_FORMAT },
+      { type: 'openSnapshot', format: STATE_HASH_FORMAT, isForAll: true },
       ASK_MS,
       (outcome) => {
         if (!outcome.ok || outcome.reply.type !== 'opened') {
@@ -209,7 +219,7 @@ export class SnapshotKeeper {
   #writePart(copying: Copying, records: Uint8Array, from: number, done: () => void): void {
     const { index, ends, leader } = copying;
     const to = from + this.#valueBytes;
-    const key = `${partKey(index, ends.length)}/${String(from).padStart(9, '0')}`;
+    const key = `${partKey(etcdKeys.snapshots, index, ends.length)}/${String(from).padStart(9, '0')}`;
     const written = (): void => {
       if (to < records.length) this.#writePart(copying, records, to, done);
       else done();
@@ -225,9 +235,9 @@ export class SnapshotKeeper {
   }
 
   #complete({ leader, index, term, logBytes, ends, bytes }: Copying): void {
-    const manifest = { index, term, logBytes, ends, bytes };
+    const manifest = { folder: etcdKeys.snapshots, index, term, logBytes, ends, bytes };
     const covered = this.#manifest?.index ?? logIndex(0);
-    const written: EtcdChange = { type: 'put', key: etcdKeys.manifest, value: encodeManifest(manifest) };
+    const written: EtcdChange = { type: 'put', key: manifestKey(manifest.folder), value: encodeManifest(manifest) };
     this.#write(leader, [written], () => {
       this.#context.log.info('saved a snapshot of the state in etcd', { index, bytes });
       this.#context.count('snapshots_kept');
