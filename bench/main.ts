@@ -1,11 +1,13 @@
 import { writeFileSync } from 'node:fs';
-import { besideSuites } from './beside/index.ts';
+import { pairWith } from './beside/contenders.ts';
+import { besideSuites, quickSuites } from './beside/index.ts';
 import { fullEffort, smokeEffort } from './frame/effort.ts';
 import { describeMachine } from './frame/machine.ts';
 import { type BenchOptions, readOptions, UsageError, usage } from './frame/options.ts';
 import { Runner, type SuiteResult } from './frame/runner.ts';
 import type { Suite } from './frame/suite.ts';
 import { machineLines, suiteTable } from './frame/table.ts';
+import { markdownResults } from './report/markdown.ts';
 import { htmlPage, type Report } from './report/page.ts';
 import { suites } from './suites/index.ts';
 import { closedLoop } from './support/closed-loop.ts';
@@ -17,17 +19,23 @@ const smokeSuitesAtOnce = 3;
 const exitCodes = { ok: 0, suiteFailed: 1, wrongUsage: 2, interrupted: 130 } as const;
 
 async function main(): Promise<number> {
-  const options = readOptions(process.argv.slice(2), { alone: namesOf(suites), beside: namesOf(besideSuites('')) });
+  // Each child process has a listener that ends it when this process exits.
+  process.setMaxListeners(0);
+  const options = readOptions(process.argv.slice(2), {
+    alone: namesOf(suites),
+    beside: namesOf(besideSuites(pairWith('', ''))),
+  });
   if (options.help) {
     print(usage);
     return exitCodes.ok;
   }
   const machine = describeMachine(options.directory);
-  if (!options.json) print(machineLines(machine));
+  if (printsText(options)) print(machineLines(machine));
   const results = await runSuites(options);
   const { smoke, seed, html } = options;
   const report: Report = { machine, smoke, seed, suites: results };
   if (options.json) print(JSON.stringify({ format: jsonFormat, ...report }, null, 2));
+  if (options.markdown) print(markdownResults(report));
   if (html !== null) writeFileSync(html, htmlPage(report));
   return results.some(({ error }) => error !== null) ? exitCodes.suiteFailed : exitCodes.ok;
 }
@@ -45,8 +53,7 @@ async function runSuites(options: BenchOptions): Promise<readonly SuiteResult[]>
   };
   process.once('SIGINT', interrupt);
   process.once('SIGTERM', interrupt);
-  const offered = options.beside === null ? suites : besideSuites(options.beside);
-  const chosen = offered.filter(({ name, isOptional = false }) =>
+  const chosen = offeredSuites(options).filter(({ name, isOptional = false }) =>
     options.only.length === 0 ? !isOptional : options.only.includes(name),
   );
   const results: SuiteResult[] = [];
@@ -55,11 +62,18 @@ async function runSuites(options: BenchOptions): Promise<readonly SuiteResult[]>
     if (suite === undefined) return;
     const result = await runner.run(suite);
     results[index] = result;
-    if (!options.json) print(`\n${suiteTable(result)}`);
+    if (printsText(options)) print(`\n${suiteTable(result)}`);
     else if (result.error !== null) process.stderr.write(`bench: ${suite.name} failed: ${result.error}\n`);
   });
   return results;
 }
+
+function offeredSuites({ beside, besideName, quick }: BenchOptions): readonly Suite[] {
+  if (beside === null) return suites;
+  return (quick ? quickSuites : besideSuites)(pairWith(beside, besideName));
+}
+
+const printsText = ({ json, markdown }: BenchOptions): boolean => !json && !markdown;
 
 const namesOf = (all: readonly Suite[]): readonly string[] => all.map(({ name }) => name);
 

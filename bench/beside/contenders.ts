@@ -1,6 +1,10 @@
+import { fileURLToPath } from 'node:url';
+import type { Effort } from '../frame/effort.ts';
 import type { Reading, ReadingUnit } from '../frame/reading.ts';
+import type { Scope } from '../frame/scope.ts';
 import { median } from '../frame/statistics.ts';
-import { carillon, type NodeProgram } from '../support/node-process.ts';
+import type { Experiment, Suite } from '../frame/suite.ts';
+import type { NodeProgram } from '../support/node-process.ts';
 
 /** A program that is measured. */
 export interface Contender {
@@ -17,14 +21,30 @@ export interface Pair {
 /** Dkron has no route for readiness, but accepts jobs when there is a leader. */
 const readyPath = '/v1/leader';
 
+/**
+ * Carillon is started with its launcher, as another build would be, because the launcher sets the number of threads and
+ * options of the memory allocator.
+ */
+const launcher = fileURLToPath(new URL('../../../bin/carillon.cjs', import.meta.url));
+
 /** `command`: a shell command, to which the flags are appended. */
-export const pairWith = (command: string): Pair => ({
-  ours: { name: 'Carillon', program: { command: carillon.command, readyPath } },
+export const pairWith = (command: string, name: string): Pair => ({
+  ours: { name: 'Carillon', program: { command: ['/bin/sh', launcher], readyPath } },
   other: {
-    name: 'other',
+    name,
     program: { command: ['/bin/sh', '-c', `exec ${command} "$@"`, 'sh'], readyPath, directory: process.cwd() },
   },
 });
+
+/** Name of the baseline that runs the same commands in waiting shells, without a scheduler. */
+export const barePool = 'bare pool of shells';
+
+/** Returns a suite that consists of one experiment. */
+export const experimentSuite = (
+  name: string,
+  about: string,
+  experiment: (scope: Scope, effort: Effort) => Omit<Experiment, 'type'>,
+): Suite => ({ name, about, open: async (scope, effort) => [{ type: 'experiment', ...experiment(scope, effort) }] });
 
 /** Both are measured first equally often. */
 const inTurns = ({ ours, other }: Pair, round: number): readonly Contender[] =>

@@ -1,3 +1,4 @@
+import { median } from '../frame/statistics.ts';
 import type { SeenStart } from '../observer/protocol.ts';
 
 const secondMs = 1_000;
@@ -24,4 +25,14 @@ export function latenessEachSecond(starts: readonly SeenStart[], { fromMs, until
     if (dueMs >= fromMs && dueMs < untilMs) lateness.push(Math.max(0, atMs - dueMs));
   }
   return lateness;
+}
+
+/** Returns the median delay of the first start in each second, in milliseconds. Seconds without a start don't count. */
+export function firstStartMs(starts: readonly SeenStart[], { fromMs, untilMs }: CountedSeconds): number {
+  const firsts: number[] = [];
+  for (let dueMs = fromMs; dueMs < untilMs; dueMs += secondMs) {
+    const lateness = latenessEachSecond(starts, { fromMs: dueMs, untilMs: dueMs + secondMs });
+    if (lateness.length > 0) firsts.push(Math.min(...lateness));
+  }
+  return median(firsts);
 }

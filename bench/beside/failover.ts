@@ -34,10 +34,10 @@ function killedLeader(scope: Scope, pair: Pair, effort: Effort): Experiment {
   const jobs = effort.amount(30, 3);
   return {
     type: 'experiment',
-    name: `${jobs} jobs each second`,
+    name: `the leader of three servers is killed, with ${jobs} jobs each second`,
     async run(): Promise<Findings> {
-      const rounds = await Rounds.run(pair, effort.amount(3, 1), (one) =>
-        kill(scope.parentDirectory, one, jobs, effort.amount(8, 3)),
+      const rounds = await Rounds.run(pair, effort.amount(2, 1), (one) =>
+        kill(scope.parentDirectory, one, jobs, effort.amount(6, 3)),
       );
       return {
         readings: [

@@ -1,132 +1,135 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { limits } from '../../src/executors/shell/executor.ts';
 import { ShellSlots } from '../baselines/shell-slots.ts';
 import type { Effort } from '../frame/effort.ts';
 import type { Findings, Reading } from '../frame/reading.ts';
-import { Scope } from '../frame/scope.ts';
-import { percentile } from '../frame/statistics.ts';
-import type { Experiment, Suite } from '../frame/suite.ts';
-import { coresOf, nextSecondMs, type Round as RawRound, rawEachSecond, spanOfSeconds } from '../lateness/rounds.ts';
+import type { Scope } from '../frame/scope.ts';
+import { median, percentile } from '../frame/statistics.ts';
+import type { Suite } from '../frame/suite.ts';
+import { rawEachSecond } from '../lateness/rounds.ts';
+import { HttpObserver } from '../observer/http-observer.ts';
 import { Observer } from '../observer/observer.ts';
-import type { SeenStart } from '../observer/protocol.ts';
-import { openPool } from '../support/http.ts';
-import { clientConnections, createJobs, type JobBody } from '../support/jobs.ts';
-import { NodeProcess } from '../support/node-process.ts';
-import { anonymousMegabytes } from '../support/processes.ts';
+import type { JobBody } from '../support/jobs.ts';
 import { latenessCurves } from '../support/starts.ts';
-import { type Contender, type Pair, Rounds } from './contenders.ts';
-import { type CountedSeconds, latenessEachSecond } from './each-second.ts';
+import { barePool, experimentSuite, type Pair, type Rounds } from './contenders.ts';
+import { firstStartMs, latenessEachSecond } from './each-second.ts';
+import { type SteadyRound, steadyRounds } from './steady-jobs.ts';
 
 const secondMs = 1_000;
-const settleMs = 1_000;
-/** A start that is later than this is assigned to a later second anyway. */
-const listenOnMs = 2_000;
-const startedWithinMs = 60_000;
 
-export const launchesBeside = (pair: Pair): Suite => ({
-  name: 'launches',
-  about: 'shell jobs that are due at every full second, on a new server for each measurement, observed from outside',
-  async open(scope, effort) {
-    const rates = effort.isSmoke ? [5] : [200, 400];
-    return rates.map((perSecond) => atRate(scope, pair, perSecond, effort));
-  },
-});
+/** These tags make a job run on one of the nodes, with a syntax that both programs support. */
+const onOneNode = { dc: 'dc1:1' };
 
-interface Round {
-  readonly lateness: readonly number[];
-  readonly startedPercent: number;
-  readonly cores: number;
-  readonly megabytes: number;
-}
-
-function atRate(scope: Scope, pair: Pair, perSecond: number, effort: Effort): Experiment {
-  return {
-    type: 'experiment',
-    name: `${perSecond} jobs each second`,
-    async run(): Promise<Findings> {
-      const measureOne = (one: Contender): Promise<Round> => measure(scope.parentDirectory, one, perSecond, effort);
-      const rounds = await Rounds.run(pair, effort.amount(2, 1), measureOne);
-      const raw = await rawRound(scope.parentDirectory, perSecond, effort);
-      const kinds = [pair.ours, pair.other].map((one) => ({
-        name: one.name,
-        values: rounds.of(one).flatMap(({ lateness }) => lateness),
-      }));
-      const besideRaw = (reading: Reading, value: number): Reading => ({
-        ...reading,
-        baseline: { contender: 'raw shells', value },
-      });
-      const p50 = rounds.reading('delay, p50', 'ms', ({ lateness }) => percentile(lateness, 50));
-      const p99 = rounds.reading('delay, p99', 'ms', ({ lateness }) => percentile(lateness, 99));
-      const busy = rounds.reading('processor use', 'cores', ({ cores }) => cores);
-      return {
-        readings: [
-          rounds.reading('started', 'percent', ({ startedPercent }) => startedPercent),
-          p50,
-          besideRaw(p50, percentile(raw.values, 50)),
-          p99,
-          besideRaw(p99, percentile(raw.values, 99)),
-          busy,
-          besideRaw(busy, raw.cores),
-          rounds.reading('memory', 'MB', ({ megabytes }) => megabytes),
-        ],
-        curves: [
-          latenessCurves(`${perSecond} shell jobs at each full second`, [
-            ...kinds,
-            { name: 'raw', values: raw.values },
-          ]),
-        ],
-      };
-    },
-  };
-}
-
-/** Runs the same commands with a timer and shells, which know the due time of each command. */
-async function rawRound(directory: string, perSecond: number, effort: Effort): Promise<RawRound> {
-  const scope = new Scope(directory);
-  try {
-    const world = { observer: new Observer(scope, 0), slots: new ShellSlots(scope, limits.shellPoolSize) };
-    const names = Array.from({ length: perSecond }, (_, at) => `raw-${at}`);
-    return await rawEachSecond(world, names, { warmSeconds: effort.amount(10, 0), seconds: effort.amount(15, 2) });
-  } finally {
-    await scope.close();
-  }
-}
-
-/** The tags make it run on one of the nodes, with a syntax that both programs support. */
 export const eachSecondJob = (observer: Observer, name: string): JobBody => ({
   name,
   schedule: '* * * * * *',
-  tags: { dc: 'dc1:1' },
+  tags: onOneNode,
   executor: 'shell',
   executor_config: { shell: 'true', command: observer.echoName(name) },
 });
 
-async function measure(directory: string, contender: Contender, perSecond: number, effort: Effort): Promise<Round> {
-  const scope = new Scope(directory);
-  try {
-    const node = await NodeProcess.start(scope, contender.program);
-    const observer = new Observer(scope, 0);
-    const jobs = Array.from({ length: perSecond }, (_, at) => eachSecondJob(observer, `each-second-${at}`));
-    await createJobs(openPool(scope, node.url, clientConnections), jobs);
-    const seconds = effort.amount(15, 2);
-    const fromMs = nextSecondMs(settleMs + effort.amount(10, 0) * secondMs);
-    const cores = await coresOf([node.pid], false, spanOfSeconds(fromMs, seconds));
-    const megabytes = anonymousMegabytes([node.pid]);
-    const lateness = await latenessSeen(observer, { fromMs, untilMs: fromMs + seconds * secondMs });
-    if (lateness.length === 0) throw new Error(`${contender.name} started no jobs`);
-    return { lateness, startedPercent: (100 * lateness.length) / (perSecond * seconds), cores, megabytes };
-  } finally {
-    await scope.close();
-  }
+const namesOf = (count: number): readonly string[] => Array.from({ length: count }, (_, at) => `each-second-${at}`);
+
+export const launchesBeside = (pair: Pair): Suite =>
+  experimentSuite('launches', 'shell jobs that are due at every full second, in the steady state', (scope, effort) => {
+    const count = effort.amount(100, 2);
+    return { name: `${count} shell jobs at each full second`, run: () => shellJobs(scope, pair, count, effort) };
+  });
+
+async function shellJobs(scope: Scope, pair: Pair, count: number, effort: Effort): Promise<Findings> {
+  const observer = new Observer(scope, 0);
+  const names = namesOf(count);
+  const jobs = names.map((name) => eachSecondJob(observer, name));
+  const rounds = await steadyRounds(
+    scope,
+    pair,
+    { servers: 1, jobs, isSpread: false, hear: () => observer.hear() },
+    effort,
+  );
+  const world = { observer, slots: new ShellSlots(scope, limits.shellPoolSize) };
+  const raw = await rawEachSecond(world, names, { warmSeconds: effort.amount(2, 0), seconds: effort.amount(8, 2) });
+  const besideRaw = (reading: Reading, value: number): readonly Reading[] => [
+    reading,
+    { ...reading, baseline: { contender: barePool, value } },
+  ];
+  const delay = (percent: number): readonly Reading[] =>
+    besideRaw(
+      rounds.reading(`delay, p${percent}`, 'ms', (round) => percentile(latenessIn(round), percent)),
+      percentile(raw.values, percent),
+    );
+  const kinds = [pair.ours, pair.other].map((one) => ({ name: one.name, values: rounds.of(one).flatMap(latenessIn) }));
+  return {
+    readings: [
+      started(rounds),
+      rounds.reading('delay of the first start', 'ms', (round) => firstStartMs(round.starts, round)),
+      ...delay(50),
+      ...delay(99),
+      ...besideRaw(cpuTime(rounds), (raw.cores * secondMs) / count),
+      memory(rounds),
+    ],
+    curves: [
+      latenessCurves(`${count} shell jobs at each full second`, [...kinds, { name: barePool, values: raw.values }]),
+    ],
+  };
 }
 
-/** Collects starts until some time after the last second, and at least until anything has started. */
-async function latenessSeen(observer: Observer, counted: CountedSeconds): Promise<readonly number[]> {
-  const starts: SeenStart[] = [];
-  for (let waitedMs = 0; ; waitedMs += listenOnMs) {
-    await pause(listenOnMs);
-    starts.push(...(await observer.hear()));
-    const lateness = latenessEachSecond(starts, counted);
-    if (lateness.length > 0 || waitedMs > startedWithinMs) return lateness;
-  }
+export const httpJobsBeside = (pair: Pair): Suite =>
+  experimentSuite('http-jobs', 'HTTP jobs that are due at every full second, in the steady state', (scope, effort) => {
+    const count = effort.amount(300, 2);
+    return { name: `${count} HTTP jobs at each full second`, run: () => httpJobs(scope, pair, count, effort) };
+  });
+
+async function httpJobs(scope: Scope, pair: Pair, count: number, effort: Effort): Promise<Findings> {
+  const observer = new HttpObserver(scope);
+  const jobs = namesOf(count).map((name) => ({
+    name,
+    tags: onOneNode,
+    executor: 'http',
+    executor_config: { method: 'GET', url: observer.urlOf(name), expectCode: '200' },
+  }));
+  const rounds = await steadyRounds(
+    scope,
+    pair,
+    { servers: 1, jobs, isSpread: false, hear: () => observer.hear() },
+    effort,
+  );
+  const p99 = rounds.reading('delay, p99', 'ms', (round) => percentile(latenessIn(round), 99));
+  return { readings: [started(rounds), p99, cpuTime(rounds), memory(rounds)], curves: [] };
 }
+
+export const threeServersBeside = (pair: Pair): Suite =>
+  experimentSuite(
+    'three-servers',
+    'shell jobs that are due one after the other, in the steady state',
+    (scope, effort) => {
+      const count = effort.amount(40, 2);
+      return {
+        name: `three servers, ${count} shell jobs a second, each at another instant`,
+        run: () => spreadJobs(scope, pair, count, effort),
+      };
+    },
+  );
+
+async function spreadJobs(scope: Scope, pair: Pair, count: number, effort: Effort): Promise<Findings> {
+  const observer = new Observer(scope, 0);
+  const jobs = namesOf(count).map((name) => eachSecondJob(observer, name));
+  const rounds = await steadyRounds(
+    scope,
+    pair,
+    { servers: 3, jobs, isSpread: true, hear: () => observer.hear() },
+    effort,
+  );
+  // Shows whether the launches were really spread, because Dkron rounds intervals to full seconds.
+  const gap = rounds.reading('time between two starts, p50', 'ms', ({ starts }) => {
+    const times = starts.map(({ atMs }) => atMs).sort((a, b) => a - b);
+    return median(times.slice(1).map((atMs, at) => atMs - (times[at] ?? atMs)));
+  });
+  return { readings: [started(rounds), gap, cpuTime(rounds), memory(rounds)], curves: [] };
+}
+
+const latenessIn = (round: SteadyRound): readonly number[] => latenessEachSecond(round.starts, round);
+
+const started = (rounds: Rounds<SteadyRound>): Reading =>
+  rounds.reading('started', 'percent', ({ startedPercent }) => startedPercent);
+const cpuTime = (rounds: Rounds<SteadyRound>): Reading =>
+  rounds.reading('CPU time per launch', 'ms', ({ cpuMsPerLaunch }) => cpuMsPerLaunch);
+const memory = (rounds: Rounds<SteadyRound>): Reading => rounds.reading('memory', 'MB', ({ megabytes }) => megabytes);

@@ -28,7 +28,7 @@ export const restartBeside = (pair: Pair): Suite => ({
 function restart(pair: Pair, servers: ReadonlyMap<Contender, Stored>, stored: number, times: number): Experiment {
   return {
     type: 'experiment',
-    name: `with ${stored} jobs`,
+    name: `a restart with ${stored} jobs`,
     async run(): Promise<Findings> {
       const rounds = await Rounds.run(pair, times, async (one) => {
         const server = servers.get(one);

@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 
 export interface BenchOptions {
   readonly json: boolean;
+  readonly markdown: boolean;
   /** Path of the HTML report. Null for no report. */
   readonly html: string | null;
   readonly smoke: boolean;
@@ -18,6 +19,10 @@ export interface BenchOptions {
    * machine.
    */
   readonly beside: string | null;
+  /** What the results call that server. */
+  readonly besideName: string;
+  /** Whether the comparison is limited to launches, new jobs and idle nodes. */
+  readonly quick: boolean;
   /** How long `memory` keeps the node busy, in seconds. Null for the default. */
   readonly sustainedSeconds: number | null;
 }
@@ -26,6 +31,9 @@ export const usage = `npm run bench -- [options]
   --only NAME        only run this suite; can be repeated
   --beside COMMAND   compare Carillon with another server that supports Dkron's flags and API. The server is started
                      with COMMAND, followed by 'agent' and flags. Example: --beside dkron
+  --beside-name NAME what the results call that server (default: other)
+  --quick            with --beside, only measure launches, new jobs and idle nodes
+  --markdown         print the tables in Markdown, as in docs/reference/benchmarks.md
   --json             print a JSON document instead of tables
   --html FILE        also write the results with charts to this file, as a self-contained HTML page
   --smoke            only check that everything works, in about a second per suite; the results are meaningless
@@ -46,12 +54,16 @@ export interface SuiteNames {
 
 /** Throws `UsageError` with a message for the user. */
 export function readOptions(args: readonly string[], names: SuiteNames): BenchOptions {
-  const { json, html, smoke, help, only, seed, directory, sustain, beside } = parse(args);
+  const values = parse(args);
+  const { json, markdown, html, smoke, help, only, seed, directory, sustain, beside, quick } = values;
   const suites = beside === undefined ? names.alone : names.beside;
   for (const name of only) {
     if (!suites.includes(name)) throw new UsageError(`there is no suite '${name}'; there are ${suites.join(', ')}`);
   }
   if (beside?.trim() === '') throw new UsageError('--beside takes the command that starts a server');
+  if (quick && beside === undefined) throw new UsageError('--quick can only be used with --beside');
+  if (quick && only.length > 0) throw new UsageError('--quick and --only cannot be used together');
+  if (json && markdown) throw new UsageError('--json and --markdown cannot be used together');
   if (!/^\d{1,9}$/.test(seed)) throw new UsageError(`--seed takes a whole number of up to nine digits, not '${seed}'`);
   if (sustain !== undefined && !/^[1-9]\d{0,5}$/.test(sustain)) {
     throw new UsageError(`--sustain takes whole seconds, not '${sustain}'`);
@@ -62,6 +74,7 @@ export function readOptions(args: readonly string[], names: SuiteNames): BenchOp
   const sustainedSeconds = sustain === undefined ? null : Number(sustain);
   return {
     json,
+    markdown,
     html: html ?? null,
     smoke,
     help,
@@ -70,6 +83,8 @@ export function readOptions(args: readonly string[], names: SuiteNames): BenchOp
     directory: realpathSync(directory),
     sustainedSeconds,
     beside: beside ?? null,
+    besideName: values['beside-name'],
+    quick,
   };
 }
 
@@ -88,6 +103,9 @@ function parse(args: readonly string[]) {
         seed: { type: 'string', default: '1' },
         sustain: { type: 'string' },
         beside: { type: 'string' },
+        'beside-name': { type: 'string', default: 'other' },
+        quick: { type: 'boolean', default: false },
+        markdown: { type: 'boolean', default: false },
         directory: { type: 'string', default: tmpdir() },
       },
     }).values;

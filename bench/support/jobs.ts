@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Pool } from 'undici';
 import { closedLoop } from './closed-loop.ts';
 import { ask } from './http.ts';
@@ -76,4 +77,21 @@ export async function createAhead(
     await deleteJobs(pool, names);
   }
   throw new Error(`${count} jobs could not be created in time: the machine is too busy`);
+}
+
+const retentionWithinMs = 30_000;
+const retentionPollMs = 200;
+
+/** Waits until the server stores at most this number of executions of the job. Throws if it doesn't delete the others. */
+export async function untilStoredAtMost(pool: Pool, job: string, maxStored: number): Promise<void> {
+  const deadline = performance.now() + retentionWithinMs;
+  for (;;) {
+    const { body } = await ask(pool, { method: 'GET', path: `/v1/jobs/${job}/executions`, status: 200 });
+    const executions: readonly unknown[] = JSON.parse(body);
+    if (executions.length <= maxStored) return;
+    if (performance.now() > deadline) {
+      throw new Error(`${job} has ${executions.length} executions, but retention should leave at most ${maxStored}`);
+    }
+    await pause(retentionPollMs);
+  }
 }

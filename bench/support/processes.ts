@@ -9,6 +9,7 @@ interface ProcessTimes {
   readonly parent: number;
   /** Processor time of the process and of all child processes that have ended. */
   readonly ticks: number;
+  readonly threads: number;
 }
 
 /**
@@ -22,6 +23,12 @@ export function processorSeconds(roots: readonly number[]): number {
   );
 }
 
+/** Returns the number of threads of these processes and all of their descendants. Linux only. */
+export function threadCount(roots: readonly number[]): number {
+  const processes = readProcesses();
+  return withDescendants(roots, processes).reduce((sum, pid) => sum + (processes.get(pid)?.threads ?? 0), 0);
+}
+
 /** Returns the private memory of these processes and all of their descendants. Linux only. */
 export function anonymousMegabytes(roots: readonly number[]): number {
   return withDescendants(roots, readProcesses()).reduce((sum, pid) => {
@@ -31,17 +38,6 @@ export function anonymousMegabytes(roots: readonly number[]): number {
       // The process has exited in the meantime.
       return sum;
     }
-  }, 0);
-}
-
-/**
- * Returns the memory including mapped files, such as the program. Shared pages are divided among the processes that use
- * them.
- */
-export function sharedOutMegabytes(roots: readonly number[]): number {
-  return withDescendants(roots, readProcesses()).reduce((sum, pid) => {
-    const kibibytes = /^Pss:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1] ?? 0;
-    return sum + (Number(kibibytes) * bytesPerKibibyte) / bytesPerMegabyte;
   }, 0);
 }
 
@@ -69,7 +65,7 @@ function readProcesses(): ReadonlyMap<number, ProcessTimes> {
 function timesOf(stat: string): ProcessTimes {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const field = (number: number): number => Number(fields[number - 3]);
-  return { parent: field(4), ticks: field(14) + field(15) + field(16) + field(17) };
+  return { parent: field(4), ticks: field(14) + field(15) + field(16) + field(17), threads: field(20) };
 }
 
 export interface MemoryUse {

@@ -41,6 +41,9 @@ describe('the options of the benchmark', () => {
   it.each([
     [['--beside', ' '], /--beside takes the command/],
     [['--only', 'gongs'], /there is no suite 'gongs'; there are bells, clappers/],
+    [['--quick'], /--quick can only be used with --beside/],
+    [['--beside', 'dkron', '--quick', '--only', 'gongs'], /--quick and --only cannot be used together/],
+    [['--json', '--markdown'], /--json and --markdown cannot be used together/],
     [['--seed', 'x'], /--seed takes a whole number/],
     [['--seed', '1e99'], /--seed takes a whole number/],
     [['--sustain', '0'], /--sustain takes whole seconds, not '0'/],

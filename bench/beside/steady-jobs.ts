@@ -1,0 +1,163 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Pool } from 'undici';
+import type { Effort } from '../frame/effort.ts';
+import type { Scope } from '../frame/scope.ts';
+import { coresOf, nextSecondMs, spanOfSeconds } from '../lateness/rounds.ts';
+import type { SeenStart } from '../observer/protocol.ts';
+import { closedLoop } from '../support/closed-loop.ts';
+import { Cluster } from '../support/cluster.ts';
+import { ask, askUntilTaken, openPool } from '../support/http.ts';
+import { clientConnections, createJobs, type JobBody, untilStoredAtMost } from '../support/jobs.ts';
+import { anonymousMegabytes } from '../support/processes.ts';
+import { type Contender, type Pair, Rounds } from './contenders.ts';
+import type { CountedSeconds } from './each-second.ts';
+
+const secondMs = 1_000;
+/** By default, Dkron stores 100 runs of a job. Carillon stores up to ten more, and then deletes those together. */
+const deletedTogether = 10;
+const maxStoredRuns = 100 + deletedTogether;
+/** More concurrent manual runs would make Dkron's three servers miss their heartbeats. */
+const concurrentFills = 32;
+const settleMs = 1_000;
+/** A server has worked off its backlog if it starts nothing for this time. */
+const silenceMs = 400;
+
+/** Jobs that are due once a second. */
+export interface Workload {
+  readonly servers: number;
+  /** Their schedule is replaced. */
+  readonly jobs: readonly JobBody[];
+  /** Whether the jobs are spread evenly over each second, instead of being due at each full second. */
+  readonly isSpread: boolean;
+  /** Returns the starts since the last call. */
+  readonly hear: () => Promise<readonly SeenStart[]> | readonly SeenStart[];
+}
+
+/** What was observed while the jobs of one program were due. */
+export interface SteadyRound extends CountedSeconds {
+  /** Includes the starts shortly before and after the counted seconds. */
+  readonly starts: readonly SeenStart[];
+  /** Starts in the counted seconds, as a percentage of the due times. */
+  readonly startedPercent: number;
+  /** CPU time of all servers and their child processes. */
+  readonly cpuMsPerLaunch: number;
+  readonly megabytes: number;
+}
+
+/**
+ * Measures launches in the steady state: each job already has as many runs as the default retention allows, so an old
+ * run is deleted for each new one. Only the public API is used, so this works with every release and with Dkron.
+ */
+export async function steadyRounds(
+  scope: Scope,
+  pair: Pair,
+  workload: Workload,
+  effort: Effort,
+): Promise<Rounds<SteadyRound>> {
+  const ours = await SteadyJobs.start(scope, pair.ours, workload);
+  const other = await SteadyJobs.start(scope, pair.other, workload);
+  // Each job deletes one group of runs in these seconds.
+  const seconds = effort.amount(deletedTogether, 2);
+  return Rounds.run(pair, effort.amount(2, 1), (one) => (one === pair.ours ? ours : other).measure(seconds));
+}
+
+/** The servers of one program. Their jobs only have a schedule during `measure`, so that programs can take turns. */
+class SteadyJobs {
+  readonly #name: string;
+  readonly #pids: readonly number[];
+  readonly #pool: Pool;
+  readonly #workload: Workload;
+
+  private constructor(name: string, pids: readonly number[], pool: Pool, workload: Workload) {
+    this.#name = name;
+    this.#pids = pids;
+    this.#pool = pool;
+    this.#workload = workload;
+  }
+
+  static async start(scope: Scope, { name, program }: Contender, workload: Workload): Promise<SteadyJobs> {
+    const cluster = await Cluster.start(scope, workload.servers, program);
+    const pool = openPool(scope, (await cluster.leader()).url, clientConnections);
+    const jobs = new SteadyJobs(name, cluster.pids, pool, workload);
+    await jobs.#schedule('@manually');
+    await jobs.#fillHistory();
+    return jobs;
+  }
+
+  async measure(seconds: number): Promise<SteadyRound> {
+    const { jobs, isSpread } = this.#workload;
+    await (isSpread ? this.#spread() : this.#schedule('* * * * * *'));
+    const fromMs = nextSecondMs(settleMs);
+    const span = spanOfSeconds(fromMs, seconds);
+    const cores = await coresOf(this.#pids, false, span);
+    const megabytes = anonymousMegabytes(this.#pids);
+    // Changing the schedule may drop late launches, so those of the last second get time to start.
+    await pause(secondMs / 2);
+    await this.#schedule('@manually');
+    const starts = await this.#untilSilent();
+    await this.#checkRetention();
+    const started = starts.filter(({ atMs }) => atMs >= span.fromMs && atMs < span.untilMs).length;
+    if (started === 0) throw new Error(`${this.#name} started no jobs`);
+    return {
+      fromMs,
+      untilMs: fromMs + seconds * secondMs,
+      starts,
+      startedPercent: (100 * started) / (jobs.length * seconds),
+      cpuMsPerLaunch: (cores * seconds * secondMs) / started,
+      megabytes,
+    };
+  }
+
+  #schedule(schedule: string): Promise<void> {
+    return createJobs(
+      this.#pool,
+      this.#workload.jobs.map((job) => ({ ...job, schedule })),
+    );
+  }
+
+  /** An interval begins when the schedule is changed, so each job is changed at another instant of the second. */
+  async #spread(): Promise<void> {
+    const { jobs } = this.#workload;
+    await Promise.all(
+      jobs.map(async (job, index) => {
+        await pause((index * secondMs) / jobs.length);
+        const body = JSON.stringify({ ...job, schedule: '@every 1s' });
+        await ask(this.#pool, { method: 'POST', path: '/v1/jobs', body, status: 201 });
+      }),
+    );
+  }
+
+  /**
+   * Runs each job manually until retention begins, which also warms up the JIT compilers. The jobs get different numbers
+   * of runs, so that they don't all delete their old runs in the same second.
+   */
+  async #fillHistory(): Promise<void> {
+    const { jobs } = this.#workload;
+    const names = Array.from({ length: maxStoredRuns + deletedTogether }, (_, run) =>
+      jobs.filter((_job, index) => run <= maxStoredRuns + (index % deletedTogether)).map(({ name }) => name),
+    ).flat();
+    await closedLoop(Math.min(concurrentFills, jobs.length), names.length, (index) =>
+      askUntilTaken(this.#pool, { method: 'POST', path: `/v1/jobs/${names[index]}`, status: 200 }),
+    );
+    const started = (await this.#untilSilent()).length;
+    if (started < names.length) throw new Error(`${this.#name} started ${started} of ${names.length} manual runs`);
+    await this.#checkRetention();
+  }
+
+  /** Each job has run more often than this limit, so a server that meets it has deleted runs. */
+  async #checkRetention(): Promise<void> {
+    for (const { name } of this.#workload.jobs.slice(0, deletedTogether)) {
+      await untilStoredAtMost(this.#pool, name, maxStoredRuns);
+    }
+  }
+
+  async #untilSilent(): Promise<readonly SeenStart[]> {
+    let starts = await this.#workload.hear();
+    for (;;) {
+      await pause(silenceMs);
+      const more = await this.#workload.hear();
+      if (more.length === 0) return starts;
+      starts = [...starts, ...more];
+    }
+  }
+}
