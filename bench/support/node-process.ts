@@ -95,8 +95,8 @@ export class NodeProcess {
     const [command = '', ...args] = [...this.#program.command, 'agent', ...this.#flags()];
     const child = spawn(command, args, {
       cwd: this.#program.directory ?? this.#scope.parentDirectory,
-      // `bin/carillon.cjs` also sets MALLOC_ARENA_MAX. If Dkron is measured, it must not send usage statistics.
-      env: { PATH: process.env.PATH, TZ: 'UTC', MALLOC_ARENA_MAX: '1', DKRON_DISABLE_USAGE_STATS: 'true' },
+      // `bin/carillon.cjs` also sets MALLOC_ARENA_MAX.
+      env: { PATH: process.env.PATH, TZ: 'UTC', MALLOC_ARENA_MAX: '1' },
       stdio: ['ignore', 'ignore', 'pipe'],
       // The node leads its own process group, so that its child processes can be ended with it.
       detached: true,
@@ -158,8 +158,11 @@ export class NodeProcess {
       ...flags,
       `--node-name=${name}`,
       '--log-level=warn',
+      '--disable-usage-stats',
       `--http-addr=127.0.0.1:${ports.http}`,
       `--bind-addr=127.0.0.1:${ports.gossip}`,
+      // Dkron only advertises a loopback address if it is told to.
+      `--advertise-addr=127.0.0.1:${ports.gossip}`,
       `--rpc-port=${ports.rpc}`,
       `--data-dir=${dataDirectory}`,
     ];
