@@ -39,7 +39,7 @@ const hints: ReadonlyMap<string, string> = new Map([
   ['execution_not_found', "'carillon executions list' lists the stored executions"],
   ['run_not_found', "'carillon executions list' lists the stored runs"],
   ['route_not_found', 'check the name and --api'],
-  ['job_disabled', "to enable the job, run 'carillon jobs toggle'"],
+  ['job_disabled', "use 'carillon jobs enable JOB'"],
   ['has_dependents', "'carillon jobs list' shows the dependent jobs"],
 ]);
 
@@ -50,8 +50,16 @@ export function refusalOf(answer: ApiAnswer, about: string): CliError {
   const isMissing = code === '' ? answer.status === 404 : notFoundCodes.has(code);
   const said = withCommands(sentenceOf(answer)).replace(/\.$/, '');
   return new CliError(
-    `${about}: ${said}${hint === undefined ? '' : `; ${hint}`}`,
+    `${repeatsSubject(said, about) ? '' : `${about}: `}${said}${hint === undefined ? '' : `; ${hint}`}`,
     isMissing ? exitCodes.notFound : exitCodes.refused,
+  );
+}
+
+/** Whether the server's message begins with the last thing that `about` names, such as `job x` in `run 7 of job x`. */
+function repeatsSubject(said: string, about: string): boolean {
+  const subject = about.split(' ').slice(-2).join(' ');
+  return [subject, `the ${subject}`].some(
+    (words) => `${said} `.startsWith(`${words} `) || said.startsWith(`${words}: `),
   );
 }
 

@@ -17,6 +17,7 @@ const commands: ReadonlyMap<string, string> = new Map([
   ['GET /v1/servers', 'raft list-peers'],
   ['GET /v1/tokens', 'tokens list'],
   ['GET /v1/vars', 'vars list'],
+  ['POST /v1/jobs/{job}/toggle', 'jobs enable JOB'],
   ['POST /v1/reruns/plan', 'jobs rerun --from TIME'],
 ]);
 

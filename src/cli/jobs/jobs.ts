@@ -5,6 +5,8 @@ import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
 import { type ApiClient, listOf, objectIn, objectsIn, objectsOf, parentsIn, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
+import { type PauseEnds, readPauseEnds } from '../pauses/paused-jobs.ts';
 import {
   type ApiOptions,
   addApiOptions,
@@ -23,7 +25,9 @@ import { addRunCommand } from '../runs/start-run.ts';
 import { addMoveCommand } from '../schedules/move.ts';
 import { addNextCommand, afterText, isPaused, pausedText, shownNext } from '../schedules/next.ts';
 import { lineDifferences } from '../show/line-differences.ts';
+import { statusWord } from '../show/status-word.ts';
 import { type Cell, type Column, painter, renderTable, shownTime } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
 import { addApplyCommand, addCheckCommand, addDiffCommand } from './apply/command.ts';
 import { jobYaml } from './apply/job-yaml.ts';
 import { addBulkCommands, undoBulkChange } from './bulk-changes.ts';
@@ -38,15 +42,15 @@ import { addSchemaCommand } from './schema.ts';
  * Formats a job as a file for `jobs apply`: the settings as YAML, preceded by comments with the values that the server
  * has computed.
  */
-export function jobDocument(job: AnyJob): string {
+export function jobDocument(job: AnyJob, time: TimeFormat): string {
   const status = textOf(job, 'status');
   const children = listOf(job, 'dependent_jobs');
   const facts = [
-    ['status', status === '' ? 'not run yet' : status],
-    ['runs', `${numberOf(job, 'success_count')} successful, ${numberOf(job, 'error_count')} failed`],
-    ['last success', shownTime(textOf(job, 'last_success'))],
-    ['last error', shownTime(textOf(job, 'last_error'))],
-    ['next', shownNext(job)],
+    ['status', status === '' ? 'not run yet' : statusWord(status)],
+    ['runs', `${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`],
+    ['last success', time(textOf(job, 'last_success'))],
+    ['last error', time(textOf(job, 'last_error'))],
+    ['next', time(shownNext(job))],
     ['paused', isPaused(job) ? pausedText(job) : ''],
     ['children', children.join(', ')],
   ] as const;
@@ -73,7 +77,8 @@ interface GetOptions extends ApiOptions {
 /** The option that includes secrets, which the API hides by default. */
 const secretsTexts = ['--secrets', 'Include values that are hidden by default, such as passwords'] as const;
 
-const statuses = ['success', 'failed', 'partially_failed', 'untriggered'];
+/** The API calls the first status `success`, which scripts may pass. */
+const statuses = ['succeeded', 'failed', 'partially_failed', 'untriggered', 'success'];
 
 export function addJobsCommand(program: Command, host: CliHost): void {
   const jobs = program.command('jobs').description('List, change and run jobs');
@@ -142,7 +147,7 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
   if (options.desc) query.set('_order', 'DESC');
   if (options.secrets) query.set('secrets', 'shown');
   if (options.search !== undefined) query.set('q', options.search);
-  if (options.status !== undefined) query.set('status', options.status);
+  if (options.status !== undefined) query.set('status', options.status === 'succeeded' ? 'success' : options.status);
   if (options.owner !== undefined) query.set('owner', options.owner);
   for (const [key, value] of options.tag ?? []) query.set(`tags[${key}]`, value);
   if (options.host !== undefined) query.set(`tags[${nodeTag}]`, options.host);
@@ -153,11 +158,15 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
     if (options.json) host.output.out(`${answer.text}\n`);
     else if (jobs.length === 0) host.output.error('No jobs found\n');
     else {
-      const notes = await jobNotes(client);
+      const [notes, time, pauseEnds] = await Promise.all([
+        jobNotes(client),
+        timeFormatFor(client),
+        readPauseEnds(client),
+      ]);
       const isTold = jobs.some((job) => notes.has(textOf(job, 'name')));
       // The last column is omitted if there are no notes, so that the other columns have more space.
       const rows = jobs.map((job) => [
-        ...jobRow(job, host.clock.nowMs()),
+        ...jobRow(job, host.clock.nowMs(), time, pauseEnds),
         ...(isTold ? [{ text: notes.get(textOf(job, 'name')) ?? '' }] : []),
       ]);
       host.output.out(renderTable(isTold ? [...jobColumns, { title: 'WHY' }] : jobColumns, rows, painter(host)));
@@ -175,17 +184,26 @@ const jobColumns: readonly Column[] = [
   { title: 'ERRORS', align: 'right' },
 ];
 
-function jobRow(job: AnyJob, nowMs: number): readonly Cell[] {
+function jobRow(job: AnyJob, nowMs: number, time: TimeFormat, pauseEnds: PauseEnds): readonly Cell[] {
   const errors = numberOf(job, 'error_count');
   return [
     { text: textOf(job, 'name') },
     { text: parentsIn(job).length === 0 ? textOf(job, 'schedule') : afterText(job) },
-    { text: job.disabled === true ? '' : isPaused(job) ? 'paused' : waitText(job, nowMs) || shownNext(job) },
-    { text: lastEnd(job) },
+    pauseCell(job, time(pauseEnds(job))) ?? {
+      text: job.disabled === true ? '' : waitText(job, nowMs) || time(shownNext(job)),
+    },
+    { text: time(lastEnd(job)) },
     job.disabled === true ? { text: 'disabled', style: 'dim' } : statusCell(textOf(job, 'status')),
     { text: String(numberOf(job, 'success_count')) },
     { text: String(errors) },
   ];
+}
+
+/** Null if the job isn't paused, or is also disabled. `until`: the end of its pause, if it has one. */
+function pauseCell(job: AnyJob, until: string): Cell | null {
+  if (job.disabled === true) return null;
+  if (isPaused(job)) return { text: 'paused', style: 'yellow' };
+  return until === '' ? null : { text: `paused until ${until}`, style: 'yellow' };
 }
 
 /** Describes which parent jobs have to finish before this job starts. Empty if it isn't waiting for any. */
@@ -203,7 +221,7 @@ function lastEnd(job: AnyJob): string {
 function statusCell(status: string): Cell {
   switch (status) {
     case 'success':
-      return { text: status, style: 'green' };
+      return { text: statusWord(status), style: 'green' };
     case 'failed':
     case 'partially_failed':
       return { text: status, style: 'red' };
@@ -220,7 +238,7 @@ async function getJob(name: string, { api, json, secrets }: GetOptions, host: Cl
       about: `job ${visible(name)}`,
     });
     const job = objectIn(answer);
-    host.output.out(json ? `${answer.text}\n` : jobDocument(job));
+    host.output.out(json ? `${answer.text}\n` : jobDocument(job, await timeFormatFor(client, name)));
     host.output.error(await warningsOf(client, [job], host));
   });
 }

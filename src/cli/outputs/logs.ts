@@ -4,7 +4,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { executionPath, executionsOf, idOf, isRunning } from '../runs/execution-requests.ts';
+import { executionPath, executionsOf, idOf, isRunning, reportHttpStatus } from '../runs/execution-requests.ts';
 import { describeRest } from './missing-output.ts';
 import { followOutput } from './output-follower.ts';
 
@@ -51,6 +51,7 @@ async function showOutput(
     const bytes = output.includes(replacementCharacter) ? await bytesOf(client, job, id) : null;
     if (bytes !== null) await host.output.outBytes(bytes);
     else host.output.out(output === '' || output.endsWith('\n') ? output : `${output}\n`);
+    reportHttpStatus(found, host);
     if (isRunning(found)) {
       host.output.error(
         `${visible(id)} is still running. To follow its output: carillon executions logs -f ${visible(job)}\n`,

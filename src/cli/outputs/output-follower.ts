@@ -3,7 +3,15 @@ import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnyExecution } from '../client/answer-types.ts';
 import { type ApiClient, ConnectionFailedError, objectIn, objectsOf, refusalOf } from '../client/api-client.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
-import { executionPath, executionsOf, idOf, isGone, isRunning, jobPath } from '../runs/execution-requests.ts';
+import {
+  executionPath,
+  executionsOf,
+  idOf,
+  isGone,
+  isRunning,
+  jobPath,
+  reportHttpStatus,
+} from '../runs/execution-requests.ts';
 import { describeRest } from './missing-output.ts';
 
 const pollMs = 1_000;
@@ -183,6 +191,7 @@ class Follower {
         if (this.#signal.aborted) break;
         const execution = await this.#execution();
         if (!isRunning(execution)) {
+          reportHttpStatus(execution, this.#host);
           await this.#reportMissing(execution);
           return execution;
         }

@@ -4,7 +4,8 @@ import type { AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, objectsOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
-import { painter, renderTable, shownTime } from '../show/table.ts';
+import { painter, renderTable } from '../show/table.ts';
+import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 
 const listedActions = 10;
 
@@ -12,7 +13,8 @@ const listedActions = 10;
  * Describes the current problem of a job: since when it exists, who is working on it, and what has been done. Empty if
  * there is no problem, or if the server doesn't have these routes, like Dkron.
  */
-export async function incidentText(client: ApiClient, job: AnyJob, host: CliHost): Promise<string> {
+export async function incidentText(client: ApiClient, job: AnyJob, timezone: string, host: CliHost): Promise<string> {
+  const time = timesIn(timezone);
   const name = textOf(job, 'name');
   const about = `job ${visible(name)}`;
   const found = await client.send({ method: 'GET', path: `v1/problems?${new URLSearchParams({ job: name })}`, about });
@@ -25,28 +27,27 @@ export async function incidentText(client: ApiClient, job: AnyJob, host: CliHost
   const { metadata } = job;
   const runbook = isJsonObject(metadata) ? textOf(metadata, 'runbook') : '';
   const lines = [
-    `Problem${since === '' ? '' : ` since ${shownTime(since)}`}: ${textOf(cause, 'title')}`,
+    `Problem${since === '' ? '' : ` since ${time(since)}`}: ${textOf(cause, 'title')}`,
     isJsonObject(acknowledged)
-      ? acknowledgementText(acknowledged)
+      ? acknowledgementText(acknowledged, time)
       : `Not acknowledged. To take over: carillon problems acknowledge ${textOf(cause, 'id')}`,
     ...(runbook === '' ? [] : [`Runbook: ${runbook}`]),
   ];
   const text = `\n${lines.map((line) => `${visible(line)}\n`).join('')}`;
-  // The other times are also in UTC.
-  const query = new URLSearchParams({ timezone: 'UTC', ...(since === '' ? {} : { since }) });
+  const query = new URLSearchParams({ timezone, ...(since === '' ? {} : { since }) });
   const done = await client.send({ method: 'GET', path: jobPath(name, `/actions?${query}`), about });
   const actions = done.status === 200 ? objectsIn(done).slice(0, listedActions) : [];
   if (actions.length === 0) return text;
   const rows = actions.map((action) => [
-    { text: shownTime(textOf(action, 'at')) },
+    { text: time(textOf(action, 'at')) },
     { text: textOf(action, 'by') },
     { text: textOf(action, 'text') },
   ]);
   return `${text}\n${renderTable([{ title: 'DONE SO FAR' }, { title: 'BY' }, { title: 'WHAT' }], rows, painter(host))}`;
 }
 
-function acknowledgementText(acknowledged: JsonObject): string {
+function acknowledgementText(acknowledged: JsonObject, time: TimeFormat): string {
   const [until, note] = [textOf(acknowledged, 'until'), textOf(acknowledged, 'note')];
-  const end = until === '' ? '' : `, until ${shownTime(until)}`;
-  return `${textOf(acknowledged, 'who')} is working on it since ${shownTime(textOf(acknowledged, 'at'))}${end}${note === '' ? '' : `: ${note}`}`;
+  const end = until === '' ? '' : `, until ${time(until)}`;
+  return `${textOf(acknowledged, 'who')} is working on it since ${time(textOf(acknowledged, 'at'))}${end}${note === '' ? '' : `: ${note}`}`;
 }

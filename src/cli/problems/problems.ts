@@ -3,9 +3,11 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions, settingsDifferencesIn } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
 
 const causeColumns: readonly Column[] = [
   { title: 'CAUSE' },
@@ -52,7 +54,15 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
     if (json) host.output.out(`${answer.text}\n`);
     else if (rows.length === 0 && differences === '') host.output.error('No problems\n');
     else {
-      if (rows.length > 0) host.output.out(renderTable(causeColumns, rows.map(causeRow), painter(host)));
+      const time = await timeFormatFor(client);
+      if (rows.length > 0)
+        host.output.out(
+          renderTable(
+            causeColumns,
+            rows.map((cause) => causeRow(cause, time)),
+            painter(host),
+          ),
+        );
       host.output.out(rows.length > 0 && differences !== '' ? `\n${differences}` : differences);
       if (rows.some(isAboutCrontab))
         host.output.out('\nTo see the crontab lines and what is wrong: carillon fleet status\n');
@@ -63,7 +73,7 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
 const isAboutCrontab = (cause: JsonObject): boolean =>
   textOf(cause, 'state') === 'runs_twice' || textOf(cause, 'title') === 'Run by neither cron nor Carillon';
 
-function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number]) {
+function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: TimeFormat) {
   const jobs = listOf(cause, 'jobs');
   const count = Number(cause.job_count ?? jobs.length);
   const [only = ''] = jobs;
@@ -72,7 +82,7 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number]) {
   const state = textOf(cause, 'state').replace('_', ' ');
   return [
     { text: textOf(cause, 'id') },
-    { text: shownTime(textOf(cause, 'since')) },
+    { text: time(textOf(cause, 'since')) },
     { text: String(count) },
     { text: state },
     { text: count === 1 ? `${only}: ${title}` : title },

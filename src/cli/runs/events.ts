@@ -6,6 +6,7 @@ import { withApi } from '../client/api-client.ts';
 import { streamEvents } from '../client/event-stream.ts';
 import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts';
 import { type CliHost, untilInterrupted } from '../program/types.ts';
+import { statusWord } from '../show/status-word.ts';
 import { type Paint, painter, type StyleName, shownDuration } from '../show/table.ts';
 import { shownReason } from './execution-requests.ts';
 
@@ -129,7 +130,7 @@ function detailsOf(event: JsonObject): readonly string[] {
     case 'launch waits':
       return [`attempt ${numberOf(event, 'attempt')}`, text('reason'), `due ${text('due')}`];
     case 'launch ended':
-      return [text('status') || 'nothing ran'];
+      return [statusWord(text('status')) || 'nothing ran'];
     case 'launch skipped':
     case 'launch missed':
       return [...rangeOf(event), shownReason(text('reason'))];
@@ -137,7 +138,12 @@ function detailsOf(event: JsonObject): readonly string[] {
       return [text('execution'), ...attemptOf(event)];
     case 'execution ended': {
       const duration = shownDuration(text('started_at'), text('finished_at'));
-      return [text('execution'), text('outcome'), ...(duration === '' ? [] : [duration]), ...attemptOf(event)];
+      return [
+        text('execution'),
+        statusWord(text('outcome')),
+        ...(duration === '' ? [] : [duration]),
+        ...attemptOf(event),
+      ];
     }
     case 'execution stopping':
       return [text('execution'), text('reason')];

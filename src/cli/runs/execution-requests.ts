@@ -1,8 +1,9 @@
-import { textOf } from '../../encoding/json-object.ts';
+import { isJsonObject, memberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { isManualRunReason, manualRunWords } from '../../state/runs/note-reasons.ts';
 import type { AnyExecution, AnyJob, Listed } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, objectsIn, refusalOf } from '../client/api-client.ts';
+import type { CliHost } from '../program/types.ts';
 import { shownTime } from '../show/table.ts';
 
 /** Returns the API path of a job. `rest` starts with a slash. */
@@ -38,6 +39,19 @@ export function stopText(execution: AnyExecution): string {
   const stop = textOf(execution, 'stop');
   if (stop === '') return '';
   return stop === 'replaced' ? 'replaced by a newer run' : `stopped by ${textOf(execution, 'stopped_by') || 'a user'}`;
+}
+
+/** The HTTP status of the response to an `http` job, such as `HTTP status 503`. Empty for other executions. */
+export function httpStatusText(execution: AnyExecution): string {
+  const values = memberOf(execution, 'values');
+  const status = isJsonObject(values) ? textOf(values, 'http_status') : '';
+  return status === '' ? '' : `HTTP status ${visible(status)}`;
+}
+
+/** Reports the HTTP status on stderr, so that stdout only contains the body of the response. */
+export function reportHttpStatus(execution: AnyExecution, { output }: Pick<CliHost, 'output'>): void {
+  const text = httpStatusText(execution);
+  if (text !== '') output.error(`${text}\n`);
 }
 
 /**

@@ -13,13 +13,23 @@ import {
   refusalOf,
   withApi,
 } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { addLogsCommand } from '../outputs/logs.ts';
 import { addSearchCommand } from '../outputs/search.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { type Cell, type Column, painter, renderTable, shownDuration, shownTime } from '../show/table.ts';
-import { executionPath, executionsOf, idOf, isRunning, jobPath, stopText } from './execution-requests.ts';
+import { type Cell, type Column, painter, renderTable, shownDuration } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
+import {
+  executionPath,
+  executionsOf,
+  httpStatusText,
+  idOf,
+  isRunning,
+  jobPath,
+  stopText,
+} from './execution-requests.ts';
 
 interface ListOptions extends ApiOptions {
   readonly failed?: true;
@@ -60,10 +70,11 @@ async function listOfJob(job: string, { api, json, failed }: ListOptions, host: 
       const first = failed ? executions.filter(hasFailed) : [];
       const rows = [...first, ...executions.filter((execution) => !first.includes(execution))];
       const nowMs = host.clock.nowMs();
+      const time = await timeFormatFor(client, job);
       host.output.out(
         renderTable(
           executionColumns,
-          rows.map((execution) => executionRow(execution, nowMs)),
+          rows.map((execution) => executionRow(execution, nowMs, time)),
           painter(host),
         ),
       );
@@ -100,9 +111,10 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
       host.output.error(isPeriod ? 'No execution ended in this period\n' : 'No job has run yet\n');
     else {
       const nowMs = host.clock.nowMs();
+      const time = await timeFormatFor(client, job);
       const rows = executions.map((execution) => [
         { text: textOf(execution, 'job_name') },
-        ...executionRow(execution, nowMs),
+        ...executionRow(execution, nowMs, time),
         whyCell(execution),
       ]);
       host.output.out(renderTable([{ title: 'JOB' }, ...executionColumns, { title: 'WHY' }], rows, painter(host)));
@@ -114,13 +126,6 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
 function retryText(execution: AnyExecution): string {
   const next = memberOf(execution, 'next_attempt');
   return isJsonObject(next) ? textOf(next, 'text') : '';
-}
-
-/** HTTP status of the response to an `http` job. */
-function statusText(execution: AnyExecution): string {
-  const values = memberOf(execution, 'values');
-  const status = isJsonObject(values) ? textOf(values, 'http_status') : '';
-  return status === '' ? '' : `status ${status}`;
 }
 
 async function listsOf(
@@ -146,12 +151,12 @@ export const executionColumns: readonly Column[] = [
 ];
 
 /** If the execution is still running, its duration is the time since its start. */
-export function executionRow(execution: AnyExecution, nowMs: number): readonly Cell[] {
+export function executionRow(execution: AnyExecution, nowMs: number, time: TimeFormat): readonly Cell[] {
   const startedAt = textOf(execution, 'started_at');
   const end = isRunning(execution) ? new Date(nowMs).toISOString() : textOf(execution, 'finished_at');
   return [
     { text: textOf(execution, 'id') },
-    { text: shownTime(startedAt) },
+    { text: time(startedAt) },
     { text: shownDuration(startedAt, end) },
     statusCell(execution),
     { text: textOf(execution, 'node_name') },
@@ -165,7 +170,7 @@ function statusCell(execution: AnyExecution): Cell {
   const waitingFor = textOf(execution, 'waiting_for');
   if (waitingFor !== '') return { text: `waiting: ${waitingFor}`, style: 'yellow' };
   if (isRunning(execution)) return { text: 'running', style: 'cyan' };
-  if (memberOf(execution, 'success') === true) return { text: 'success', style: 'green' };
+  if (memberOf(execution, 'success') === true) return { text: 'succeeded', style: 'green' };
   if (textOf(execution, 'state') === 'lost') return { text: 'lost', style: 'red' };
   return { text: textOf(execution, 'stop') === '' ? 'failed' : 'stopped', style: 'red' };
 }
@@ -188,14 +193,15 @@ async function showRun(run: string, { api, json }: ApiOptions, host: CliHost): P
       return;
     }
     const found = objectIn(answer);
-    const about = [textOf(found, 'job'), shownTime(textOf(found, 'scheduled_at')), textOf(found, 'trigger')];
+    const time = await timeFormatFor(client, textOf(found, 'job'));
+    const about = [textOf(found, 'job'), time(textOf(found, 'scheduled_at')), textOf(found, 'trigger')];
     const attempts = objectsOf(found, 'attempts');
     const nowMs = host.clock.nowMs();
     host.output.out(
       `${visible(about.filter((part) => part !== '').join(', '))}\n${visible(textOf(found, 'answer'))}.\n\n` +
         renderTable(
           attemptColumns,
-          attempts.map((attempt) => attemptRow(attempt, nowMs)),
+          attempts.map((attempt) => attemptRow(attempt, nowMs, time)),
           painter(host),
         ),
     );
@@ -212,10 +218,10 @@ const attemptColumns: readonly Column[] = [
 ];
 
 /** For an attempt that hasn't started yet, `STARTED` is its earliest start time. */
-function attemptRow(attempt: AnyExecution, nowMs: number): readonly Cell[] {
+function attemptRow(attempt: AnyExecution, nowMs: number, time: TimeFormat): readonly Cell[] {
   const number = { text: String(numberOf(attempt, 'attempt')) };
   if (textOf(attempt, 'state') === 'waiting') {
-    const due = { text: shownTime(textOf(attempt, 'due_at')) };
+    const due = { text: time(textOf(attempt, 'due_at')) };
     return [
       number,
       { text: 'waiting', style: 'yellow' },
@@ -225,14 +231,14 @@ function attemptRow(attempt: AnyExecution, nowMs: number): readonly Cell[] {
       { text: textOf(attempt, 'reason') },
     ];
   }
-  const [id = { text: '' }, started = id, duration = id, status = id] = executionRow(attempt, nowMs);
+  const [id = { text: '' }, started = id, duration = id, status = id] = executionRow(attempt, nowMs, time);
   return [number, status, started, duration, id, whyCell(attempt)];
 }
 
 const whyCell = (execution: AnyExecution): Cell => ({
   text:
     stopText(execution) ||
-    [retryText(execution), statusText(execution), reasonOf(execution)].filter((part) => part !== '').join(': '),
+    [retryText(execution), httpStatusText(execution), reasonOf(execution)].filter((part) => part !== '').join(': '),
 });
 
 interface StopOptions extends ApiOptions {

@@ -4,9 +4,11 @@ import { visible } from '../../encoding/visible-text.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { objectsIn, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { type Cell, type Column, painter, renderTable, type StyleName, shownTime } from '../show/table.ts';
+import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
 import { shownReason } from './execution-requests.ts';
 
 interface LaunchesOptions extends ApiOptions {
@@ -57,20 +59,22 @@ async function listLaunches(
     else if (launches.length === 0)
       host.output.error(`${state === undefined ? 'No runs were missed, skipped or held' : 'No runs in this state'}\n`);
     else {
-      host.output.out(renderTable(columns, launches.map(launchRow), painter(host)));
+      const time = await timeFormatFor(client, job ?? undefined);
+      const rows = launches.map((launch) => launchRow(launch, time));
+      host.output.out(renderTable(columns, rows, painter(host)));
       const more = answer.total - launches.length;
       if (more > 0) host.output.error(`${more} more; use --count to show them\n`);
     }
   });
 }
 
-function launchRow(launch: Listed<'GET /v1/launches'>): readonly Cell[] {
+function launchRow(launch: Listed<'GET /v1/launches'>, time: TimeFormat): readonly Cell[] {
   const state = textOf(launch, 'state');
   const style = styles[state];
   return [
     { text: textOf(launch, 'job') },
     style === undefined ? { text: state } : { text: state, style },
-    { text: shownTime(textOf(launch, 'from') || textOf(launch, 'scheduled_at')) },
+    { text: time(textOf(launch, 'from') || textOf(launch, 'scheduled_at')) },
     { text: String(numberOf(launch, 'count') || 1) },
     { text: reasonOf(launch) },
   ];

@@ -4,9 +4,11 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { visible } from '../../encoding/visible-text.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, parentsIn, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions, showList } from '../program/shared.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
+import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { type Column, shownTime } from '../show/table.ts';
+import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
 import { jobPath } from './execution-requests.ts';
 
 /** Plans a run of a job for a later time. Used by `jobs run --at`. */
@@ -58,7 +60,12 @@ async function listOrCancel(name: string | undefined, options: PlannedOptions, h
   if (cancel !== undefined && name === undefined) throw new CliError('--cancel requires the name of the job');
   const path = name === undefined ? 'v1/planned-runs' : jobPath(name, '/planned-runs');
   if (cancel === undefined) {
-    await showList({ path, about: 'planned runs', columns, rowOf }, options, host);
+    await withApi(api, host, async (client) => {
+      const answer = await client.ask({ method: 'GET', path, about: 'planned runs' });
+      const time = await timeFormatFor(client, name);
+      const rows = objectsIn(answer).map((run) => rowOf(run, time));
+      host.output.out(json ? `${answer.text}\n` : renderTable(columns, rows, painter(host)));
+    });
     return;
   }
   await withApi(api, host, async (client) => {
@@ -105,10 +112,10 @@ async function skipNext(name: string, { api, json }: ApiOptions, host: CliHost):
   });
 }
 
-const rowOf = (run: Listed<'GET /v1/planned-runs'>) => [
+const rowOf = (run: Listed<'GET /v1/planned-runs'>, time: TimeFormat) => [
   { text: textOf(run, 'id') },
   { text: textOf(run, 'job') },
-  { text: shownTime(textOf(run, 'at')) },
+  { text: time(textOf(run, 'at')) },
   {
     text: Object.entries(isJsonObject(run.params) ? run.params : {})
       .map((pair) => pair.join('='))

@@ -3,10 +3,12 @@ import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
 import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseCount } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { type Cell, type Column, painter, renderTable, type StyleName, shownTime } from '../show/table.ts';
+import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
 
 interface RunsOptions extends ApiOptions {
   readonly since: string;
@@ -84,7 +86,9 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       await client.ask({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' }),
     );
     host.output.out(`${isJsonObject(counts) ? summaryOf(counts) : ''}\n`);
-    if (runs.length > 0) host.output.out(`\n${renderTable(columns, runs.map(rowOf), painter(host))}`);
+    const time = await timeFormatFor(client, job);
+    const rows = runs.map((run) => rowOf(run, time));
+    if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
     if (total > runs.length) host.output.error(`${total - runs.length} more; use --count to show them\n`);
   });
 }
@@ -98,13 +102,13 @@ function summaryOf(counts: Answer<'GET /v1/runs/summary'>['runs']): string {
   return parts.length === 0 ? 'No runs have ended in this period' : parts.join(', ');
 }
 
-function rowOf(run: Listed<'GET /v1/runs'>): readonly Cell[] {
+function rowOf(run: Listed<'GET /v1/runs'>, time: TimeFormat): readonly Cell[] {
   const status = textOf(run, 'status');
   const style = styles[status];
   const repeated = isJsonObject(run.repeated_by) ? textOf(run.repeated_by, 'text') : '';
   return [
     { text: textOf(run, 'job') },
-    { text: shownTime(textOf(run, 'scheduled_at')) },
+    { text: time(textOf(run, 'scheduled_at')) },
     { text: status, ...(style === undefined ? {} : { style }) },
     { text: textOf(run, 'run') },
     { text: visible([textOf(run, 'reason') || reasonOf(run), repeated].filter((part) => part !== '').join('; ')) },

@@ -6,11 +6,19 @@ import { endWords } from '../../state/runs/explanations/repetition.ts';
 import type { RunResult } from '../../state/runs/run-results.ts';
 import { runId } from '../../state/runs/runs.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { type ApiAnswer, type ApiClient, objectIn, withApi } from '../client/api-client.ts';
+import { type ApiAnswer, type ApiClient, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { followRun } from '../outputs/output-follower.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { executionPath, executionsOf, idOf, isGone, jobPath, statusAfter } from './execution-requests.ts';
+import {
+  executionPath,
+  executionsOf,
+  idOf,
+  isGone,
+  jobPath,
+  reportHttpStatus,
+  statusAfter,
+} from './execution-requests.ts';
 import { addParam, paramTexts } from './params.ts';
 import { planRun } from './planned-runs.ts';
 
@@ -108,7 +116,7 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
       if (!json) host.output.out(`${await describeStart(client, name, answer.launch)}\n`);
       return;
     }
-    const outcome = await readRunResult(client, name, answer);
+    const outcome = await readRunResult(client, name, answer, host);
     if (outcome === null) {
       throw new CliError(`${shown} did not run. To see why: carillon launches ${shown}`, exitCodes.jobFailed);
     }
@@ -152,7 +160,12 @@ async function describeStart(client: ApiClient, name: string, launch: string): P
  * Returns how a run ended, or null if nothing was executed. Dkron's response doesn't identify the run, so the status of the
  * job is used instead.
  */
-async function readRunResult(client: ApiClient, name: string, answer: Started): Promise<RunResult | null> {
+async function readRunResult(
+  client: ApiClient,
+  name: string,
+  answer: Started,
+  host: CliHost,
+): Promise<RunResult | null> {
   const job = objectIn(answer);
   const { launch } = answer;
   if (job.ephemeral === true && (await isGone(client, name))) return 'succeeded';
@@ -163,7 +176,10 @@ async function readRunResult(client: ApiClient, name: string, answer: Started): 
     const status = statusAfter(job, await executionsOf(client, name), launch);
     return status === null ? null : resultOfStatus(status);
   }
-  const { state } = objectIn(found);
+  const run = objectIn(found);
+  const lastAttempt = objectsOf(run, 'attempts').at(-1);
+  if (lastAttempt !== undefined) reportHttpStatus(lastAttempt, host);
+  const { state } = run;
   return isResult(state) ? state : null;
 }
 

@@ -6,7 +6,9 @@ import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { nextText } from '../schedules/next.ts';
+import { statusWord } from '../show/status-word.ts';
 import { painter, renderTable } from '../show/table.ts';
+import { timesIn } from '../show/time-zone.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { showTop } from './top.ts';
@@ -23,9 +25,6 @@ export function addStatusCommand(program: Command, host: CliHost): void {
 
 const listedExecutions = 5;
 
-/** The sentence about the latest run says `Succeeded`, so the other lines don't use Dkron's word. */
-const wordOf = (status: string): string => (status === 'success' ? 'succeeded' : status);
-
 async function showJob(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
     const about = `job ${visible(name)}`;
@@ -36,25 +35,22 @@ async function showJob(name: string, { api, json }: ApiOptions, host: CliHost): 
     }
     const job = objectIn(answer);
     const executions = await executionsOf(client, name);
-    // The other times are also in UTC.
-    const latest = objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/why?timezone=UTC'), about }));
+    const latest = objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/why'), about }));
+    const timezone = textOf(latest, 'timezone');
+    const time = timesIn(timezone);
     const isActive = executions.some(isRunning);
-    const state = textOf(latest, 'outcome') === 'waiting' ? 'waiting' : wordOf(textOf(job, 'status')) || 'not run yet';
+    const state =
+      textOf(latest, 'outcome') === 'waiting' ? 'waiting' : statusWord(textOf(job, 'status')) || 'not run yet';
     const lines = [
       `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,
       `Latest run: ${textOf(latest, 'answer')}`,
-      await nextText(client, job),
+      await nextText(client, job, time),
       `Runs: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
-    host.output.out(await incidentText(client, job, host));
+    host.output.out(await incidentText(client, job, timezone, host));
     if (executions.length === 0) return;
-    const rows = executions.slice(0, listedExecutions).map((one) => {
-      const inUtc = { ...one, started_at: new Date(textOf(one, 'started_at')).toISOString() };
-      return executionRow(inUtc, host.clock.nowMs()).map((cell) =>
-        cell.style === 'green' ? { ...cell, text: wordOf(cell.text) } : cell,
-      );
-    });
+    const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs(), time));
     host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
   });
 }

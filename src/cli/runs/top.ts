@@ -16,17 +16,11 @@ import {
   withApi,
 } from '../client/api-client.ts';
 import { streamEvents } from '../client/event-stream.ts';
+import { clusterTimezone } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, type Screen, type ScreenSize } from '../program/types.ts';
-import {
-  type Column,
-  type Paint,
-  painter,
-  renderTable,
-  type StyleName,
-  shownDuration,
-  shownTime,
-} from '../show/table.ts';
+import { type Column, type Paint, painter, renderTable, type StyleName, shownDuration } from '../show/table.ts';
+import { timesIn } from '../show/time-zone.ts';
 import { eventText } from './events.ts';
 
 const introducer = '\u001b';
@@ -120,7 +114,8 @@ export const plainLines = (frame: Frame, view: View, paint: Paint): readonly str
 
 function headOf({ api, nowMs, snapshot, problem }: Frame, paint: Paint): readonly string[] {
   const { leader, jobs, running, waiting, failing } = snapshot;
-  const since = snapshot.leaderlessSince === '' ? '' : ` since ${shownTime(snapshot.leaderlessSince)}`;
+  const time = timesIn(snapshot.timezone);
+  const since = snapshot.leaderlessSince === '' ? '' : ` since ${time(snapshot.leaderlessSince)}`;
   const leads = leader === null ? paint('red', `no leader${since}`) : `leader ${visible(leader)}`;
   const count = (number: number, what: string, style: StyleName): string =>
     number > 0 ? paint(style, `${number} ${what}`) : `${number} ${what}`;
@@ -131,7 +126,7 @@ function headOf({ api, nowMs, snapshot, problem }: Frame, paint: Paint): readonl
     count(failing.length, 'failing', 'red'),
   ];
   return [
-    `${paint('bold', 'carillon top')}   ${api}   ${leads}   ${shownTime(new Date(nowMs).toISOString())}`,
+    `${paint('bold', 'carillon top')}   ${api}   ${leads}   ${time(new Date(nowMs).toISOString())}`,
     problem === null ? counts.join('   ') : paint('red', visible(problem)),
     '',
   ];
@@ -140,6 +135,7 @@ function headOf({ api, nowMs, snapshot, problem }: Frame, paint: Paint): readonl
 /** Returns everything below the header. */
 export function bodyLines({ nowMs, snapshot, recent }: Frame, view: View, paint: Paint): readonly string[] {
   const { running, waiting, failing } = snapshot;
+  const time = timesIn(snapshot.timezone);
   const now = new Date(nowMs).toISOString();
   const runningRows = sorted(running, view).map(({ job, startedAt, node, attempt, execution, output }) => [
     { text: job, style: 'cyan' as const },
@@ -151,13 +147,13 @@ export function bodyLines({ nowMs, snapshot, recent }: Frame, view: View, paint:
   ]);
   const waitingRows = (waiting ?? []).map(({ job, due, reason }) => [
     { text: job, style: 'yellow' as const },
-    { text: shownTime(due) },
+    { text: time(due) },
     { text: reason },
   ]);
   const failingRows = failing.map(({ job, status, lastError, errors }) => [
     { text: job, style: 'red' as const },
     { text: status },
-    { text: shownTime(lastError) },
+    { text: time(lastError) },
     { text: String(errors) },
   ]);
   const order = `sorted by ${view.sort}${view.isReversed ? ', reversed' : ''}`;
@@ -220,7 +216,7 @@ export async function readSnapshot(client: ApiClient, timeoutMs?: number): Promi
   } as const;
   const page = `_start=0&_end=${maxRowsRead}`;
   const failing = `_sort=last_error&_order=DESC&${page}`;
-  const [leader, busy, queued, later, unwell, failed, partly, jobs] = await Promise.all([
+  const [leader, busy, queued, later, unwell, failed, partly, jobs, timezone] = await Promise.all([
     client.send({ ...request, path: 'v1/leader' }),
     readRunning(client, request),
     client.send({ ...request, path: `v1/launches?state=queued&${page}` }),
@@ -229,8 +225,10 @@ export async function readSnapshot(client: ApiClient, timeoutMs?: number): Promi
     client.ask({ ...request, path: `v1/jobs?status=failed&${failing}` }),
     client.ask({ ...request, path: `v1/jobs?status=partially_failed&${failing}` }),
     client.ask({ ...request, path: 'v1/jobs?_start=0&_end=0' }),
+    clusterTimezone(client, request),
   ]);
   return {
+    timezone,
     leader: leader.status === 200 ? leaderIn(leader) : null,
     leaderlessSince: leader.leaderlessSince,
     jobs: jobs.total,
@@ -372,6 +370,8 @@ interface Snapshot {
   readonly leader: string | null;
   /** When the cluster lost its leader. Empty if there is a leader, or if the server doesn't report this. */
   readonly leaderlessSince: string;
+  /** Default time zone of the cluster. */
+  readonly timezone: string;
   readonly jobs: number;
   readonly running: readonly RunningRow[];
   /** The runs that wait for capacity or for a retry. Null if the server doesn't report them. */

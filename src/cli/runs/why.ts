@@ -42,7 +42,8 @@ async function explain(job: string, time: string | undefined, { api, json }: Api
     host.output.out(renderTable(columns, objectsOf(explanation, 'facts').map(factRow), painter(host)));
     if (time !== undefined) return;
     const current = await client.send({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
-    if (current.status === 200) host.output.out(await incidentText(client, objectIn(current), host));
+    if (current.status === 200)
+      host.output.out(await incidentText(client, objectIn(current), textOf(explanation, 'timezone'), host));
   });
 }
 

@@ -8,6 +8,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { shownTime } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
 
 interface NextOptions extends ApiOptions {
   readonly count: number;
@@ -45,12 +46,11 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
 }
 
 /** Says when the job runs next, or why it doesn't. */
-export async function nextText(client: ApiClient, job: AnyJob): Promise<string> {
+export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat): Promise<string> {
   const name = textOf(job, 'name');
   const idle = reasonWithoutTimes(job);
   if (idle !== null) return `${name} ${idle}`;
-  // The other times are also in UTC.
-  const query = new URLSearchParams({ at: textOf(job, 'next'), timezone: 'UTC' });
+  const query = new URLSearchParams({ at: textOf(job, 'next') });
   const answer = await client.ask({
     method: 'GET',
     path: jobPath(name, `/why?${query}`),
@@ -59,12 +59,12 @@ export async function nextText(client: ApiClient, job: AnyJob): Promise<string> 
   const explanation = objectIn(answer);
   // The job is due, but can't run, for example because of a pause.
   const isPrevented = ['leader', 'nodes', 'pause'].includes(textOf(explanation, 'decided_by'));
-  return `Next run: ${isPrevented ? textOf(explanation, 'answer') : shownNext(job)}`;
+  return `Next run: ${isPrevented ? textOf(explanation, 'answer') : time(shownNext(job))}`;
 }
 
 /** Returns why the job has no due times. Null if it has some. */
 function reasonWithoutTimes(job: AnyJob): string | null {
-  if (job.disabled === true) return "is disabled. To enable it, run 'carillon jobs toggle'";
+  if (job.disabled === true) return `is disabled. To enable it: carillon jobs enable ${visible(textOf(job, 'name'))}`;
   if (isPaused(job)) return `is paused ${pausedText(job)}`;
   const parent = textOf(job, 'parent_job');
   if (isJsonObject(job.after)) return `has no schedule: it runs ${visible(afterText(job))}`;

@@ -4,6 +4,7 @@ import type { AnyJob } from '../../../../../src/cli/client/answer-types.ts';
 import { jobsInText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { makePlan, type Plan } from '../../../../../src/cli/jobs/apply/plan.ts';
 import { jobDocument } from '../../../../../src/cli/jobs/jobs.ts';
+import { timesIn } from '../../../../../src/cli/show/time-zone.ts';
 import type { JsonObject } from '../../../../../src/encoding/json-object.ts';
 import { ApiHarness, testRules, textOf } from '../../../../support/api/api-harness.ts';
 
@@ -115,7 +116,7 @@ describe('carillon jobs apply', () => {
       fc.property(family, (jobs) => {
         const server = new Server();
         server.apply(server.plan(jobs));
-        const shown = server.jobs().flatMap((job) => jobsInText(jobDocument(job as AnyJob), false));
+        const shown = server.jobs().flatMap((job) => jobsInText(jobDocument(job as AnyJob, timesIn('UTC')), false));
         expect(server.plan(shown)).toMatchObject({ writes: [], prunes: [] });
       }),
       { numRuns: 30 },

@@ -33,6 +33,23 @@ describe('carillon jobs list', () => {
     );
   });
 
+  it('jobs list marks the jobs that a pause selects, with the end of the last pause', async () => {
+    api.create({ name: 'other', schedule: '@every 1h' });
+    await api.cli(['pause', '--selector', 'team=a', '--until', '2026-11-21T09:00:00Z']);
+    await api.cli(['pause', 'parent', '--until', '2026-11-21T10:00:00Z']);
+    const { out } = await api.cli(['jobs', 'list']);
+    expect(out.match(/^.*paused.*$/gm)).toEqual([
+      expect.stringMatching(/^parent .* paused until 2026-11-21T10:00:00Z /),
+    ]);
+  });
+
+  it.each(['succeeded', 'success'])('jobs list --status %s lists the jobs that have succeeded', async (status) => {
+    api.create({ name: 'works', executor_config: { command: 'echo done' } });
+    await api.cli(['jobs', 'run', 'works']);
+    api.harness.runToEnd();
+    expect((await api.cli(['jobs', 'list', '--status', status])).out).toMatch(/^NAME.*\nworks .* succeeded .*\n$/);
+  });
+
   it('jobs list shows the result of the last run, and why a job fails or never runs', async () => {
     api.create({ name: 'breaks', executor_config: { command: 'false' } });
     api.create({ name: 'homeless', schedule: '@every 1h', tags: { rack: '7' } });
@@ -110,7 +127,7 @@ describe('carillon jobs get', () => {
   it('jobs get prints YAML that `carillon jobs apply` accepts, with computed fields as comments', async () => {
     api.create({ name: 'a', retries: 2, executor_config: { command: 'echo "x"', shell: 'true' } });
     const { out } = await api.cli(['jobs', 'get', 'a']);
-    expect(out).toMatch(/^# status: not run yet\n# runs: 0 successful, 0 failed\nname: a\n/);
+    expect(out).toMatch(/^# status: not run yet\n# runs: 0 succeeded, 0 failed\nname: a\n/);
     expect(parse(out)).toEqual({
       name: 'a',
       schedule: '@manually',
@@ -124,7 +141,7 @@ describe('carillon jobs get', () => {
   it("jobs get reports a job that doesn't exist", async () => {
     const { exitCode, out, error } = await api.cli(['jobs', 'get', 'nobody']);
     expect([exitCode, out]).toEqual([2, '']);
-    expect(error).toMatch(/^Error: job nobody: .*'carillon jobs list' lists all jobs\n$/);
+    expect(error).toMatch(/^Error: job nobody does not exist; 'carillon jobs list' lists all jobs\n$/);
     const odd = await api.cli(['jobs', 'get', 'no\u001b[2J/../x']);
     expect([odd.exitCode, odd.error]).toEqual([
       2,
@@ -255,7 +272,7 @@ describe('carillon jobs run and backfill', () => {
     const off = await api.cli(['jobs', 'run', 'off']);
     expect([off.exitCode, off.error]).toEqual([
       3,
-      expect.stringContaining("to enable the job, run 'carillon jobs toggle'"),
+      expect.stringContaining("job off is disabled: enable it first; use 'carillon jobs enable JOB'"),
     ]);
     expect((await api.cli(['jobs', 'run', 'nowhere'])).exitCode).toBe(3);
     expect((await api.cli(['jobs', 'run', 'nobody'])).exitCode).toBe(2);
@@ -325,7 +342,7 @@ describe('carillon jobs next', () => {
     expect(errors).toEqual([
       'a has no schedule: it only runs when it is started manually\n',
       'b has no schedule: it runs after each success of a\n',
-      "c is disabled. To enable it, run 'carillon jobs toggle'\n",
+      'c is disabled. To enable it: carillon jobs enable c\n',
     ]);
     expect((await api.cli(['jobs', 'next', 'a', '-n', '0'])).exitCode).toBe(1);
     expect((await api.cli(['jobs', 'next', 'a', '-n', '101'])).error).toContain('must be a number from 1 to 100');
@@ -342,8 +359,8 @@ describe('carillon executions', () => {
     const { out } = await api.cli(['executions', 'list', 'a']);
     const [titles = '', running = '', ended = ''] = out.split('\n');
     expect(titles.split(/ {2,}/)).toEqual(['ID', 'STARTED', 'DURATION', 'STATUS', 'NODE', 'ATTEMPT', 'RUN', 'TRIGGER']);
-    expect(running).toMatch(/^\d{19}-n0 {2}2026-\S+Z +0 ms {2}running {2}n0 +1 {2}[0-9a-z]{12} {2}manually$/);
-    expect(ended).toMatch(/^\d{19}-n0 {2}2026-\S+Z +\S+ \S+ {2}success {2}n0 +1 {2}[0-9a-z]{12} {2}manually$/);
+    expect(running).toMatch(/^\d{19}-n0 {2}2026-\S+Z +0 ms {2}running {4}n0 +1 {2}[0-9a-z]{12} {2}manually$/);
+    expect(ended).toMatch(/^\d{19}-n0 {2}2026-\S+Z +\S+ \S+ {2}succeeded {2}n0 +1 {2}[0-9a-z]{12} {2}manually$/);
     expect((await api.cli(['executions', 'list', 'a', '--json'])).out).toMatch(/"group":\d{19},/);
   });
 

@@ -60,7 +60,10 @@ describe('bash completion', () => {
     [['carillon', 'jobs', 'apply', '--d'], ['--dry-run']],
     [['carillon', 'jobs', 'apply', '-f', 'x', '--pr'], ['--prune']],
     [['carillon', 'jobs', 'apply', '-f', ''], []],
-    [['carillon', 'jobs', 'list', '--status', 's'], ['success']],
+    [
+      ['carillon', 'jobs', 'list', '--status', 's'],
+      ['succeeded', 'success'],
+    ],
     [['carillon', 'jobs', 'next', '-n', ''], []],
     [
       ['carillon', 'executions', 'l'],
@@ -96,7 +99,7 @@ describe('the completion script for other shells', () => {
       'powershell',
       [
         "'carillon raft' = @(",
-        "'carillon jobs list --status' = @('success',",
+        "'carillon jobs list --status' = @('succeeded',",
         "'carillon agent --profile' = @('lan', 'wan', 'local')",
       ],
     ],

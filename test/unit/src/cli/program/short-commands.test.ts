@@ -184,13 +184,25 @@ it('carillon runs JOB lists all runs of only this job', async () => {
   expect((await type('runs other')).exitCode).toBe(2);
 });
 
-it('carillon status JOB uses one time zone, and one word for success', async () => {
-  api.create({ name: 'tokyo', timezone: 'Asia/Tokyo', executor_config: { command: 'echo done' } });
+it.each([
+  ['status tokyo', '+09:00'],
+  ['why tokyo', '+09:00'],
+  ['runs tokyo --before 2026-11-22T00:00:00Z', '+09:00'],
+  ['executions list tokyo', '+09:00'],
+  ['jobs get tokyo', '+09:00'],
+  ['jobs list', 'Z'],
+  ['jobs planned', 'Z'],
+  ['executions list', 'Z'],
+])('carillon %s shows all times with the offset %s, and has one word for success', async (command, offset) => {
+  const settings = { schedule: '0 0 3 * * *', executor_config: { command: 'echo done' } };
+  api.create({ name: 'tokyo', timezone: 'Asia/Tokyo', ...settings });
+  api.create({ name: 'lima', timezone: 'America/Lima', ...settings });
+  for (const name of ['tokyo', 'lima']) await type(`jobs run ${name} --at 2030-01-01T00:00:00Z`);
   await type('jobs run tokyo');
   api.harness.runToEnd();
-  const { out } = await type('status tokyo');
-  expect(out).toMatch(/^tokyo: succeeded\n[\s\S]*Z .* succeeded /);
-  expect(out).not.toMatch(/success|\+09:00/);
+  const { out } = await type(command);
+  expect(new Set(out.match(/(?<=T\d\d:\d\d:\d\d)(?:Z|[+-]\d\d:\d\d)/g))).toEqual(new Set([offset]));
+  expect(out).not.toMatch(/(?<!last )success/);
 });
 
 it('the help shows each command once, in a group, with a summary', async () => {

@@ -75,7 +75,7 @@ describe('carillon executions show', () => {
     expect(out).toMatch(
       /^a, 2026-\S+Z, manually\nSucceeded on n0 after \S+ ms\.\n\nATTEMPT +STATUS +STARTED +DURATION +ID +WHY\n/,
     );
-    expect(out).toMatch(new RegExp(`\\n +1 +success +2026-\\S+ +\\S+ ms +${id} +-\\n$`));
+    expect(out).toMatch(new RegExp(`\\n +1 +succeeded +2026-\\S+ +\\S+ ms +${id} +-\\n$`));
     expect((await api.cli(['executions', 'logs', 'a', runId])).out).toBe('one\n');
   });
 
@@ -149,6 +149,26 @@ it('carillon executions logs prints the exact bytes of the output, even if they 
   for (const record of api.harness.state.running('a')) api.harness.state.finish(record, 'success', output);
   const { exitCode, bytes } = await api.cli(['executions', 'logs', 'a']);
   expect([exitCode, [...bytes]]).toEqual([0, [...output]]);
+});
+
+it('carillon executions logs prints the HTTP status to stderr, and only the body to stdout', async () => {
+  await run();
+  const { state } = api.harness;
+  for (const record of state.running('a')) state.finish(record, 'success', 'busy\n', { http_status: '503' });
+  expect(await api.cli(['executions', 'logs', 'a'])).toMatchObject({ out: 'busy\n', error: 'HTTP status 503\n' });
+});
+
+it('carillon jobs run --wait prints the HTTP status', async () => {
+  const { state } = api.harness;
+  api.intercept = ({ request }) => {
+    if (!request.target.includes('?wait')) return false;
+    setImmediate(() => {
+      for (const record of state.running('a')) state.finish(record, 'success', '', { http_status: '204' });
+      api.harness.runToEnd();
+    });
+    return false;
+  };
+  expect(await api.cli(['jobs', 'run', 'a', '--wait'])).toMatchObject({ exitCode: 0, error: 'HTTP status 204\n' });
 });
 
 describe('carillon executions logs for an output that was too long', () => {

@@ -35,6 +35,7 @@ const picture: Frame = {
   snapshot: {
     leader: 'n0',
     leaderlessSince: '',
+    timezone: 'UTC',
     jobs: 12,
     running: [row('b', '29:50', 'n2'), row('a', '29:00', 'n1'), row('c', '29:59', 'n0')],
     waiting: [{ job: 'w', due: '2026-11-21T12:29:00Z', reason: 'queue' }],
