@@ -9,9 +9,9 @@ const SAME_PRESS_MS = 200;
 export function oncePerKeyPress(listener: () => void, nowMs = () => performance.now()): () => void {
   let previousMs = Number.NEGATIVE_INFINITY;
   return () => {
-    const atMs = nowMs();
-    const isRepeated = atMs - previousMs < SAME_PRESS_MS;
-    previousMs = atMs;
-    if (!isRepeated) listener();
+    if (nowMs() - previousMs >= SAME_PRESS_MS) listener();
+    // The time is read after the listener, because no signal is handled while it runs. On a busy host, its first
+    // request alone takes longer than the limit.
+    previousMs = nowMs();
   };
 }

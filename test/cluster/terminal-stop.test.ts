@@ -41,11 +41,9 @@ async function withRunningJob(test: (seen: Seen) => Promise<void>): Promise<void
         ...patient,
       });
       terminal.type(ctrlC);
-      // npm and the script of the container image forward the signal, which the terminal has already sent to the node.
-      terminal.kill('SIGINT');
       await terminal.untilShown('Still running: long.', patient);
       expect(terminal.screen.text).not.toContain('{"level"');
-      // Signals in quick succession count as one key press.
+      // A key press right after the first one would be ignored as a forwarded signal (key-presses.test.ts).
       await setTimeout(500);
       expect(terminal.written).not.toContain('Stopping running jobs');
       await test({ terminal, ask });
