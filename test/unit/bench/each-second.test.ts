@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { latenessEachSecond } from '../../../bench/beside/each-second.ts';
+import { firstStartMs, latenessEachSecond } from '../../../bench/beside/each-second.ts';
 import type { SeenStart } from '../../../bench/observer/protocol.ts';
 
 const starts = (...atMs: readonly number[]): readonly SeenStart[] =>
@@ -27,4 +27,9 @@ describe('the start delay of jobs that are due every second', () => {
     const two = ['a', 'b'].map((job) => ({ job, dueMs: 0, atMs: 10_100 }));
     expect(latenessEachSecond(two, counted)).toEqual([100, 100]);
   });
+});
+
+it('the delay of the first start is the median over the seconds in which anything has started', () => {
+  const later = starts(10_300, 11_300, 12_300).map((start) => ({ ...start, job: 'b' }));
+  expect(firstStartMs([...starts(10_010, 11_050, 12_020), ...later], { ...counted, untilMs: 15_000 })).toBe(20);
 });
