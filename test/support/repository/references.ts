@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import { routes } from '../../../actors/api/routes.ts';
 import { openApiText } from '../../../actors/api/server/openapi-document.ts';
-import { commandTable } from '../../../src/cli/program/command-table.ts';
 import { buildProgram } from '../../../src/cli/program/program.ts';
 import { flags } from '../../../src/config/flag-table.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
@@ -47,17 +46,6 @@ export const documentedProgram = (): Command =>
     recover: async () => undefined,
   });
 
-/** Lists all commands with the names of their subcommands, which are described in `--help`. */
-const commandList = (): string =>
-  list(
-    commandTable(documentedProgram()).children.map(({ path: [, name = ''], usage, description, children }) => {
-      if (children.length === 0)
-        return [code(usage.replace('carillon ', '').replace(' [options]', '')), cell(description)];
-      const below = children.map(({ path }) => code(path.at(-1) ?? ''));
-      return [code(name), `${cell(description)}: ${below.join(', ')}`];
-    }),
-  );
-
 interface Parameter {
   readonly name: string;
   readonly in: string;
@@ -76,7 +64,8 @@ function routeList(): string {
     const taken = parameters
       .filter((parameter: Parameter) => parameter.in === 'query' && !isPagingParameter(parameter.name))
       .map(({ name }: Parameter) => code(name));
-    const about = `${cell(summary)}${taken.length === 0 ? '' : `. Takes ${taken.join(', ')}`}`;
+    // The OpenAPI document has the further sentences.
+    const about = `${cell(summary.split('. ')[0])}${taken.length === 0 ? '' : `. Takes ${taken.join(', ')}`}`;
     names.set(about, [...(names.get(about) ?? []), code(`${method} ${pattern}`)]);
   }
   return list([...names].map(([about, group]) => [group.join(', '), about]));
@@ -147,7 +136,6 @@ const recipeList = (): string =>
 /** Functions that generate parts of the documentation, by the source file or folder that these parts describe. */
 const references: ReadonlyMap<string, () => string> = new Map([
   ['src/config/flag-table.ts', flagList],
-  ['src/cli/program/program.ts', commandList],
   ['actors/api/routes.ts', routeList],
   ['actors/api/server/errors.ts', errorTable],
   ['src/state/jobs/job-fields.ts', jobKeyList],
