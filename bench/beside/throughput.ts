@@ -26,7 +26,7 @@ export const throughputBeside = (pair: Pair): Suite =>
     'throughput',
     'shell jobs that are due at the same time, until the last one has ended, while each run replaces a stored one',
     (scope, effort) => {
-      const count = effort.amount(2_000, 20);
+      const count = effort.amount(1_000, 20);
       return { name: `${count} shell jobs at the same time`, run: () => measure(scope, pair, count, effort) };
     },
   );

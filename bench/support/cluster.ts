@@ -39,7 +39,11 @@ export class Cluster {
     moreFlags: readonly string[] = [],
   ): Promise<Cluster> {
     const cluster = new Cluster(scope, program, await choosePorts(servers), moreFlags);
-    for (const server of cluster.servers) server.spawn();
+    // Servers of Dkron that start at the same time may never form a cluster.
+    for (const server of cluster.servers) {
+      server.spawn();
+      await server.untilAnswers('/v1/');
+    }
     await Promise.all(cluster.servers.map((server) => server.untilServes()));
     return cluster;
   }
