@@ -263,8 +263,13 @@ ${commands.flatMap(({ path, names }) => (names === null ? [] : [`    ${quoteForP
     if ($candidates.ContainsKey("$command $word")) { $command = "$command $word" }
   }
   $flag = if ($typed.Count -gt 1) { "$command $($typed[-1])" } else { '' }
+  $joined = ''
+  if ($wordToComplete -match '^(--[^=]+)=') {
+    $joined = $Matches[0]
+    $flag = "$command $($Matches[1])"
+  }
   if ($values.ContainsKey($flag)) {
-    $values[$flag] | Where-Object { $_ -like "$wordToComplete*" } | ForEach-Object {
+    $values[$flag] | ForEach-Object { "$joined$_" } | Where-Object { $_ -like "$wordToComplete*" } | ForEach-Object {
       [System.Management.Automation.CompletionResult]::new($_, $_, 'ParameterValue', $_)
     }
   } else {
