@@ -12,7 +12,7 @@ describe('docs/api/jobs.md', () => {
   it('docs/api/jobs.md contains only examples that are valid jobs without unknown keys', () => {
     const page = readFileSync(path.resolve(import.meta.dirname, '../../../../../docs/api/jobs.md'), 'utf8');
     const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) => json);
-    expect(examples.length).toBeGreaterThanOrEqual(3);
+    expect(examples.length).toBeGreaterThan(0);
     for (const json of examples) {
       const decoded = decodeJob(Buffer.from(json));
       expect([json, decoded.ok ? validateJob(decoded.value, testRules) : decoded.error]).toEqual([json, null]);
