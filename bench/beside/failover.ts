@@ -36,9 +36,7 @@ function killedLeader(scope: Scope, pair: Pair, effort: Effort): Experiment {
     type: 'experiment',
     name: `the leader of three servers is killed, with ${jobs} jobs each second`,
     async run(): Promise<Findings> {
-      const rounds = await Rounds.run(pair, effort.amount(2, 1), (one) =>
-        kill(scope.parentDirectory, one, jobs, effort.amount(6, 3)),
-      );
+      const rounds = await Rounds.run(pair, 1, (one) => kill(scope.parentDirectory, one, jobs, effort.amount(6, 3)));
       return {
         readings: [
           rounds.reading('longest time without a start', 'ms', ({ silenceMs }) => silenceMs),

@@ -37,9 +37,9 @@ export const idleBeside = (pair: Pair): Suite =>
 async function measure(scope: Scope, pair: Pair, effort: Effort): Promise<Findings> {
   const [ourNodes, otherNodes] = [await start(scope, pair.ours), await start(scope, pair.other)];
   // Waits until garbage from the start has been collected and the JIT compilers are idle.
-  await pause(effort.amount(45, 1) * secondMs);
+  await pause(effort.amount(40, 1) * secondMs);
   const measureBoth = async (nodes: Nodes<NodeProcess>): Promise<Nodes<Idle>> => {
-    const seconds = effort.amount(45, 1);
+    const seconds = effort.amount(40, 1);
     const [server, agent] = await Promise.all([idleOf(nodes.server, seconds), idleOf(nodes.agent, seconds)]);
     return { server, agent };
   };

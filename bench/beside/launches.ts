@@ -74,7 +74,8 @@ async function shellJobs(scope: Scope, pair: Pair, count: number, effort: Effort
 
 export const httpJobsBeside = (pair: Pair): Suite =>
   experimentSuite('http-jobs', 'HTTP jobs that are due at every full second, in the steady state', (scope, effort) => {
-    const count = effort.amount(200, 2);
+    // Dkron's cost per run grows with all stored runs, so twice as many jobs take four times as long to prepare.
+    const count = effort.amount(100, 2);
     return { name: `${count} HTTP jobs at each full second`, run: () => httpJobs(scope, pair, count, effort) };
   });
 

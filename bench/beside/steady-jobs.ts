@@ -16,8 +16,6 @@ const secondMs = 1_000;
 /** By default, Dkron stores 100 runs of a job. Carillon stores up to ten more, and then deletes those together. */
 const deletedTogether = 10;
 const maxStoredRuns = 100 + deletedTogether;
-/** More concurrent manual runs would make Dkron's three servers miss their heartbeats. */
-const concurrentFills = 32;
 const settleMs = 1_000;
 /** A server has worked off its backlog if it starts nothing for this time. */
 const silenceMs = 400;
@@ -136,7 +134,7 @@ class SteadyJobs {
     const names = Array.from({ length: maxStoredRuns + deletedTogether }, (_, run) =>
       jobs.filter((_job, index) => run <= maxStoredRuns + (index % deletedTogether)).map(({ name }) => name),
     ).flat();
-    await closedLoop(Math.min(concurrentFills, jobs.length), names.length, (index) =>
+    await closedLoop(Math.min(clientConnections, jobs.length), names.length, (index) =>
       askUntilTaken(this.#pool, { method: 'POST', path: `/v1/jobs/${names[index]}`, status: 200 }),
     );
     const started = (await this.#untilSilent()).length;
