@@ -12,7 +12,7 @@ import type { JobBody } from '../support/jobs.ts';
 import { latenessCurves } from '../support/starts.ts';
 import { barePool, experimentSuite, type Pair, type Rounds } from './contenders.ts';
 import { firstStartMs, latenessEachSecond } from './each-second.ts';
-import { type SteadyRound, steadyRounds } from './steady-jobs.ts';
+import { measuredSeconds, type SteadyRound, steadyRounds } from './steady-jobs.ts';
 
 const secondMs = 1_000;
 
@@ -112,14 +112,18 @@ export const threeServersBeside = (pair: Pair): Suite =>
 
 async function spreadJobs(scope: Scope, pair: Pair, count: number, effort: Effort): Promise<Findings> {
   const observer = new Observer(scope, 0);
-  const jobs = namesOf(count).map((name) => eachSecondJob(observer, name));
+  // A hundred runs for each of these jobs would take minutes to create.
+  const jobs = namesOf(count * measuredSeconds(effort)).map((name) => ({
+    ...eachSecondJob(observer, name),
+    retention: { count: 1 },
+  }));
   const rounds = await steadyRounds(
     scope,
     pair,
     { servers: 3, jobs, isSpread: true, hear: () => observer.hear() },
     effort,
   );
-  // Shows whether the launches were really spread, because Dkron rounds intervals to full seconds.
+  // Shows whether the launches were really spread.
   const gap = rounds.reading('time between two starts, p50', 'ms', ({ starts }) => {
     const times = starts.map(({ atMs }) => atMs).sort((a, b) => a - b);
     return median(times.slice(1).map((atMs, at) => atMs - (times[at] ?? atMs)));

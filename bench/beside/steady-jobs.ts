@@ -7,7 +7,7 @@ import type { SeenStart } from '../observer/protocol.ts';
 import { closedLoop } from '../support/closed-loop.ts';
 import { Cluster } from '../support/cluster.ts';
 import { ask, askUntilTaken, openPool } from '../support/http.ts';
-import { clientConnections, createJobs, type JobBody, untilStoredAtMost } from '../support/jobs.ts';
+import { atSchedule, clientConnections, createJobs, type JobBody, untilStoredAtMost } from '../support/jobs.ts';
 import { anonymousMegabytes } from '../support/processes.ts';
 import { type Contender, type Pair, Rounds } from './contenders.ts';
 import type { CountedSeconds } from './each-second.ts';
@@ -17,15 +17,19 @@ const secondMs = 1_000;
 const deletedTogether = 10;
 const maxStoredRuns = 100 + deletedTogether;
 const settleMs = 1_000;
+/** Minimum number of manual runs of a job that stores only one. */
+const warmUpRuns = 1;
+/** Generous, because three servers of Dkron need several milliseconds. */
+const savingMsPerJob = 12;
 /** A server has worked off its backlog if it starts nothing for this time. */
 const silenceMs = 400;
 
-/** Jobs that are due once a second. */
+/** The jobs of a measurement. */
 export interface Workload {
   readonly servers: number;
   /** Their schedule is replaced. */
   readonly jobs: readonly JobBody[];
-  /** Whether the jobs are spread evenly over each second, instead of being due at each full second. */
+  /** Whether each job is due only once, at another instant, instead of at each full second. */
   readonly isSpread: boolean;
   /** Returns the starts since the last call. */
   readonly hear: () => Promise<readonly SeenStart[]> | readonly SeenStart[];
@@ -54,10 +58,12 @@ export async function steadyRounds(
 ): Promise<Rounds<SteadyRound>> {
   const ours = await SteadyJobs.start(scope, pair.ours, workload);
   const other = await SteadyJobs.start(scope, pair.other, workload);
-  // Each job deletes one group of runs in these seconds.
-  const seconds = effort.amount(deletedTogether, 2);
+  const seconds = measuredSeconds(effort);
   return Rounds.run(pair, effort.amount(2, 1), (one) => (one === pair.ours ? ours : other).measure(seconds));
 }
+
+/** Each job that is due every second deletes one group of runs in this time. */
+export const measuredSeconds = (effort: Effort): number => effort.amount(deletedTogether, 2);
 
 /** The servers of one program. Their jobs only have a schedule during `measure`, so that programs can take turns. */
 class SteadyJobs {
@@ -84,8 +90,8 @@ class SteadyJobs {
 
   async measure(seconds: number): Promise<SteadyRound> {
     const { jobs, isSpread } = this.#workload;
-    await (isSpread ? this.#spread() : this.#schedule('* * * * * *'));
-    const fromMs = nextSecondMs(settleMs);
+    if (!isSpread) await this.#schedule('* * * * * *');
+    const fromMs = isSpread ? await this.#spread(seconds) : nextSecondMs(settleMs);
     const span = spanOfSeconds(fromMs, seconds);
     const cores = await coresOf(this.#pids, false, span);
     const megabytes = anonymousMegabytes(this.#pids);
@@ -100,7 +106,7 @@ class SteadyJobs {
       fromMs,
       untilMs: fromMs + seconds * secondMs,
       starts,
-      startedPercent: (100 * started) / (jobs.length * seconds),
+      startedPercent: (100 * started) / (jobs.length * (isSpread ? 1 : seconds)),
       cpuMsPerLaunch: (cores * seconds * secondMs) / started,
       megabytes,
     };
@@ -113,16 +119,21 @@ class SteadyJobs {
     );
   }
 
-  /** An interval begins when the schedule is changed, so each job is changed at another instant of the second. */
-  async #spread(): Promise<void> {
+  /**
+   * Makes each job due once in these seconds, and returns the first second. Only `@at` can be due between two full
+   * seconds, because intervals are rounded.
+   */
+  async #spread(seconds: number): Promise<number> {
     const { jobs } = this.#workload;
-    await Promise.all(
-      jobs.map(async (job, index) => {
-        await pause((index * secondMs) / jobs.length);
-        const body = JSON.stringify({ ...job, schedule: '@every 1s' });
-        await ask(this.#pool, { method: 'POST', path: '/v1/jobs', body, status: 201 });
-      }),
+    const fromMs = nextSecondMs(settleMs + jobs.length * savingMsPerJob);
+    const span = spanOfSeconds(fromMs, seconds);
+    const dueMs = (index: number): number => span.fromMs + Math.floor((index * seconds * secondMs) / jobs.length);
+    await createJobs(
+      this.#pool,
+      jobs.map((job, index) => ({ ...job, schedule: atSchedule(dueMs(index)) })),
     );
+    if (Date.now() > span.fromMs) throw new Error(`${this.#name} could not save the jobs before they were due`);
+    return fromMs;
   }
 
   /**
@@ -131,8 +142,9 @@ class SteadyJobs {
    */
   async #fillHistory(): Promise<void> {
     const { jobs } = this.#workload;
-    const names = Array.from({ length: maxStoredRuns + deletedTogether }, (_, run) =>
-      jobs.filter((_job, index) => run <= maxStoredRuns + (index % deletedTogether)).map(({ name }) => name),
+    const fullRuns = this.#workload.isSpread ? warmUpRuns : maxStoredRuns;
+    const names = Array.from({ length: fullRuns + deletedTogether }, (_, run) =>
+      jobs.filter((_job, index) => run <= fullRuns + (index % deletedTogether)).map(({ name }) => name),
     ).flat();
     await closedLoop(Math.min(clientConnections, jobs.length), names.length, (index) =>
       askUntilTaken(this.#pool, { method: 'POST', path: `/v1/jobs/${names[index]}`, status: 200 }),
@@ -142,10 +154,12 @@ class SteadyJobs {
     await this.#checkRetention();
   }
 
-  /** Each job has run more often than this limit, so a server that meets it has deleted runs. */
+  /** Each job has run more often than its limit, so a server that meets it has deleted runs. Dkron drops `retention`. */
   async #checkRetention(): Promise<void> {
     for (const { name } of this.#workload.jobs.slice(0, deletedTogether)) {
-      await untilStoredAtMost(this.#pool, name, maxStoredRuns);
+      const { body } = await ask(this.#pool, { method: 'GET', path: `/v1/jobs/${name}`, status: 200 });
+      const { retention }: { readonly retention?: { readonly count: number } } = JSON.parse(body);
+      await untilStoredAtMost(this.#pool, name, retention?.count ?? maxStoredRuns);
     }
   }
 
