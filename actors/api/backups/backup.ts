@@ -27,6 +27,7 @@ import type { BackedUpSettings } from '../../../src/state/backups/records.ts';
 import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
+import { oneOf } from '../../../src/state/jobs/job-fields.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
@@ -62,10 +63,13 @@ const backup = route('GET /v1/backup', {
   summary: 'Create a backup of all jobs, their history and all settings of the cluster (docs/api/backup.md).',
   access: 'admin',
   needsLatestState: () => true,
+  query: {
+    format: { ...oneOf(['current', 'previous']), description: '`previous`: the previous release can restore it.' },
+  },
   responses: answered(200, 'The backup file, streamed.', { 'application/octet-stream': {} }),
-  errors: ['overloaded'],
+  errors: ['overloaded', 'query_invalid'],
   handle(
-    { caller, call },
+    { caller, call, query },
     services: Pick<Services, 'running' | 'node' | 'cluster' | 'state' | 'writes' | 'nowMs' | 'after' | 'warn'>,
   ) {
     const { running, cluster, state, writes, nowMs, warn } = services;
@@ -81,6 +85,7 @@ const backup = route('GET /v1/backup', {
       clusterId: cluster.id(),
       defaultUntagged: cluster.defaultUntagged(),
       agents: agents.map(({ name }) => name),
+      hasPreviousFormat: query.format === 'previous',
     });
     running.backups += 1;
     const finished = (cutOff: string | null): void => {

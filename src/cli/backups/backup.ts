@@ -10,6 +10,7 @@ import { downloadBackup, type Restored, uploadBackup, withSeekableFile } from '.
 
 interface BackupOptions extends ApiOptions {
   readonly output?: string;
+  readonly previousFormat?: true;
 }
 
 interface RestoreOptions extends ApiOptions {
@@ -27,7 +28,8 @@ export function addBackupCommands(program: Command, host: CliHost): void {
     .option(
       '-o, --output <file>',
       'File to write, or - for standard output (default: a file in the working directory, named after the node and the time)',
-    );
+    )
+    .option('--previous-format', 'Write a backup that the previous release can restore, for a downgrade');
   addApiOptions(backup).action((options: BackupOptions) => makeBackup(options, host));
   const restore = program
     .command('restore <file>')
@@ -49,9 +51,10 @@ export function addBackupCommands(program: Command, host: CliHost): void {
   addApiOptions(restore).action((file: string, options: RestoreOptions) => restoreFile(file, options, host));
 }
 
-async function makeBackup({ api, json, output }: BackupOptions, host: CliHost): Promise<void> {
+async function makeBackup({ api, json, output, previousFormat }: BackupOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
-    const { path, bytes, header, keys, isStream } = await downloadBackup(client, output ?? null, host);
+    const source = { client, hasPreviousFormat: previousFormat === true };
+    const { path, bytes, header, keys, isStream } = await downloadBackup(source, output ?? null, host);
     const { jobs, node, appliedIndex } = header;
     const tell = isStream ? host.output.error : host.output.out;
     if (json)

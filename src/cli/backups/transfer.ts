@@ -42,6 +42,12 @@ interface Download {
   readonly isStream: boolean;
 }
 
+interface Source {
+  readonly client: ApiClient;
+  /** Whether the previous release must be able to restore the backup. */
+  readonly hasPreviousFormat: boolean;
+}
+
 /**
  * Names of standard output. If the shell redirects the output to a file, `/dev/stdout` refers to that file. The backup
  * must then be written to the open file, not to a new file that replaces it.
@@ -53,40 +59,40 @@ const standardOutput: ReadonlySet<string> = new Set(['-', '/dev/stdout']);
  * Standard output (`-`), pipes and devices are written directly. `output`: null to use a name based on the backup's
  * header.
  */
-export async function downloadBackup(client: ApiClient, output: string | null, host: CliHost): Promise<Download> {
-  if (output === null) return { ...(await writeFile(client, null, host)), isStream: false };
+export async function downloadBackup(source: Source, output: string | null, host: CliHost): Promise<Download> {
+  if (output === null) return { ...(await writeFile(source, null, host)), isStream: false };
   if (standardOutput.has(output)) {
     const path = 'standard output';
     // If the reader closes the pipe early, it has an incomplete backup, so this is reported as an error.
-    const received = await receive(client, host, (piece) => onDisk(path, () => host.output.outBytes(piece)));
+    const received = await receive(source, host, (piece) => onDisk(path, () => host.output.outBytes(piece)));
     return { ...received, path, isStream: true };
   }
   const path = resolve(host.config.workingDirectory, output);
   const status = await stat(path).catch(() => null);
   if (status !== null && !status.isFile()) {
-    return { ...(await writeStream(client, path, host)), path: output, isStream: true };
+    return { ...(await writeStream(source, path, host)), path: output, isStream: true };
   }
   // If the path is a symbolic link, the file that it refers to is replaced, not the link itself.
   const target = status === null ? path : await realpath(path).catch(() => path);
-  return { ...(await writeFile(client, target, host)), path: output, isStream: false };
+  return { ...(await writeFile(source, target, host)), path: output, isStream: false };
 }
 
-async function writeStream(client: ApiClient, path: string, host: CliHost): Promise<Received> {
+async function writeStream(source: Source, path: string, host: CliHost): Promise<Received> {
   const stream = await onDisk(path, () => open(path, 'w'));
   try {
-    return await receive(client, host, (piece) => onDisk(path, () => stream.appendFile(piece)));
+    return await receive(source, host, (piece) => onDisk(path, () => stream.appendFile(piece)));
   } finally {
     await stream.close();
   }
 }
 
-async function writeFile(client: ApiClient, target: string | null, host: CliHost): Promise<Omit<Download, 'isStream'>> {
+async function writeFile(source: Source, target: string | null, host: CliHost): Promise<Omit<Download, 'isStream'>> {
   const { workingDirectory } = host.config;
   const unfinished = `${target ?? resolve(workingDirectory, `carillon-${process.pid}.backup`)}.part`;
   // Only the user who creates the backup can read it, because it contains all commands and outputs.
   const file = await onDisk(unfinished, () => open(unfinished, 'w', 0o600));
   try {
-    const received = await receive(client, host, (piece) => onDisk(unfinished, () => file.appendFile(piece)));
+    const received = await receive(source, host, (piece) => onDisk(unfinished, () => file.appendFile(piece)));
     await onDisk(unfinished, () => file.sync());
     await file.close();
     const path = target ?? nameOf(received.header);
@@ -102,7 +108,7 @@ async function writeFile(client: ApiClient, target: string | null, host: CliHost
 type Received = Pick<Download, 'header' | 'bytes' | 'keys'>;
 
 async function receive(
-  client: ApiClient,
+  { client, hasPreviousFormat }: Source,
   host: CliHost,
   write: (piece: Uint8Array) => Promise<void>,
 ): Promise<Received> {
@@ -112,7 +118,8 @@ async function receive(
   let bytes = 0;
   const keys = new Set<string>();
   try {
-    const request = { method: 'GET', path: 'v1/backup', about: 'backup' } as const;
+    const path = hasPreviousFormat ? 'v1/backup?format=previous' : 'v1/backup';
+    const request = { method: 'GET', path, about: 'backup' } as const;
     for await (const piece of client.follow(request, new AbortController().signal)) {
       bytes += piece.length;
       for (const frame of parser.push(piece)) {
