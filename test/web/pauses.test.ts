@@ -128,7 +128,9 @@ describe('paused schedules', needsBrowser, () => {
     await visit('/ui/jobs/yearly', async (page) => {
       await page.getByRole('heading', { level: 1 }).getByText('Paused until').waitFor();
       await page.getByRole('button', { name: 'Skip next run' }).click();
-      await page.getByRole('button', { name: 'Next run is skipped' }).waitFor();
+      await page.getByText('Skipped: a user').waitFor();
+      await page.getByRole('button', { name: 'Undo skip' }).click();
+      await page.getByRole('button', { name: 'Skip next run' }).waitFor();
     });
   });
 

@@ -357,9 +357,9 @@ export class BackupRestore {
       this.#failed.push({ job: job.name, code: 'job_invalid', message });
       return null;
     }
-    const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow } = job;
+    const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow, skipsNext } = job;
     const submitted: SubmittedJob = { ...job, id: '', next: this.#nextOf(job) };
-    const failures = failuresInRow === 0 ? {} : { failuresInRow };
+    const failures = { ...(failuresInRow === 0 ? {} : { failuresInRow }), ...(skipsNext && { skipsNext }) };
     return { ...attachments, job: submitted, effectiveFromMs, anchorMs, highWaterMs, quarantine, ...failures };
   }
 

@@ -38,12 +38,15 @@ const pausedAfterFailures: Schema = {
     'Number of failed runs in a row because of which the schedule is paused. Omitted if it is not paused for this reason.',
 };
 
+const skipsNext: Schema = { ...flag, description: 'Whether a user has skipped the run at `next`. Omitted if not.' };
+
 export const jobSchema = named(
   'Job',
   objectOf({
     ...jobProperties,
     waits_for: optional(awaitedParents),
     paused_after_failures: optional(pausedAfterFailures),
+    skips_next: optional(skipsNext),
   }),
 );
 
@@ -52,6 +55,7 @@ export const listedJobSchema = named('ListedJob', {
     ...jobProperties,
     waits_for: optional(awaitedParents),
     paused_after_failures: optional(pausedAfterFailures),
+    skips_next: optional(skipsNext),
     runs: optional(
       listOf(
         objectOf({

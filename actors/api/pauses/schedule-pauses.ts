@@ -1,9 +1,11 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { wallMs, wallNsOf } from '../../../src/common/units.ts';
-import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { instantOfMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { nextDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { canSelect, limitSelector, maySelect, withVisibleNames } from '../jobs/job-selection.ts';
@@ -16,6 +18,8 @@ import { findJob, type Services } from '../server/services.ts';
 import { pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
 
 const pauseInvalid = describeError('pause_invalid', 400, 'The pause is invalid: see the message.');
+
+const noNextRun = describeError('no_next_run', 409, 'The job has no next scheduled run.');
 
 const listSchedulePauses = route('GET /v1/schedule-pauses', {
   id: 'getSchedulePauses',
@@ -146,4 +150,40 @@ const resumeJob = route('POST /v1/jobs/:job/resume', {
   },
 });
 
-export const schedulePauseRoutes = [resumeJob, listSchedulePauses, listPausedJobs, pauseSchedules, resumeSchedules];
+const skipNextRun = route('POST /v1/jobs/:job/skip', {
+  id: 'skipNextRun',
+  summary: 'Skip the next scheduled run of a job, even if its schedule changes before then.',
+  access: 'operator of the job',
+  answers: { 200: ['The run that is skipped, according to the current schedule.', objectOf({ name: text, at: time })] },
+  errors: ['job_not_found', noNextRun, 'servers_too_old', ...writeCodes],
+  handle({ path }, services: Pick<Services, 'state' | 'writes' | 'rules' | 'nowMs'>) {
+    const job = findJob(services, path.job);
+    const { name } = job;
+    const dueMs = nextDueMs(services.rules, job, services.nowMs());
+    if (dueMs === null) return refuse(noNextRun);
+    const at = formatInstant(instantOfMs(dueMs));
+    return propose(services.writes, { type: 'skipNextRun', name, isSkipped: true }, () => ({ name, at }));
+  },
+});
+
+const unskipNextRun = route('DELETE /v1/jobs/:job/skip', {
+  id: 'unskipNextRun',
+  summary: 'Let a skipped run take place after all.',
+  access: 'operator of the job',
+  answers: { 200: ['The next run is not skipped.', objectOf({ name: text })] },
+  errors: ['job_not_found', 'servers_too_old', ...writeCodes],
+  handle({ path }, services: Pick<Services, 'state' | 'writes'>) {
+    const { name } = findJob(services, path.job);
+    return propose(services.writes, { type: 'skipNextRun', name, isSkipped: false }, () => ({ name }));
+  },
+});
+
+export const schedulePauseRoutes = [
+  resumeJob,
+  skipNextRun,
+  unskipNextRun,
+  listSchedulePauses,
+  listPausedJobs,
+  pauseSchedules,
+  resumeSchedules,
+];

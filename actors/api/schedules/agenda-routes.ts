@@ -6,6 +6,7 @@ import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
 import { hasNode, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { tagsOf } from '../jobs/job-index/columns.ts';
 import { shownRepetition } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
@@ -186,6 +187,7 @@ function itemJson(
     planned: isPlanned || undefined,
     paused_until: pause && timeOf(pause.untilMs),
     paused_after_failures: upcoming !== null && !isPlanned && isPausedByFailures(job) ? job.failuresInRow : undefined,
+    skipped: (upcoming !== null && !isPlanned && skippedDueMs(rules, job, services.nowMs()) === atMs) || undefined,
   };
 }
 

@@ -1,4 +1,4 @@
-import { instantOfMs, jobName, wallMs } from '../../../src/common/units.ts';
+import { compareInstants, instantOfMs, jobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import {
   instant,
   integer,
@@ -13,6 +13,7 @@ import {
 import { formatInstant, type ZonedInstant } from '../../../src/encoding/json-time.ts';
 import { nameError, type Timing } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
+import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { Refusal, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -69,11 +70,17 @@ const previewSchedule = route('GET /v1/schedule/preview', {
     const expiresAt = timing === stored ? stored.expiresAt : (query.expires_at ?? null);
     // The first interval of `@every` begins at the stored start, if the stored job has the same schedule.
     const anchorMs = stored?.schedule === timing.schedule ? stored.anchorMs : wallMs(after[0] * 1_000);
-    const preview = rules.preview(timing, anchorMs, { after, count, expiresAt });
+    const skippedMs = timing === stored ? skippedDueMs(rules, stored, nowMs()) : null;
+    const preview = rules.preview(timing, anchorMs, { after, count: count + Number(skippedMs !== null), expiresAt });
     if (!preview.ok) throw new Refusal({ code: 'schedule_invalid', message: preview.error, field: 'spec' });
     const timeOf = (time: ZonedInstant): string => formatInstant(time.instant, time.offsetSeconds);
-    const leftOut = preview.leftOut.map((time) => ({ time: timeOf(time), why: time.why }));
-    return { next: preview.dueTimes.map(timeOf), ...(leftOut.length === 0 ? {} : { left_out: leftOut }) };
+    const skipped = preview.dueTimes.filter(({ instant }) => wallMsOfInstant(instant) === skippedMs);
+    const leftOut = [...preview.leftOut, ...skipped.map((time) => ({ ...time, why: 'skipped by a user' }))]
+      .sort((a, b) => compareInstants(a.instant, b.instant))
+      .slice(0, jobLimits.previewedDueTimes)
+      .map((time) => ({ time: timeOf(time), why: time.why }));
+    const next = preview.dueTimes.filter((time) => !skipped.includes(time)).slice(0, count);
+    return { next: next.map(timeOf), ...(leftOut.length === 0 ? {} : { left_out: leftOut }) };
   },
 });
 

@@ -23,7 +23,7 @@ import { idOf, jobPath } from '../runs/execution-requests.ts';
 import { addPlannedCommand, addSkipCommand } from '../runs/planned-runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
 import { addMoveCommand } from '../schedules/move.ts';
-import { addNextCommand, afterText, isPaused, pausedText, shownNext } from '../schedules/next.ts';
+import { addNextCommand, afterText, isPaused, markedNext, pausedText } from '../schedules/next.ts';
 import { lineDifferences } from '../show/line-differences.ts';
 import { statusWord } from '../show/status-word.ts';
 import { type Cell, type Column, painter, renderTable, shownTime } from '../show/table.ts';
@@ -50,7 +50,7 @@ export function jobDocument(job: AnyJob, time: TimeFormat): string {
     ['runs', `${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`],
     ['last success', time(textOf(job, 'last_success'))],
     ['last error', time(textOf(job, 'last_error'))],
-    ['next', time(shownNext(job))],
+    ['next', markedNext(job, time)],
     ['paused', isPaused(job) ? pausedText(job) : ''],
     ['children', children.join(', ')],
   ] as const;
@@ -190,7 +190,7 @@ function jobRow(job: AnyJob, nowMs: number, time: TimeFormat, pauseEnds: PauseEn
     { text: textOf(job, 'name') },
     { text: parentsIn(job).length === 0 ? textOf(job, 'schedule') : afterText(job) },
     pauseCell(job, time(pauseEnds(job))) ?? {
-      text: job.disabled === true ? '' : waitText(job, nowMs) || time(shownNext(job)),
+      text: job.disabled === true ? '' : waitText(job, nowMs) || markedNext(job, time),
     },
     { text: time(lastEnd(job)) },
     job.disabled === true ? { text: 'disabled', style: 'dim' } : statusCell(textOf(job, 'status')),

@@ -15,6 +15,7 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
+import { isPaused } from '../schedules/next.ts';
 import { type Column, shownTime } from '../show/table.ts';
 
 const columns: readonly Column[] = [
@@ -98,7 +99,7 @@ const rowOf = (pause: Listed<'GET /v1/schedule-pauses'>) => [
 async function end(target: string | undefined, options: SelectedOptions, host: CliHost): Promise<void> {
   const { api, json } = options;
   await withApi(api, host, async (client) => {
-    if (target !== undefined && (await resumeFailed(target, client))) {
+    if (target !== undefined && (await resumeJob(target, client))) {
       host.output.out(json ? `${JSON.stringify({ name: target })}\n` : `Resumed ${visible(target)}\n`);
       return;
     }
@@ -124,13 +125,15 @@ async function end(target: string | undefined, options: SelectedOptions, host: C
   });
 }
 
-/** If the job is paused because of failed runs, continues its schedule. Returns false if it isn't. */
-async function resumeFailed(name: string, client: ApiClient): Promise<boolean> {
+/** Undoes `jobs skip`, and continues a schedule that is paused because of failed runs. Returns false if neither applies. */
+async function resumeJob(name: string, client: ApiClient): Promise<boolean> {
   const about = `job ${visible(name)}`;
   const found = await client.send({ method: 'GET', path: jobPath(name), about });
-  if (found.status !== 200 || objectIn(found).paused_after_failures === undefined) return false;
-  await client.ask({ method: 'POST', path: jobPath(name, '/resume'), about });
-  return true;
+  if (found.status !== 200) return false;
+  const job = objectIn(found);
+  if (job.skips_next === true) await client.ask({ method: 'DELETE', path: jobPath(name, '/skip'), about });
+  if (isPaused(job)) await client.ask({ method: 'POST', path: jobPath(name, '/resume'), about });
+  return job.skips_next === true || isPaused(job);
 }
 
 /** Returns the IDs of the pauses of a single job. If there are none, `target` is the ID of a pause. */

@@ -1,9 +1,8 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, objectsIn, parentsIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
@@ -83,32 +82,21 @@ export function addSkipCommand(jobs: Command, host: CliHost): void {
   addApiOptions(skip).action((name: string, options: ApiOptions) => skipNext(name, options, host));
 }
 
-/** Pauses the schedule of the job until just after its next due time. */
 async function skipNext(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
   const shown = visible(name);
   await withApi(api, host, async (client) => {
-    const job = objectIn(await client.ask({ method: 'GET', path: jobPath(name), about: `job ${shown}` }));
-    const next = textOf(job, 'next');
-    if (job.disabled === true || parentsIn(job).length > 0 || shownTime(next) === '')
+    const about = `job ${shown}`;
+    const answer = await client.send({ method: 'POST', path: jobPath(name, '/skip'), about });
+    if (codeOf(answer) === 'no_next_run')
       throw new CliError(`${shown} has no next run: carillon jobs next ${shown}`, exitCodes.refused);
-    const untilMs = Date.parse(next) + 1;
-    const selector = { names: [name] };
-    // If the command is repeated, the run is already skipped, and another pause would have no effect.
-    const pauses = objectsIn(await client.ask({ method: 'GET', path: 'v1/schedule-pauses', about: 'the pauses' }));
-    const existing = pauses.find(
-      (pause) =>
-        pause.ended !== true &&
-        pause.on_resume === 'skip' &&
-        isDeepStrictEqual(pause.selector, selector) &&
-        Date.parse(textOf(pause, 'until')) >= untilMs,
-    );
-    const until = new Date(untilMs).toISOString();
-    const body = JSON.stringify({ selector, until, reason: 'one run is skipped', on_resume: 'skip' });
-    const pause =
-      existing ??
-      objectIn(await client.ask({ method: 'POST', path: 'v1/schedule-pauses', about: `job ${shown}`, body }));
-    const told = `${shown} will not run at ${shownTime(next)}. To undo: carillon resume ${shown}`;
-    host.output.out(`${json ? JSON.stringify(pause) : told}\n`);
+    if (answer.status !== 200) throw refusalOf(answer, about);
+    const at = textOf(objectIn(answer), 'at');
+    // Scripts read these keys of a pause, and pass its ID to `carillon resume`.
+    const until = new Date(Date.parse(at) + 1).toISOString();
+    const skipped = { name, at, id: name, selector: { names: [name] }, until, on_resume: 'skip' };
+    const time = await timeFormatFor(client, name);
+    const told = `${shown} will not run at ${time(at)}. To undo: carillon resume ${shown}`;
+    host.output.out(`${json ? JSON.stringify(skipped) : told}\n`);
   });
 }
 

@@ -17,6 +17,14 @@ interface NextOptions extends ApiOptions {
 /** The maximum number of due times that the server returns in a preview. */
 const maxTimes = jobLimits.previewedDueTimes;
 
+const skippedMark = ' (skipped)';
+
+/** Like `shownNext`, but marks a run that a user has skipped. */
+export function markedNext(job: AnyJob, time: TimeFormat): string {
+  const next = time(shownNext(job));
+  return next !== '' && job.skips_next === true ? next + skippedMark : next;
+}
+
 export function addNextCommand(jobs: Command, host: CliHost): void {
   const next = jobs
     .command('next <name>')
@@ -38,9 +46,10 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
   await withApi(api, host, async (client) => {
     const job = objectIn(await client.ask({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` }));
     const idle = reasonWithoutTimes(job);
-    const times = idle === null ? await dueTimes(client, job, count, host) : [];
-    if (json) host.output.out(`${JSON.stringify({ next: times })}\n`);
-    else if (times.length > 0) host.output.out(times.map((time) => `${time}\n`).join(''));
+    const due = idle === null ? await dueTimes(client, job, count, host) : [];
+    const [skipped, times] = job.skips_next === true ? [due[0], due.slice(1)] : [undefined, due];
+    if (json) host.output.out(`${JSON.stringify({ next: times, skipped })}\n`);
+    else if (due.length > 0) host.output.out(due.map((at) => `${at}${at === skipped ? skippedMark : ''}\n`).join(''));
     else host.output.error(`${visible(name)} ${idle ?? expiryText(job)}\n`);
   });
 }

@@ -1,5 +1,5 @@
 import { assertNever } from '../../common/assert.ts';
-import { type JobName, type LogIndex, type WallMs, wallMs } from '../../common/units.ts';
+import { type JobName, type LogIndex, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun } from '../conversion/convert-runs.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
@@ -101,7 +101,9 @@ function importJob(
   const effectiveFromMs = wallMs(Math.max(item.effectiveFromMs, nowMs));
   const restored = { ...stored, next: job.next, effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow };
   // `changes` contains the new job without its restored times, so it is discarded, and the restored job is reported.
-  putAndNotify(ledger, restored, 'created', out);
+  // If the skipped time has passed, a later run must not be skipped instead.
+  const skipsNext = item.skipsNext === true && wallMsOfInstant(job.next) > nowMs;
+  putAndNotify(ledger, { ...restored, skipsNext }, 'created', out);
   return null;
 }
 

@@ -2,6 +2,7 @@ import type { Stamp } from '../../common/units.ts';
 import {
   bytes,
   count,
+  flag,
   later,
   listOf,
   long,
@@ -40,6 +41,7 @@ export const importItem = tagged({
       ...jobAttachments,
       /** Undefined if it is 0. */
       failuresInRow: later(count()),
+      skipsNext: later(flag),
     }),
   ],
   execution: [2, record({ record: stored<PreviousExecution>(tables.attempts), output: bytes })],
@@ -69,7 +71,7 @@ export type Import = Static<typeof importFields>;
 export function importLevel(item: ImportItem): number {
   switch (item.type) {
     case 'job':
-      return (item.plannedRuns ?? item.dueInPauses ?? item.failuresInRow) === undefined
+      return (item.plannedRuns ?? item.dueInPauses ?? item.failuresInRow ?? item.skipsNext) === undefined
         ? jobLevel(item.job)
         : release07Level;
     case 'run':

@@ -173,6 +173,7 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     highWaterMs: stored?.highWaterMs ?? wallMs(0),
     recordedAhead: stored?.recordedAhead ?? [],
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
+    skipsNext: stored?.skipsNext === true && job.parentJob === '',
     parentEnds: retainParentEnds(job.after, stored),
     next: recompute
       ? (command.next ?? ZERO_INSTANT)

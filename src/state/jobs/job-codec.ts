@@ -197,16 +197,15 @@ type Waiting = Pick<
 
 /** These fields are omitted while they have their default values, which keeps most records short. */
 function plainRareFields(
-  job: Waiting & Pick<JobRecord, 'recordedAhead' | 'parentEnds' | 'failuresInRow' | 'movedUntilMs'>,
+  job: Waiting & Pick<JobRecord, 'recordedAhead' | 'parentEnds' | 'failuresInRow' | 'movedUntilMs' | 'skipsNext'>,
 ): Plain[] {
   const { runsWaiting, executionsWaiting, executionsWaitingForNode, recordedAhead } = job;
   const waiting = [runsWaiting, executionsWaiting, executionsWaitingForNode];
   const ahead = recordedAhead.map(({ fromMs, toMs }) => [fromMs, toMs]);
-  if (job.parentEnds.length > 0 || job.failuresInRow > 0 || job.movedUntilMs > 0) {
-    const ends = job.parentEnds.map(plainParentEnd);
-    const last =
-      job.movedUntilMs > 0 ? [job.failuresInRow, job.movedUntilMs] : job.failuresInRow > 0 ? [job.failuresInRow] : [];
-    return [...waiting, ahead, job.executionsWaitingForPool, ends, ...last];
+  const last = [job.failuresInRow, job.movedUntilMs, job.skipsNext];
+  while (last.length > 0 && !last.at(-1)) last.pop();
+  if (job.parentEnds.length > 0 || last.length > 0) {
+    return [...waiting, ahead, job.executionsWaitingForPool, job.parentEnds.map(plainParentEnd), ...last];
   }
   if (job.executionsWaitingForPool > 0) return [...waiting, ahead, job.executionsWaitingForPool];
   if (recordedAhead.length > 0) return [...waiting, ahead];
@@ -286,8 +285,10 @@ export function readJobRecord(reader: FieldReader): JobRecord {
   const parentEnds = reader.remaining === 0 ? [] : reader.list(readParentEnd);
   const failuresInRow = reader.remaining === 0 ? 0 : reader.number();
   const movedUntilMs = wallMs(reader.remaining === 0 ? 0 : reader.number());
+  const skipsNext = reader.remaining > 0 && reader.boolean();
   const allCounts = { ...counts, executionsWaitingForPool, failuresInRow };
-  return jobRecordOf(definition, computed, { ...timing, recordedAhead, movedUntilMs, parentEnds }, allCounts);
+  const allTiming = { ...timing, recordedAhead, movedUntilMs, skipsNext, parentEnds };
+  return jobRecordOf(definition, computed, allTiming, allCounts);
 }
 
 /** Number of definition fields up to and including `expiresAt`. */
@@ -451,6 +452,7 @@ export const encodeProgress = (job: Progress): Uint8Array =>
     job.executionsWaitingForPool,
     job.recordedAhead.map(({ fromMs, toMs }) => [fromMs, toMs]),
     job.parentEnds.map(plainParentEnd),
+    job.skipsNext,
   ]);
 
 export function decodeProgress(bytes: Uint8Array): Progress {
@@ -474,6 +476,7 @@ export function decodeProgress(bytes: Uint8Array): Progress {
     executionsWaitingForPool: reader.number(),
     recordedAhead: reader.list(readTimeRange),
     parentEnds: reader.list(readParentEnd),
+    skipsNext: reader.boolean(),
   };
 }
 

@@ -567,6 +567,7 @@ export type JobTiming = Pick<
   | 'highWaterMs'
   | 'recordedAhead'
   | 'movedUntilMs'
+  | 'skipsNext'
   | 'parentEnds'
 >;
 
@@ -642,6 +643,7 @@ export function jobRecordOf(
     recordedAhead: timing.recordedAhead,
     parentEnds: timing.parentEnds,
     movedUntilMs: timing.movedUntilMs,
+    skipsNext: timing.skipsNext,
   };
 }
 

@@ -203,6 +203,8 @@ export interface JobRecord extends JobDefinition {
    * their former times. 0 if the schedule was last changed in another way.
    */
   readonly movedUntilMs: WallMs;
+  /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */
+  readonly skipsNext: boolean;
   /**
    * Finished runs of its parents that haven't triggered a run yet, oldest first. Only used if the job waits for all of
    * several parents.
@@ -253,6 +255,7 @@ export type Progress = Pick<
   | 'executionsWaitingForNode'
   | 'executionsWaitingForPool'
   | 'recordedAhead'
+  | 'skipsNext'
   | 'parentEnds'
 >;
 

@@ -1,9 +1,10 @@
 import type { WallNs } from '../../common/units.ts';
-import { count, long, record, text } from '../../encoding/shapes.ts';
+import { count, flag, long, record, text } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { describeSelector } from '../jobs/job-selector.ts';
 import { type AuditedJobs, auditedJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -44,6 +45,20 @@ export const pauseCommands = {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
       putAndNotify(ledger, { ...stored, failuresInRow: 0 }, 'updated', out);
+      return DONE;
+    },
+  }),
+  /** Skips the next due time of a job, or undoes this. */
+  skipNextRun: command({
+    code: 89,
+    fields: record({ name: job, isSkipped: flag }),
+    purpose: 'change',
+    level: () => release07Level,
+    audit: ({ name, isSkipped }) => ({ action: isSkipped ? 'next_run_skipped' : 'job_resumed', about: name }),
+    apply(ledger, { name, isSkipped }, out) {
+      const stored = ledger.job(name);
+      if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
+      putAndNotify(ledger, { ...stored, skipsNext: isSkipped }, 'updated', out);
       return DONE;
     },
   }),

@@ -10,6 +10,7 @@ import {
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
+import { putAndNotify } from '../jobs/apply-job.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -89,12 +90,15 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     highWaterMs: raiseHighWater(stored, item.scheduledAtMs),
     next: item.next ?? ZERO_INSTANT,
     recordedAhead: dropPassedRanges(stored.recordedAhead, item.scheduledAtMs),
+    skipsNext: stored.skipsNext && item.scheduledAtMs <= stored.movedUntilMs,
   });
   ledger.putJob(job);
   const { name, scheduledAtMs, targets } = item;
   const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
-  if (scheduledAtMs <= job.movedUntilMs) {
-    recordSkippedRun(ledger, name, scheduledAtMs, because('schedule_moved'), out);
+  if (scheduledAtMs <= job.movedUntilMs || stored.skipsNext) {
+    const code = scheduledAtMs <= job.movedUntilMs ? 'schedule_moved' : 'skipped_by_user';
+    recordSkippedRun(ledger, name, scheduledAtMs, because(code), out);
+    if (stored.skipsNext) putAndNotify(ledger, ledger.job(name) ?? job, 'updated', out);
     return;
   }
   if (skipIfPaused(ledger, job, due, out, wallMsOf(nowNs))) return;
@@ -393,8 +397,13 @@ export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): Com
     const { name, fromMs, toMs, count, reason, next, gapsMs } = item;
     const schedule = currentSchedule(stored, ledger.timezone);
     const dueTimes: DueTimes = { fromMs, toMs, count, gapsMs, schedule };
-    const job = changedJob(stored, { highWaterMs: raiseHighWater(stored, toMs), next: next ?? ZERO_INSTANT });
+    const highWaterMs = raiseHighWater(stored, toMs);
+    const job = changedJob(stored, { highWaterMs, next: next ?? ZERO_INSTANT, skipsNext: false });
     ledger.putJob(job);
+    if (stored.skipsNext && count === 1) {
+      recordSkippedRun(ledger, name, fromMs, because('skipped_by_user'), out);
+      continue;
+    }
     if (skipIfPaused(ledger, stored, dueTimes, out)) continue;
     const why = reason === rolledBackText ? because('rolled_back') : missedReason(job.catchup);
     recordAbsence(ledger, { ...dueTimes, job: name, kind: 'missed', reason: why, cause: 'schedule', isDue: true }, out);

@@ -47,6 +47,7 @@ export const reasonCodes = [
   'not_in_time',
   /** The message with which a request for this run would have been refused. */
   'refused',
+  'skipped_by_user',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

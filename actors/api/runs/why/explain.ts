@@ -145,7 +145,10 @@ function findClockChange(offsetMs: (atMs: number) => number, atMs: number): numb
   return highMs * 1_000;
 }
 
-function pauseFacts({ pauses, pausedAfterFailures, outcome, times, due, atMs, nowMs }: Situation): readonly Fact[] {
+function pauseFacts(situation: Situation): readonly Fact[] {
+  const { pauses, pausedAfterFailures, outcome, times, due, atMs, nowMs } = situation;
+  if (situation.isSkipped || outcome?.reason?.code === 'skipped_by_user')
+    return [fact('pause', 'A user has skipped this run', null)];
   if (pausedAfterFailures !== null && atMs > nowMs)
     return [fact('pause', `Paused because of ${pausedAfterFailures} failures in a row, until a run succeeds`, null)];
   if (pauses.length === 0) {

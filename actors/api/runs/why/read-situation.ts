@@ -20,6 +20,7 @@ import {
   parseTags,
   tagsWithName,
 } from '../../../../src/state/nodes/targets.ts';
+import { skippedDueMs } from '../../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, parentsOf } from '../../../../src/state/runs/chains/after.ts';
 import { findLastRun, findParentDelay, type LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
@@ -208,6 +209,7 @@ export class JobTimes {
       usualMs: usualMs(this.#executions.toReversed()),
       pauses: definition === null ? [] : this.#pausesAt(atMs, definition.job),
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
+      isSkipped: skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs,
       parents: definition === null ? [] : parentsOf(definition.job).map((parent) => findLastRun(state, parent, atMs)),
       parentDelay: definition === null || atMs > this.#nowMs ? '' : this.#parentDelay(definition.job, atMs),
       awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),

@@ -75,6 +75,8 @@ export interface Situation {
   readonly pauses: readonly SchedulePause[];
   /** Number of failures because of which the schedule is paused now (`pause_after_failures`). Null if it isn't. */
   readonly pausedAfterFailures: number | null;
+  /** Whether the requested time is the next due time, and a user has skipped it. */
+  readonly isSkipped: boolean;
   /** The latest run of each parent job before the requested time. */
   readonly parents: readonly LastRun[];
   /**

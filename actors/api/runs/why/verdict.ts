@@ -246,6 +246,8 @@ function verdictOnFuture(situation: Situation): Verdict {
   const { atMs, times, pauses, pausedAfterFailures, nodeProblem, leaderlessSinceMs } = situation;
   const [pause] = pauses;
   const when = `${times.time(atMs)} on ${times.day(atMs)}`;
+  if (situation.isSkipped)
+    return { outcome: 'upcoming', answer: `Won't run at ${when}: a user has skipped this run`, decidedBy: 'pause' };
   if (pause !== undefined) {
     const answer = `Won't run at ${when}: schedules are paused until ${times.at(pause.untilMs)}${byWhom({ who: pause.by || 'local' })}`;
     return { outcome: 'upcoming', answer, decidedBy: 'pause' };

@@ -567,6 +567,7 @@ const computedKeys: ReadonlySet<string> = new Set([
   ...namedFields.filter((field) => field.isComputed).map(({ key }) => key),
   'waits_for',
   'paused_after_failures',
+  'skips_next',
 ]);
 
 /** Whether the key is computed by the server. Such keys are never compared or sent. */

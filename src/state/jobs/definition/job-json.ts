@@ -39,6 +39,7 @@ export function jobJson(job: JobRecord): string {
             until: formatInstant(instantOfMs(awaited.untilMs)),
           },
     paused_after_failures: isPausedByFailures(job) ? job.failuresInRow : undefined,
+    skips_next: job.skipsNext || undefined,
   });
 }
 
@@ -400,7 +401,13 @@ const foldCase = (key: string): string =>
 const fieldsByKey: ReadonlyMap<string, NamedField> = new Map(namedFields.map((field) => [field.key, field]));
 
 /** Read-only keys in responses. Clients may send them back, so they aren't reported as unknown. */
-const shownKeys: ReadonlySet<string> = new Set(['waits_for', 'runs', 'usual_ms', 'paused_after_failures']);
+const shownKeys: ReadonlySet<string> = new Set([
+  'waits_for',
+  'runs',
+  'usual_ms',
+  'paused_after_failures',
+  'skips_next',
+]);
 const MAX_UNKNOWN_KEYS = 10;
 
 class JobDecoder {

@@ -81,6 +81,7 @@ const wordings: Readonly<Record<ReasonCode, Wording>> = {
     'no server launched it in time, for example because there was no leader',
   ],
   refused: ['run', (message) => message],
+  skipped_by_user: ['pause', 'a user skipped this run'],
 };
 
 const fill = (sentence: Sentence, { values }: Reason): string =>

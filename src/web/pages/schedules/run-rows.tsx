@@ -116,7 +116,10 @@ function Run({ state, reason, item, time }: RunProps) {
     <li>
       <time>{time}</time>
       <span className="what">
-        <RunState state={state} isPaused={(item.paused_after_failures ?? item.paused_until) !== undefined} />
+        <RunState
+          state={item.skipped === true ? 'skipped' : state}
+          isPaused={(item.paused_after_failures ?? item.paused_until) !== undefined}
+        />
         <Link className="one-line" href={execution === undefined ? jobPath(job) : runPath(job, execution)}>
           {job}
         </Link>
@@ -155,6 +158,7 @@ function isAtHour(schedule: string): boolean {
 
 /** Describes when the job runs, or is retried. A time zone is added if its local time differs from that of the browser. */
 function timingOf(item: Item): string {
+  if (item.skipped === true) return 'A user has skipped this run';
   if (item.paused_after_failures !== undefined)
     return `Paused after ${countText(item.paused_after_failures, 'failure')} in a row`;
   if (item.paused_until !== undefined) return `Paused until ${timeOfDay(item.paused_until)}`;

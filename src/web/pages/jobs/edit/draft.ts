@@ -18,6 +18,7 @@ const computed = [
   'usual_ms',
   'waits_for',
   'paused_after_failures',
+  'skips_next',
 ];
 const defaults: Draft = { concurrency: 'allow', retries: 0, disabled: false, ephemeral: false };
 

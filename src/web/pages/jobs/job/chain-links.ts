@@ -66,6 +66,7 @@ async function changeParents(name: string, change: (job: Job) => Job): Promise<v
   const {
     waits_for: _,
     paused_after_failures: _paused,
+    skips_next: _skips,
     ...job
   } = (await request('GET /v1/jobs/{job}', { path: { job: name } })).body;
   const body = change(job);

@@ -127,7 +127,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
         </div>
         {isWhole && (
           <div className="stack">
-            <NextRuns job={job} />
+            <NextRuns job={job} renew={renew} />
             <PlannedRuns name={name} />
             <Chain name={name} state={state} latest={runs[0]?.run} />
             <Definition job={job} />

@@ -1,4 +1,4 @@
-import { useQuery, useQueryClient } from '@tanstack/react-query';
+import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
@@ -15,13 +15,23 @@ const few = 6;
 const many = 20;
 
 /** Shows the next due times as computed by the server. */
-export function NextRuns({ job }: { readonly job: Job }) {
+export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
   const [count, setCount] = useState(few);
   const { name, schedule, timezone, parent_job: parent, disabled, next } = job;
   const isScheduled = !disabled && parent === '' && schedule !== '' && nextRun(job).type !== 'paused';
   const { data: loaded } = useQuery({
     // The query key contains `next`, so that the due times are loaded again after each run.
-    queryKey: ['next runs', job.name, schedule, timezone, next, job.starts_at, job.expires_at, job.calendars],
+    queryKey: [
+      'next runs',
+      job.name,
+      schedule,
+      timezone,
+      next,
+      job.starts_at,
+      job.expires_at,
+      job.calendars,
+      job.skips_next,
+    ],
     enabled: isScheduled,
     queryFn: async ({ signal }) => {
       // Because the request contains the job's name, the server takes all settings into account that affect the
@@ -43,7 +53,7 @@ export function NextRuns({ job }: { readonly job: Job }) {
         <h2>Next runs</h2>
         <span className="push" />
         <span className="quiet">{times.length > 0 && zoneWords(times, timezone)}</span>
-        {times.length > 0 && next !== null && <SkipNext job={job} next={next} />}
+        {times.length > 0 && next !== null && <SkipNext job={job} next={next} renew={renew} />}
       </div>
       {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} />}
       {times.length === 0 && <p className="quiet">{whyNone(job, data !== undefined)}</p>}
@@ -59,30 +69,29 @@ export function NextRuns({ job }: { readonly job: Job }) {
 interface SkipProps {
   readonly job: Job;
   readonly next: string;
+  readonly renew: () => void;
 }
 
-/** Pauses the schedule until just after the next due time. While it is paused, the page offers to resume it. */
-function SkipNext({ job, next }: SkipProps) {
+function SkipNext({ job, next, renew }: SkipProps) {
   const { name } = job;
   const { attempt, error, isBusy } = useAttempt();
-  const client = useQueryClient();
   const pause = pauseOf(usePauses(), job);
   const isPaused = pause !== undefined && Date.parse(pause.until) > Date.parse(next);
-  const skip = async (): Promise<void> => {
-    const until = new Date(Date.parse(next) + 1).toISOString();
-    const body = { selector: { names: [name] }, until, reason: 'One run is skipped', on_resume: 'skip' as const };
-    await request('POST /v1/schedule-pauses', { body });
-    await client.invalidateQueries({ queryKey: ['GET /v1/schedule-pauses'] });
+  const isSkipped = job.skips_next === true;
+  const toggle = async (): Promise<void> => {
+    await request(isSkipped ? 'DELETE /v1/jobs/{job}/skip' : 'POST /v1/jobs/{job}/skip', { path: { job: name } });
+    renew();
   };
+  const paused = `Next run is ${pause?.on_resume === 'skip' ? 'skipped' : 'paused'}`;
   return (
     <>
       <ActionButton
         job={name}
         className="button low plain"
-        disabled={isBusy || isPaused}
-        onClick={() => void attempt(skip)}
+        disabled={isBusy || (isPaused && !isSkipped)}
+        onClick={() => void attempt(toggle)}
       >
-        {isPaused ? `Next run is ${pause.on_resume === 'skip' ? 'skipped' : 'paused'}` : 'Skip next run'}
+        {isSkipped ? 'Undo skip' : isPaused ? paused : 'Skip next run'}
       </ActionButton>
       <Problem error={error} />
     </>

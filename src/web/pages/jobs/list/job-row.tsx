@@ -196,7 +196,7 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
   if (next.type === 'never') return <span className="quiet">{whyNever(job)}</span>;
   return (
     <>
-      {next.type === 'starts' && 'starts '}
+      {job.skips_next === true ? 'skips run ' : next.type === 'starts' && 'starts '}
       <FromNow at={next.at} zone={job.timezone} isDue />
     </>
   );

@@ -52,10 +52,43 @@ it('carillon resume of a job without a pause says so', async () => {
 it('carillon status says that the next run does not take place because of a pause', async () => {
   api.create({ name: 'sync', schedule: '0 0 12 * * *' });
   expect((await api.cli(['status', 'sync'])).out).toContain('Next run: 2026-11-21T12:00:00Z\n');
-  await api.cli(['jobs', 'skip', 'sync']);
+  await api.cli(['pause', 'sync', '--until', '13:00']);
   expect((await api.cli(['status', 'sync'])).out).toContain(
-    "Next run: Won't run at 12:00 on Sat 21 November: schedules are paused until 12:00\n",
+    "Next run: Won't run at 12:00 on Sat 21 November: schedules are paused until 13:00\n",
   );
+});
+
+it('carillon jobs skip skips exactly the next run, even if the schedule changes', async () => {
+  const { state } = api.harness;
+  state.adoptRules();
+  api.create({ name: 'sync', schedule: '0 0 12 * * *' });
+  expect((await api.cli(['jobs', 'skip', 'sync'])).out).toBe(
+    'sync will not run at 2026-11-21T12:00:00Z. To undo: carillon resume sync\n',
+  );
+  api.create({ name: 'sync', schedule: '0 30 * * * *' });
+  expect((await api.cli(['jobs', 'next', 'sync', '-n', '2'])).out).toBe(
+    '2026-11-21T07:30:00Z (skipped)\n2026-11-21T08:30:00Z\n',
+  );
+  expect((await api.cli(['jobs', 'list'])).out).toContain('2026-11-21T07:30:00Z (skipped)');
+  expect((await api.cli(['status', 'sync'])).out).toContain(
+    "Won't run at 07:30 on Sat 21 November: a user has skipped",
+  );
+  expect((await api.cli(['pause', 'list', '--json'])).out).toBe('[]\n');
+  for (const hour of ['07', '08']) state.launch('sync', Date.parse(`2026-11-21T${hour}:30:00Z`) - state.nowMs);
+  expect((await api.cli(['launches', 'sync'])).out).toMatch(
+    /skipped +2026-11-21T07:30:00Z +1 +a user skipped this run/,
+  );
+  expect(state.running('sync').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual([Date.parse('2026-11-21T08:30:00Z')]);
+});
+
+it('carillon resume undoes jobs skip, and a job without a next run has nothing to skip', async () => {
+  api.harness.state.adoptRules();
+  api.create({ name: 'sync', schedule: '0 0 12 * * *' });
+  api.create({ name: 'manual', schedule: '@manually' });
+  const { id } = JSON.parse((await api.cli(['jobs', 'skip', 'sync', '--json'])).out);
+  expect((await api.cli(['resume', id])).out).toBe('Resumed sync\n');
+  expect((await api.cli(['jobs', 'next', 'sync', '-n', '1'])).out).toBe('2026-11-21T12:00:00Z\n');
+  expect((await api.cli(['jobs', 'skip', 'manual'])).error).toContain('manual has no next run');
 });
 
 it('carillon resume continues the schedule of a job that was paused because of failures', async () => {
