@@ -9,6 +9,7 @@ import {
   term,
 } from '../../src/common/units.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
+import { withMeaningOfExitCode } from '../../src/executors/exit-codes.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import {
   type Actor,
@@ -398,7 +399,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       ended: (result) => {
         this.#context.enter(() => {
           this.#handles.delete(id);
-          this.#step({ type: 'ended', id, result });
+          this.#step({ type: 'ended', id, result: withMeaningOfExitCode(result, request.config) });
         });
       },
     };

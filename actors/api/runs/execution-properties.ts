@@ -1,4 +1,13 @@
-import { count, integer, listOf, nullable, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  integer,
+  listOf,
+  nullable,
+  objectOf,
+  text,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import type { ResultDetails } from '../../../src/state/runs/execution-result.ts';
 import { droppedBytes } from '../outputs/output-schemas.ts';
 import { repeatedBy } from '../reruns/repetitions.ts';
@@ -9,6 +18,7 @@ const resultProperties = {
   cpu_ms: { ...count, description: 'Processor time that the processes of a shell job have used.' },
   memory_bytes: { ...count, description: 'Highest memory usage of all processes of a shell job together.' },
   response_bytes: { ...count, description: 'Length of the response body of an HTTP job.' },
+  nothing_to_do: { ...flag, description: 'Whether the exit code was one of `nothing_to_do_codes`.' },
   pod: {
     ...objectOf({
       namespace: text,
@@ -25,10 +35,11 @@ type ResultJson = {
 };
 
 /** The values of `resultProperties`. */
-export const resultJson = ({ measured, pod }: ResultDetails): ResultJson => ({
+export const resultJson = ({ measured, pod, hadNothingToDo }: ResultDetails): ResultJson => ({
   cpu_ms: measured?.cpuMs,
   memory_bytes: measured?.memoryBytes,
   response_bytes: measured?.responseBytes,
+  nothing_to_do: hadNothingToDo,
   pod,
 });
 

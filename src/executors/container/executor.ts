@@ -180,6 +180,7 @@ class ContainerExecution implements ExecutionHandle {
   /** If the container has exceeded its timeout, this text is added to the error message. Otherwise it is empty. */
   #excess = '';
   #mayBeLeft = false;
+  #exitCode: number | undefined;
   /** Ends the execution with an error. Called if the container was killed, but the engine doesn't report its end. */
   #giveUp: (error: Error) => void = () => undefined;
 
@@ -214,7 +215,7 @@ class ContainerExecution implements ExecutionHandle {
     }
     for (const cancel of this.#cancels.splice(0)) cancel();
     this.#over.abort();
-    this.#events.ended({ success: error === '', error, ...this.written() });
+    this.#events.ended({ success: error === '', error, exitCode: this.#exitCode, ...this.written() });
   }
 
   stop(graceMs: number): void {
@@ -297,6 +298,7 @@ class ContainerExecution implements ExecutionHandle {
     if (this.#halt.signal.aborted) this.stop(this.#graceMs);
     const state = await Promise.race([this.#end(id), givenUp]);
     await Promise.race([outputEnded, this.#pause(executionLimits.outputDrainMs)]);
+    if (this.#excess === '' && !state.outOfMemory) this.#exitCode = state.exitCode;
     if (this.#excess === '' && successCodes.has(state.exitCode)) return '';
     return `exit status ${state.exitCode}${this.#excess || this.#memoryText(state)}`;
   }

@@ -14,7 +14,7 @@ import { isForbidden, type KubernetesClient, pause } from './client.ts';
 import { dryRunPrefix } from './dry-run.ts';
 import { createManifests, executionKey, kubernetesJobName } from './job-manifest.ts';
 import { JobRequests } from './job-requests.ts';
-import { endByPhase, errorOf, type Job, type JobEnd, jobEndOf, obstacleIn } from './job-state.ts';
+import { endByPhase, errorOf, exitCodeOf, type Job, type JobEnd, jobEndOf, obstacleIn } from './job-state.ts';
 import { kubernetesLimits } from './limits.ts';
 import { PodLogs } from './pod-logs.ts';
 import { endOf, hasEnded, isWorking, mainContainerOf, type Obstacle, obstacleOf, type Pod } from './pod-state.ts';
@@ -48,7 +48,7 @@ export interface ExecutionOptions {
   readonly confirmMs?: number;
 }
 
-type Outcome = Pick<ExecutionResult, 'error' | 'isFinal'>;
+type Outcome = Pick<ExecutionResult, 'error' | 'isFinal' | 'exitCode'>;
 
 const stoppedEarly = 'stopped before its start';
 const withoutEvents =
@@ -108,7 +108,11 @@ export class KubernetesExecution implements ExecutionHandle {
   async run(): Promise<boolean> {
     // Waits for a moment, because `ended` must not be called before `start` has returned.
     await Promise.resolve();
-    const { error, isFinal = false } = await this.#run().catch(
+    const {
+      error,
+      exitCode,
+      isFinal = false,
+    } = await this.#run().catch(
       (thrown: unknown): Outcome => ({ error: `kubernetes: ${thrown instanceof Error ? thrown.message : thrown}` }),
     );
     if (this.#isReleased) return false;
@@ -118,6 +122,7 @@ export class KubernetesExecution implements ExecutionHandle {
     this.#events.ended({
       success: error === '',
       error,
+      exitCode,
       ...this.written(),
       ...(pod === null ? {} : { pod }),
       ...(isFinal ? { isFinal } : {}),
@@ -196,8 +201,9 @@ export class KubernetesExecution implements ExecutionHandle {
       pod !== null && (pod.metadata.deletionTimestamp !== undefined || !hasEnded(pod)) && !this.#isStopping;
     const error = errorOf({ job, pod, main, isPodDeleted }, config, this.#request.config.mem_limit ?? '');
     const waited = error !== '' && !hasStarted && waitingFor !== '' ? `. It was waiting: ${waitingFor}` : '';
+    const exitCode = exitCodeOf({ job, pod, main, isPodDeleted });
     // Kubernetes doesn't repeat a deleted Job either, and it may have done its work.
-    return { error: `${error}${waited}`, isFinal: job.type === 'deleted' || isStopRefused };
+    return { error: `${error}${waited}`, exitCode, isFinal: job.type === 'deleted' || isStopRefused };
   }
 
   /** Returns a function that reports an unavailable API server before the start, and throws if the run can't wait for it. */

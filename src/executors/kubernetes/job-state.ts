@@ -94,3 +94,11 @@ export function obstacleIn(events: readonly KubernetesEvent[]): Obstacle | null 
   const why = wordsOf(reason, message.replace(/^Error creating: pods "[^"]*" is /, 'the pod is '));
   return { why, isFault: faults.get(reason)?.test(message) === true };
 }
+
+/** Returns the exit code of the main container, unless something else has ended the Job. */
+export function exitCodeOf(ending: Ending): number | undefined {
+  const { job, pod, main } = ending;
+  if (job.type === 'complete') return 0;
+  const exitCode = pod === null ? null : endOf(pod, main, new Set()).exitCode;
+  return exitCode !== null && errorOf(ending, { successCodes: new Set([exitCode]) }, '') === '' ? exitCode : undefined;
+}

@@ -330,6 +330,7 @@ export class ShellExecution {
     this.#events.ended({
       success: error === '',
       error,
+      exitCode: this.#end?.type === 'exited' && this.#excessText === '' ? this.#end.code : undefined,
       output: this.#output.bytes(),
       droppedBytes: this.#output.droppedBytes,
       ...(Object.keys(this.#measured).length === 0 ? {} : { measured: this.#measured }),

@@ -57,7 +57,8 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export function jobLevel({ schedule }: SubmittedJob): number {
+export function jobLevel({ schedule, executorConfig }: SubmittedJob): number {
+  if (executorConfig?.nothing_to_do_codes !== undefined) return release07Level;
   // An older leader couldn't parse this schedule, so the job would never run.
   return schedule.includes('@after ') ? release07Level : oldestLevel;
 }

@@ -48,6 +48,8 @@ export interface ExecutionResult extends ResultDetails {
    * Whether a retry must be avoided, because the remote service had already done the work when the execution failed.
    */
   readonly isFinal?: boolean;
+  /** Only if the job's program has exited by itself. */
+  readonly exitCode?: number | undefined;
 }
 
 /**
@@ -163,9 +165,11 @@ export const resolveConfigKey = (executor: string, key: string): string =>
 export const hasTimeoutInSeconds = (executor: string): boolean =>
   executor === 'http' || clientKinds.some((kind) => kind === executor);
 
+export const exitCodeKeys = ['success_codes', 'no_retry_codes', 'nothing_to_do_codes'] as const;
+
 /** The `executor_config` keys that each executor accepts. */
 export const configKeys: ReadonlyMap<string, readonly string[]> = new Map([
-  ['shell', ['command', 'shell', 'env', 'cwd', 'payload', 'timeout', 'mem_limit', 'success_codes', 'su']],
+  ['shell', ['command', 'shell', 'env', 'cwd', 'payload', 'timeout', 'mem_limit', ...exitCodeKeys, 'su']],
   [
     'container',
     [
@@ -181,7 +185,7 @@ export const configKeys: ReadonlyMap<string, readonly string[]> = new Map([
       'timeout',
       'mem_limit',
       'cpus',
-      'success_codes',
+      ...exitCodeKeys,
       'pull',
       'registry_user',
       'registry_password',
@@ -189,7 +193,7 @@ export const configKeys: ReadonlyMap<string, readonly string[]> = new Map([
   ],
   [
     'kubernetes',
-    ['image', 'command', 'template', 'env', 'namespace', 'cluster', 'timeout', 'mem_limit', 'cpus', 'success_codes'],
+    ['image', 'command', 'template', 'env', 'namespace', 'cluster', 'timeout', 'mem_limit', 'cpus', ...exitCodeKeys],
   ],
   [
     'http',

@@ -39,6 +39,7 @@ import { isEarlier } from './run-ledger.ts';
 import {
   countLateSuccess,
   countNode,
+  hadNothingToDo,
   isFailedResult,
   isRunResult,
   isStoppedResult,
@@ -68,7 +69,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
   ledger.stats.add(statsOfRun(run));
   ledger.putJob(countFailure(job, result, isTrial));
-  const isReported = status === 'success' && hasNotificationFor(job.notify, 'success');
+  const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
   out.push({
     type: 'launchEnded',
     job: name,
@@ -78,7 +79,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
     result,
     ...(isReported ? { isReported } : {}),
   });
-  if (status === null) return;
+  if (status === null || hadNothingToDo(run)) return;
   if (job.dependentJobs !== null) {
     const end: ParentEnd = { job: name, runStamp, status, endedAtMs: wallMsOf(atNs), origins: originsOf(run) };
     const start = { atNs, ...pauseRuleAfter(ledger, run) };

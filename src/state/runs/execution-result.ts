@@ -1,6 +1,7 @@
 import {
   bytes,
   count,
+  flag,
   later,
   listOf,
   record,
@@ -9,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
 export const measurements = record({
@@ -52,6 +53,8 @@ export const resultDetails = {
   droppedLines: later(count()),
   measured: later(measurements),
   pod: later(podFacts),
+  /** Whether the exit code was one of `nothing_to_do_codes`. The execution then counts as a success. */
+  hadNothingToDo: later(flag),
 };
 export type ResultDetails = StaticFields<typeof resultDetails>;
 
@@ -62,6 +65,7 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   droppedLines: oldestLevel,
   measured: oldestLevel,
   pod: oldestLevel,
+  hadNothingToDo: release07Level,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

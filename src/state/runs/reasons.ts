@@ -48,6 +48,8 @@ export const reasonCodes = [
   /** The message with which a request for this run would have been refused. */
   'refused',
   'skipped_by_user',
+  /** The run has succeeded, but starts no other jobs. */
+  'nothing_to_do',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

@@ -263,6 +263,8 @@ export const rareRunFields = {
   /** What a scheduled run had to wait for, if it started late. */
   waitedFor: later(oneOf(...lateStartCauses)),
   stop: later(oneOf('request', 'replaced')),
+  /** Number of nodes that had nothing to do. It is a part of `succeeded`. */
+  idle: later(count()),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */

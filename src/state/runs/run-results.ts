@@ -1,5 +1,5 @@
 import { executionId, type WallMs } from '../../common/units.ts';
-import { isObstacle } from './reasons.ts';
+import { because, isObstacle } from './reasons.ts';
 import type { DueOutcome, EndedRun, ExecutionRecord, endedStatuses, Run, RunResult, StopReason } from './records.ts';
 
 /** Whether the execution has succeeded, even if its node only reported this after the execution was recorded as lost. */
@@ -25,7 +25,9 @@ export function endStateOf(execution: Pick<ExecutionRecord, 'outcome' | 'late' |
  * the run, or a newer run has replaced it, it neither succeeded nor failed, whatever the exit code of the job was.
  */
 export function withResult(run: Run, endedAtMs: WallMs): EndedRun {
-  return { ...run, result: decide(run), endedAtMs };
+  const result = decide(run);
+  if (result !== 'succeeded' || run.idle !== run.succeeded) return { ...run, result, endedAtMs };
+  return { ...run, result, endedAtMs, reason: because('nothing_to_do') };
 }
 
 function decide({ succeeded, failed, lost, stop, reason }: Run): DueOutcome {
@@ -37,10 +39,10 @@ function decide({ succeeded, failed, lost, stop, reason }: Run): DueOutcome {
 }
 
 /** Returns the new counters of a run after its last attempt on a node has ended. */
-export function countNode(run: Run, last: Pick<ExecutionRecord, 'outcome' | 'late' | 'stop'>): Run {
+export function countNode(run: Run, last: Pick<ExecutionRecord, 'outcome' | 'late' | 'stop' | 'hadNothingToDo'>): Run {
   const pending = run.pending - 1;
   const counted = hasSucceeded(last)
-    ? { ...run, pending, succeeded: run.succeeded + 1 }
+    ? { ...run, pending, succeeded: run.succeeded + 1, ...(last.hadNothingToDo && { idle: (run.idle ?? 0) + 1 }) }
     : { ...run, pending, failed: run.failed + 1, lost: run.lost + Number(last.outcome === 'lost') };
   return last.stop === null ? counted : withStop(counted, last.stop);
 }
@@ -55,6 +57,8 @@ export const countLateSuccess = (run: Run): Run => ({
 
 /** If a run is stopped for both reasons, it counts as replaced. */
 export const withStop = (run: Run, stop: StopReason): Run => (run.stop === 'replaced' ? run : { ...run, stop });
+
+export const hadNothingToDo = ({ reason }: Pick<Run, 'reason'>): boolean => reason?.code === 'nothing_to_do';
 
 /** Whether the run has started on a node. */
 export const isRunResult = (result: DueOutcome | null): result is RunResult =>

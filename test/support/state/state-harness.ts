@@ -44,7 +44,7 @@ export const submitted = (name: string, fields: Partial<SubmittedJob> = {}): Sub
 });
 
 /** The execution ends 5 ms after its start. If it is retried, the retry is due in one second. */
-function finishItem(
+export function finishItem(
   record: ExecutionRecord,
   outcome: FinishItem['outcome'],
   output: string | Uint8Array,

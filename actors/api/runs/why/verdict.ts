@@ -114,7 +114,7 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
     replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,
   };
   const reason = situation.record?.reason;
-  const leftOut = leavesOutNodes(reason) ? `; ${reasonText(reason)}` : '';
+  const leftOut = leavesOutNodes(reason) || reason?.code === 'nothing_to_do' ? `; ${reasonText(reason)}` : '';
   return { outcome: end, answer: `${answers[end]}${lateText(situation)}${leftOut}`, decidedBy };
 }
 

@@ -5,7 +5,7 @@ import type { ZonedInstant } from '../../../encoding/json-time.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
-import { executorsWithEnvironment, runsOutsideNodes } from '../executors.ts';
+import { executorsWithEnvironment, exitCodeKeys, runsOutsideNodes } from '../executors.ts';
 import { type FieldType, jobFields, keyOf, leastOf, namedFields, type Part } from '../job-fields.ts';
 import { jobLimits } from '../limits.ts';
 import { declarationError, getParamVariableName, unattendedError } from '../params.ts';
@@ -171,9 +171,12 @@ function shellError(config: StringMap | null, rules: JobRules, isPlain: boolean)
       : `Error parsing job memory limit value: ${detail}`;
     return { field: 'executor_config.mem_limit', message };
   }
-  const codesError = rules.successCodesError(config?.success_codes ?? '');
-  const field = 'executor_config.success_codes';
-  return codesError === null ? null : { field, message: `${field} ${codesError}` };
+  for (const key of exitCodeKeys) {
+    const codesError = rules.successCodesError(config?.[key] ?? '');
+    const field = `executor_config.${key}`;
+    if (codesError !== null) return { field, message: `${field} ${codesError}` };
+  }
+  return null;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { isJsonObject } from '../../../encoding/json-object.ts';
 import { withSecondsField } from '../../../schedule/foreign-schedules.ts';
 import { goDurationOf } from '../../../schedule/spelled-durations.ts';
+import { exitCodeKeys } from '../executors.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
 
 type Values = Readonly<Record<string, unknown>>;
@@ -127,7 +128,9 @@ const writers: Readonly<Record<string, (value: readonly unknown[] | Values) => s
   // A comma in the options of a mount, as in `/srv:/data:ro,z`, doesn't begin a new mount.
   mounts: (value) =>
     Array.isArray(value) && value.every((mount) => typeof mount === 'string') ? value.join(',') : null,
-  success_codes: (value) => (Array.isArray(value) ? listed(value) : null),
+  ...Object.fromEntries(
+    exitCodeKeys.map((key) => [key, (value: unknown) => (Array.isArray(value) ? listed(value) : null)]),
+  ),
   expectCode: (value) => (Array.isArray(value) ? listed(value) : null),
   command: (value) => (Array.isArray(value) ? commandOf(value) : null),
   entrypoint: (value) => (Array.isArray(value) ? commandOf(value) : null),

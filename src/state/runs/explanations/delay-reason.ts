@@ -5,7 +5,7 @@ import { parentsOf } from '../chains/after.ts';
 import { runLimits } from '../limits.ts';
 import { isPause } from '../reasons.ts';
 import type { ExecutionRecord, RunNote, RunResult, UnplacedWork } from '../records.ts';
-import { isFailedResult, lastAttempts } from '../run-results.ts';
+import { hadNothingToDo, isFailedResult, lastAttempts } from '../run-results.ts';
 import type { StoredRun } from '../runs.ts';
 import { describeNextAttempt, nextAttemptOf } from './next-attempt.ts';
 import { describeSkip } from './reason-texts.ts';
@@ -21,6 +21,7 @@ export interface LastRun {
   readonly run: ExecutionRecord | null;
   /** Whether the run was recorded as lost, and its success was only reported later. No other job starts after it. */
   readonly isCorrected: boolean;
+  readonly hadNothingToDo?: boolean;
   /** The retry of a failed attempt that is still to come. */
   readonly retry: UnplacedWork | null;
 }
@@ -46,7 +47,7 @@ export function findLastRun(reads: RunReads, job: string, atMs: WallMs): LastRun
   if (result === null || retry !== undefined || endMs > atMs + runLimits.lateStartThresholdMs)
     return { ...open, atMs: wallMsOf(run.startedAtNs), run, retry: retry ?? null };
   const isCorrected = result === 'succeeded' && lastAttempts(executions).some(({ late }) => late !== null);
-  return { job, result, atMs: endMs, run, isCorrected, retry: null };
+  return { job, result, atMs: endMs, run, isCorrected, hadNothingToDo: hadNothingToDo(last), retry: null };
 }
 
 /** Describes the end of a run, such as `import failed at 02:14`. */
@@ -102,7 +103,8 @@ function delayOf(reads: DelayReads, delayed: DelayedJob, period: DelayPeriod, ma
   const is = isOver ? 'was' : 'is';
   const job = reads.job(name);
   if (job === undefined) return `${subject} no longer exists`;
-  const { run, result, atMs, isCorrected, retry } = findLastRun(reads, name, nowMs);
+  const last = findLastRun(reads, name, nowMs);
+  const { run, result, atMs, isCorrected, retry } = last;
   const next = retry === null ? null : nextAttemptOf(retry, job, nowMs);
   if (next !== null) return `${subject} ${describeNextAttempt(next, (dueMs) => times.at(dueMs))}`;
   if (run !== null && result === null) return `${subject} ${is} still running`;
@@ -116,6 +118,7 @@ function delayOf(reads: DelayReads, delayed: DelayedJob, period: DelayPeriod, ma
   if (note !== undefined) return describeNote(note);
   if (result !== null && endMs >= sinceMs) {
     const time = times.at(endMs);
+    if (isParent && last.hadNothingToDo === true) return `${subject} had nothing to do at ${time}`;
     if (!startsAfter(needs, result)) return describeEnd(subject, result, time);
     return isParent && isCorrected ? `${subject} was lost at ${time}, and its success was only reported later` : '';
   }

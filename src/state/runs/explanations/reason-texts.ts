@@ -81,6 +81,7 @@ const wordings: Readonly<Record<ReasonCode, Wording>> = {
     'no server launched it in time, for example because there was no leader',
   ],
   refused: ['run', (message) => message],
+  nothing_to_do: ['run', 'nothing to do'],
   skipped_by_user: ['pause', 'a user skipped this run'],
 };
 

@@ -95,12 +95,16 @@ const shellField: Field = {
   words: (shell) => ({ true: 'with sh', false: 'no shell' })[shell] ?? `with ${shell}`,
 };
 
-const successCodes: Field = {
-  path: 'executor_config.success_codes',
-  label: 'Successful exit codes',
-  width: 'half',
-  empty: '0',
-};
+const exitCodes: readonly Field[] = [
+  { path: 'executor_config.success_codes', label: 'Successful exit codes', width: 'half', empty: '0' },
+  { path: 'executor_config.no_retry_codes', label: 'Exit codes without a retry', width: 'half', empty: 'none' },
+  {
+    path: 'executor_config.nothing_to_do_codes',
+    label: 'Exit codes for "nothing to do"',
+    width: 'half',
+    empty: 'none',
+  },
+];
 
 const userWords = (name: string): string => `as ${name}`;
 const folderWords = (folder: string): string => `in ${folder}`;
@@ -161,7 +165,7 @@ const sections: readonly Section[] = [
         empty: "the node's user",
         words: userWords,
       },
-      successCodes,
+      ...exitCodes,
     ],
   },
   {
@@ -193,7 +197,7 @@ const sections: readonly Section[] = [
         width: 'half',
         empty: "the image's default",
       },
-      successCodes,
+      ...exitCodes,
     ],
   },
   {
@@ -203,7 +207,7 @@ const sections: readonly Section[] = [
     fields: [
       { path: 'executor_config.namespace', label: 'Namespace', kind: 'code', empty: "the agent's default" },
       { path: 'executor_config.cluster', label: 'Cluster', kind: 'code', empty: "the agent's default" },
-      successCodes,
+      ...exitCodes,
     ],
   },
   {

@@ -7,7 +7,7 @@ import { dateOfRun } from '../../../../../src/state/runs/fill-run-dates.ts';
 import { noRetry } from '../../../../../src/state/runs/launch-rules.ts';
 import { absentRuns, type ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { reportRuns, type StepTotals } from '../../../../../src/state/runs/report/report.ts';
-import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
+import { finishItem, NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 function adopted(): StateHarness {
   const harness = new StateHarness();
@@ -222,4 +222,20 @@ it('a launch causes at most six writes to the state, including those of retentio
   const writes = commit.mock.calls.reduce((sum, [batch]) => sum + batch.length, 0);
   expect(harness.job('job-0')).toMatchObject({ successCount: 130, executionsKept: 100 });
   expect(writes / (20 * names.length)).toBeLessThanOrEqual(6);
+});
+
+it.each([
+  ['all nodes', ['n0', 'n1'], 'nothing_to_do', []],
+  ['only one node', ['n0'], undefined, ['on-success']],
+])('a run succeeds if %s had nothing to do', (_, idle, reason, children) => {
+  const harness = adopted();
+  withChildren(harness);
+  harness.launch('parent', 1_000, ['n0', 'n1']);
+  const items = harness.running('parent').map((one) => ({
+    ...finishItem(one, 'success', '', harness.nowMs),
+    ...(idle.includes(one.node) && { hadNothingToDo: true }),
+  }));
+  harness.apply({ type: 'finish', nowNs: wallNsOf(harness.nowMs), items });
+  expect(verdictOf(harness)).toEqual({ result: 'succeeded', status: 'success', children });
+  expect(harness.reader.runs(jobName('parent'))[0]?.reason?.code).toBe(reason);
 });
