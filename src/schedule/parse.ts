@@ -1,6 +1,7 @@
 import type { Instant } from '../common/units.ts';
 import { parseRfc3339 } from '../encoding/calendar.ts';
 import { parseGoDuration, quoteAsGo, splitAtBlanks, trimBlanks } from '../encoding/go-text.ts';
+import { intervalAfterEndSeconds } from './after-end.ts';
 
 /** Describes one of the six fields of a schedule: its range and the names for its values. */
 export interface FieldKind {
@@ -346,6 +347,7 @@ export type ParsedSpec =
   /** `graceMs`: for `@after`, how long after `at` a new job still runs. */
   | { readonly type: 'at'; readonly at: Instant; readonly graceMs?: number }
   | { readonly type: 'every'; readonly periodSeconds: number; readonly zoneName: string | null }
+  | { readonly type: 'afterEnd'; readonly periodSeconds: number }
   /** Due whenever one of the `fields` matches. */
   | {
       readonly type: 'cron';
@@ -378,6 +380,8 @@ export function parseSpec(spec: string, options: ParseOptions): SpecResult<Parse
   if (spec === '@minutely') return parseCron('0 * * * * *', null, options);
   if (spec.startsWith('@at ')) return parseAt(spec);
   if (spec.startsWith('@after ')) return parseAfter(spec);
+  const periodSeconds = intervalAfterEndSeconds(spec);
+  if (periodSeconds !== null) return done({ type: 'afterEnd', periodSeconds });
   if (spec === '') return fail('empty spec string');
   if (!spec.startsWith('TZ=') && !spec.startsWith('CRON_TZ=')) return parseUnzoned(spec, null, options);
   const blankAt = spec.indexOf(' ');

@@ -2,6 +2,7 @@ import { assertNever } from '../common/assert.ts';
 import { compareInstants, type Instant, instantOfMs, type WallMs, wallMs, wallMsOfInstant } from '../common/units.ts';
 import { SECONDS_PER_DAY } from '../encoding/calendar.ts';
 import { trimBlanks } from '../encoding/go-text.ts';
+import { afterEndWords, openAnchorMs } from './after-end.ts';
 import { type CalendarRule, type CalendarSource, findClosingCalendar, noCalendars } from './calendars.ts';
 import { type CronTable, countBitsBelow, cronTable, nextCronSecond } from './next-due.ts';
 import { type CronFields, type DayExtensions, type ParsedSpec, parseSpec, replaceTildes } from './parse.ts';
@@ -19,7 +20,7 @@ export const limits = {
 /** A compiled schedule. It is immutable and shared by all jobs with the same schedule. */
 export type Schedule =
   | { readonly type: 'manually' }
-  | Extract<ParsedSpec, { readonly type: 'at' }>
+  | Extract<ParsedSpec, { readonly type: 'at' | 'afterEnd' }>
   | { readonly type: 'every'; readonly periodSeconds: number }
   | { readonly type: 'cron'; readonly table: CronTable; readonly zone: ZoneTable }
   /**
@@ -71,6 +72,11 @@ export function nextDueMs(schedule: Schedule, afterMs: WallMs, anchorMs: WallMs)
       const periodMs = schedule.periodSeconds * 1000;
       const passed = Math.floor((afterMs - anchorSecondMs) / periodMs);
       return wallMs(anchorSecondMs + (passed + 1) * periodMs);
+    }
+    // Normally only the first of these times is reached, because its run moves the anchor. The others follow if it is skipped.
+    case 'afterEnd': {
+      const every = { type: 'every', periodSeconds: schedule.periodSeconds } as const;
+      return anchorMs >= openAnchorMs ? null : nextDueMs(every, wallMs(Math.max(afterMs, anchorMs)), anchorMs);
     }
     case 'cron': {
       const second = nextCronSecond(schedule.table, schedule.zone, Math.floor(afterMs / 1000));
@@ -191,6 +197,7 @@ export function compileSchedule(spec: ScheduleSpec, options: CompileOptions): Co
     if (!compiled.ok) return compiled;
     if (compiled.schedule.type === 'manually')
       return { ok: false, error: '@manually cannot be combined with other schedules' };
+    if (part.endsWith(afterEndWords)) return { ok: false, error: `"${part}" cannot be combined with other schedules` };
     schedules.push(compiled.schedule);
     usesDefaultZone ||= compiled.usesDefaultZone === true;
   }

@@ -111,7 +111,7 @@ export function countDueTimes(of: AnchoredSchedule, afterMs: WallMs, untilMs: Wa
   if (schedule.type === 'union') return countUnion(schedule, anchorMs, afterMs, untilMs);
   const firstMs = nextDueMs(schedule, afterMs, anchorMs);
   if (firstMs === null || firstMs > untilMs) return 0;
-  return schedule.type === 'every' ? Math.floor((untilMs - firstMs) / (schedule.periodSeconds * 1000)) + 1 : 1;
+  return 'periodSeconds' in schedule ? Math.floor((untilMs - firstMs) / (schedule.periodSeconds * 1000)) + 1 : 1;
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { afterEndWords } from '../../schedule/after-end.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import type { AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, listOf, objectIn, parentsIn, refusalOf, withApi } from '../client/api-client.ts';
@@ -80,6 +81,8 @@ function reasonWithoutTimes(job: AnyJob): string | null {
   if (parent !== '') return `has no schedule: it runs after each success of ${visible(parent)}`;
   const schedule = textOf(job, 'schedule');
   if (schedule === '@manually') return 'has no schedule: it only runs when it is started manually';
+  if (shownTime(textOf(job, 'next')) === '' && schedule.endsWith(afterEndWords))
+    return `is running, and its next interval begins when this run ends: ${visible(schedule)}`;
   if (shownTime(textOf(job, 'next')) === '') return `will not run again: its schedule is ${visible(schedule)}`;
   return isBefore(textOf(job, 'next'), textOf(job, 'expires_at')) ? null : expiryText(job);
 }

@@ -1,5 +1,6 @@
 import { assertNever } from '../../common/assert.ts';
 import { type JobName, type LogIndex, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { openAnchorMs } from '../../schedule/after-end.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun } from '../conversion/convert-runs.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
@@ -14,6 +15,7 @@ import { dropSurplus } from '../runs/history/retention.ts';
 import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
 import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
+import { restartInterval } from '../schedules/interval-after-end.ts';
 import { changeTimezone, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
 
@@ -103,7 +105,9 @@ function importJob(
   // `changes` contains the new job without its restored times, so it is discarded, and the restored job is reported.
   // If the skipped time has passed, a later run must not be skipped instead.
   const skipsNext = item.skipsNext === true && wallMsOfInstant(job.next) > nowMs;
-  putAndNotify(ledger, { ...restored, skipsNext }, 'created', out);
+  const created = putAndNotify(ledger, { ...restored, skipsNext }, 'created', out);
+  // The run that was open during the backup will never end here.
+  if (anchorMs === openAnchorMs) restartInterval(ledger, created, nowMs, out);
   return null;
 }
 

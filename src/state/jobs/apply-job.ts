@@ -12,6 +12,7 @@ import {
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
+import { intervalAfterEndSeconds, openAnchorMs } from '../../schedule/after-end.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
@@ -166,18 +167,21 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     (isActive(job) && !isActive(stored)) ||
     (hasExpired(stored, command.nowMs) && !sameInstant(job.expiresAt, stored.expiresAt));
   const recompute = timingChanged || (starts && stored !== undefined && job.schedule !== '');
+  const awaitsEnd = (stored?.openRuns ?? 0) > 0 && intervalAfterEndSeconds(job.schedule) !== null;
   return {
     scheduleRevision: starts || stored === undefined ? index : stored.scheduleRevision,
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
-    anchorMs: textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
+    anchorMs: awaitsEnd ? openAnchorMs : textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
     highWaterMs: stored?.highWaterMs ?? wallMs(0),
     recordedAhead: stored?.recordedAhead ?? [],
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
     skipsNext: stored?.skipsNext === true && job.parentJob === '',
     parentEnds: retainParentEnds(job.after, stored),
-    next: recompute
-      ? (command.next ?? ZERO_INSTANT)
-      : (laterOf(job.next, stored?.next ?? EPOCH_INSTANT) ?? ZERO_INSTANT),
+    next: awaitsEnd
+      ? ZERO_INSTANT
+      : recompute
+        ? (command.next ?? ZERO_INSTANT)
+        : (laterOf(job.next, stored?.next ?? EPOCH_INSTANT) ?? ZERO_INSTANT),
   };
 }
 

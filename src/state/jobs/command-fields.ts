@@ -1,5 +1,6 @@
 import { FieldReader } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Shape, type Static, text } from '../../encoding/shapes.ts';
+import { afterEndWords } from '../../schedule/after-end.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
@@ -60,7 +61,7 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
 export function jobLevel({ schedule, executorConfig }: SubmittedJob): number {
   if (executorConfig?.nothing_to_do_codes !== undefined) return release07Level;
   // An older leader couldn't parse this schedule, so the job would never run.
-  return schedule.includes('@after ') ? release07Level : oldestLevel;
+  return schedule.includes('@after ') || schedule.endsWith(afterEndWords) ? release07Level : oldestLevel;
 }
 
 export function bulkChangeItemLevel({ definition, move }: BulkChangeItem): number {

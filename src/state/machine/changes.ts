@@ -152,7 +152,7 @@ export interface DroppedEnd {
   readonly result: RunResult | null;
 }
 
-export type JobChange = 'created' | 'updated' | 'enabled' | 'disabled';
+export type JobChange = 'created' | 'updated' | 'enabled' | 'disabled' | 'rescheduled';
 
 /**
  * A state change caused by a command. Subscribers that missed changes have to read the state again. `isReported`: the

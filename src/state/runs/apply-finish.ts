@@ -19,6 +19,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
 import { hasStarted, type PauseRule, pauseRuleAfter, skipIfPaused, waitingWorkOf } from '../pauses/pause-rules.ts';
 import { addSuccess } from '../reruns/run-series.ts';
+import { restartInterval } from '../schedules/interval-after-end.ts';
 import { recordAbsence, recordDroppedWork, recordSkippedRun, skippedAt } from './absences.ts';
 import { type Begun, type NewRun, openUnplacedRun, openUnplacedWork, startedByParents } from './begin-launch.ts';
 import { parentsOf } from './chains/after.ts';
@@ -68,7 +69,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   const job = changedJob(stored, { openRuns: stored.openRuns - 1, status: keepsStatus ? stored.status : status });
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
   ledger.stats.add(statsOfRun(run));
-  ledger.putJob(countFailure(job, result, isTrial));
+  restartInterval(ledger, ledger.putJob(countFailure(job, result, isTrial)), wallMsOf(atNs), out);
   const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
   out.push({
     type: 'launchEnded',

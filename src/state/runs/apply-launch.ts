@@ -22,6 +22,7 @@ import { skipIfPaused, skipWaitingIfPaused, skipWaitingRuns } from '../pauses/pa
 import { withSeries } from '../reruns/run-series.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
 import { missedReason } from '../schedules/catchup.ts';
+import { isBeforeInterval } from '../schedules/interval-after-end.ts';
 import { currentSchedule } from '../schedules/past-schedules.ts';
 import { missingVariableReason } from '../variables/variables.ts';
 import { recordAbsence, recordDroppedWork, recordSkippedRun } from './absences.ts';
@@ -77,6 +78,7 @@ export function applyLaunch(ledger: Ledger, command: Launch, out: Change[]): Com
 function plannedJob(ledger: Ledger, item: LaunchItem | MissedItem, atMs: WallMs): JobRecord | null {
   const job = ledger.job(item.name);
   if (job === undefined || job.scheduleRevision !== item.scheduleRevision || job.parentJob !== '') return null;
+  if (isBeforeInterval(job, atMs)) return null;
   if (job.recordedAhead.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs)) return null;
   return atMs <= job.highWaterMs || atMs <= job.effectiveFromMs ? null : job;
 }

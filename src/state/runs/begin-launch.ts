@@ -6,6 +6,7 @@ import { release07Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { lateLaunches } from '../schedules/catchup.ts';
+import { restartInterval } from '../schedules/interval-after-end.ts';
 import { awaitsPool } from './capacity.ts';
 import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
@@ -108,7 +109,7 @@ export function beginRun(
   const run = set.length === 0 ? plain : { ...plain, ...Object.fromEntries(set) };
   ledger.runs.put(run);
   if (isPlanned(run)) ledger.runs.plans.begun(run);
-  ledger.putJob(changedJob(job, { openRuns: job.openRuns + 1 }));
+  restartInterval(ledger, ledger.putJob(changedJob(job, { openRuns: job.openRuns + 1 })), wallMsOf(given.nowNs), out);
   dropEarlierEnds(ledger, job, run);
   out.push({ type: 'launchBegan', job: job.name, runStamp, cause, scheduledAtMs });
 }

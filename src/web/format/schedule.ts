@@ -53,6 +53,8 @@ export function specWords(schedule: string): string | null {
   if (pause !== undefined) return `Every ${pauseWords(pause)} from ${from}${to === undefined ? '' : ` to ${to}`}`;
   const [, every] = /^@every\s+(\S+)$/i.exec(spec) ?? [];
   if (every !== undefined) return `Every ${pauseWords(every)}`;
+  const [, gap] = /^@every (\S+) after the last run$/.exec(spec) ?? [];
+  if (gap !== undefined) return `Every ${pauseWords(gap)} after the last run has ended`;
   const [, at] = /^@(?:at|after)\s+(\S+)(?:\s+<P\S*)?$/i.exec(spec) ?? [];
   if (at !== undefined) return `Once, on ${instantWords(at)}`;
   return cronWords(spec);

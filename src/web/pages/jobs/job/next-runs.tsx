@@ -109,5 +109,6 @@ function whyNone(job: Job, isAnswered: boolean): string {
   if (schedule === '@manually') return 'Runs only when started in the UI, by the CLI or by the API.';
   if (job.expires_at !== null && Date.parse(job.expires_at) < Date.now())
     return `Expired: ${whenWords(Date.parse(job.expires_at))}. To run the job again, change its end date.`;
+  if (schedule.endsWith(' after the last run')) return 'The next interval begins when the current run has ended.';
   return isAnswered ? 'No future runs' : '';
 }

@@ -204,5 +204,6 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
 
 function whyNever({ schedule, expires_at: end }: ListedJob): string {
   if (schedule === '@manually') return 'manual';
+  if (end === null && schedule.endsWith(' after the last run')) return 'after this run';
   return end !== null && Date.parse(end) < Date.now() ? 'expired' : 'no next run';
 }
