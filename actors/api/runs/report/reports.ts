@@ -3,6 +3,7 @@ import type { WallMs } from '../../../../src/common/units.ts';
 import { groupJobs, type JobGroup } from '../../../../src/notifications/job-groups.ts';
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../../../src/state/machine/reads.ts';
+import { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.ts';
 import { type ReportQuery, type RunReport, reportRuns } from '../../../../src/state/runs/report/report.ts';
 import type { JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { JobListing } from '../../jobs/job-index/listing.ts';
@@ -36,13 +37,13 @@ function* makeReport(sources: Sources, index: JobIndex, query: ReportQuery): Tim
 
 /** Creates reports about runs. A report is cached for a short time, so that several requests can share it. */
 export class RunReports {
-  readonly #sources: Sources;
+  readonly #sources: Sources & { readonly outcomes: OutcomeCache };
   /** The most recently used report comes last. */
   readonly #reports = new Map<string, CoalescedRead<GroupedReport>>();
   #index: JobIndex | null = null;
 
   constructor(sources: Sources) {
-    this.#sources = sources;
+    this.#sources = { ...sources, outcomes: new OutcomeCache() };
   }
 
   /** Passes the report to `done`, immediately or later. */

@@ -4,6 +4,7 @@ import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { StateReads } from '../../machine/reads.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
+import type { OutcomeCache } from '../history/outcome-cache.ts';
 import { includesTime } from '../history/outcome-ranges.ts';
 import { type OutcomeReads, readOutcomes } from '../history/stored-outcomes.ts';
 import { runLimits } from '../limits.ts';
@@ -122,17 +123,21 @@ type State = OutcomeReads & Pick<StateReads, 'jobNamesAfter' | 'jobsWith'>;
 interface Sources {
   readonly state: State;
   readonly rules: Pick<JobRules, 'dueTimes'>;
+  readonly outcomes?: OutcomeCache;
 }
 
 /** Finds out how all runs in a period ended, from the stored runs and from the history of the deleted ones. */
-export function* reportRuns({ state, rules }: Sources, index: JobOwners, query: ReportQuery): TimeSliced<RunReport> {
+export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQuery): TimeSliced<RunReport> {
+  const { state, rules, outcomes } = sources;
   const builder = new ReportBuilder(query);
   const { owner, prefix, isWholeName } = query;
+  if (owner === '' && prefix === '') outcomes?.age();
   let read = 0;
   for (const name of isWholeName ? [jobName(prefix)] : owner === '' ? namesWith(state, prefix) : index.ownedBy(owner)) {
     const job = index.find(name);
     if (!name.startsWith(prefix) || (owner !== '' && job?.owner !== owner)) continue;
-    const { ranges, isCut } = readOutcomes(state, name, query.fromMs - WEEK_MS);
+    const sinceMs = query.fromMs - WEEK_MS;
+    const { ranges, isCut } = outcomes?.read(state, name, sinceMs) ?? readOutcomes(state, name, sinceMs);
     if (ranges.length > 0) builder.add(name, job, exactRanges(rules, name, ranges, query));
     if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
     read += ranges.reduce((sum, { count }) => sum + Math.min(count, runLimits.executionsPerJob), 4);

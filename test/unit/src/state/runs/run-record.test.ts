@@ -4,6 +4,8 @@ import { epoch, type JobName, jobName, wallMs, wallNs, wallNsOf } from '../../..
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { dateOfRun } from '../../../../../src/state/runs/fill-run-dates.ts';
+import { OutcomeCache } from '../../../../../src/state/runs/history/outcome-cache.ts';
+import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { noRetry } from '../../../../../src/state/runs/launch-rules.ts';
 import { absentRuns, type ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { reportRuns, type StepTotals } from '../../../../../src/state/runs/report/report.ts';
@@ -238,4 +240,21 @@ it.each([
   harness.apply({ type: 'finish', nowNs: wallNsOf(harness.nowMs), items });
   expect(verdictOf(harness)).toEqual({ result: 'succeeded', status: 'success', children });
   expect(harness.reader.runs(jobName('parent'))[0]?.reason?.code).toBe(reason);
+});
+
+it('cached results of a job are read again when it has run', () => {
+  const harness = adopted();
+  const cache = new OutcomeCache();
+  harness.setJob('often');
+  const read = () => cache.read(harness.reader, jobName('often'), 0);
+  for (let run = 1; run <= 5; run += 1) {
+    harness.launch('often', run * 1_000);
+    for (const one of harness.running('often')) harness.finish(one, run === 5 ? 'failed' : 'success');
+    expect(read()).toEqual(readOutcomes(harness.reader, jobName('often')));
+  }
+  const before = read();
+  expect(read()).toBe(before);
+  cache.age();
+  cache.age();
+  expect(read()).not.toBe(before);
 });
