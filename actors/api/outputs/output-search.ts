@@ -73,7 +73,7 @@ const findInOutputs = route('GET /v1/executions/matches', {
   isQueryStrict: true,
   query: parameters,
   answers: { 200: ['The executions whose output contains the text.', foundOutputs] },
-  errors: ['query_invalid', 'not_ready', 'overloaded'],
+  errors: ['query_invalid', 'overloaded'],
   handle(
     { query, caller, call },
     { running, state, after, nowMs, jobIndex }: Pick<Services, 'running' | 'state' | 'after' | 'nowMs' | 'jobIndex'>,

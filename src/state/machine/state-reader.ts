@@ -410,7 +410,7 @@ export class StateReader implements TableReader, StateReads {
     return exportState({ ...origin, snapshot, meta: this.meta(), appliedIndex: this.appliedIndex() });
   }
 
-  /** Returns the parent runs that triggered an unfinished run, if they are still stored. */
+  /** Returns the parent runs that triggered a run, if they are still stored. */
   parentRuns(job: JobName, runStamp: Stamp): readonly ParentRun[] {
     return (this.get('runs', keyOfRun(job, runStamp))?.startedBy?.parents ?? []).map((parent) => {
       const executions = lastAttempts(this.executionsOfRun(parent));
@@ -483,6 +483,8 @@ export class StateReader implements TableReader, StateReads {
   }
 
   minutesBetween(job: JobName | null, from: number, to: number): readonly MinuteStats[] {
+    // A caller that looks for activity between two outages passes such a range if the outages overlap.
+    if (to <= from) return [];
     if (job === null) return minutesBetween(this.#store, from, to);
     const runs = [...this.list('runs', absentRuns(job)), ...this.list('runs', startedRuns(job))];
     const attempts = [...runs.flatMap((run) => run.attempts), ...this.list('attempts', `${job}\0`)];
@@ -550,9 +552,6 @@ const storedOutputKey = (execution: ExecutionRecord): Uint8Array => tableKey('ou
  * order.
  */
 function minutesBetween(store: Store, from: number, to: number): MinuteStats[] {
-  // `to` can be before `from`: a caller that looks for activity between two outages passes such a range if the outages
-  // overlap.
-  if (to <= from) return [];
   const found: MinuteStats[] = [];
   const take = (stats: MinuteStats): boolean => {
     if (stats.minute >= from && stats.minute < to) found.push(stats);

@@ -24,7 +24,7 @@ export interface Running {
 
 export function* readRunning(state: StateReads): TimeSliced<Running> {
   const executions: ExecutionRecord[] = [];
-  const loads = new Map<NodeName, { running: number; readonly jobs: JobName[] }>();
+  const loads = new Map<NodeName, { running: number; jobs: readonly JobName[] }>();
   for (const runs of openRunsInSlices(state)) {
     if (runs === null) {
       yield;
@@ -36,7 +36,8 @@ export function* readRunning(state: StateReads): TimeSliced<Running> {
       const load = loads.get(record.node) ?? { running: 0, jobs: [] };
       loads.set(record.node, load);
       load.running += 1;
-      if (load.jobs.length < JOBS_PER_NODE && !load.jobs.includes(record.job)) load.jobs.push(record.job);
+      // The first names are shown, so that they don't change with each run that starts.
+      if (!load.jobs.includes(record.job)) load.jobs = [...load.jobs, record.job].sort().slice(0, JOBS_PER_NODE);
     }
   }
   return { executions: latestFirst(executions), loads };

@@ -28,7 +28,6 @@ import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts
 import { noRetry, retryPauses } from '../../../src/state/runs/launch-rules.ts';
 import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from '../state/backups.ts';
-import { readRunIndex } from '../state/run-index.ts';
 import { StateHarness, T0 } from '../state/state-harness.ts';
 import { catchupOf, comeBack } from './job-script-wheel.ts';
 

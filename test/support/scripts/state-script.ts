@@ -3,10 +3,9 @@ import { definition } from '../../../actors/state/actor.ts';
 import type { StateCommand } from '../../../actors/state/protocol.ts';
 import { epoch, jobName, logIndex, nodeName, term, wallNsOf } from '../../../src/common/units.ts';
 import { localRef } from '../../../src/runtime/types.ts';
-import { decodeJob, encodeJob } from '../../../src/state/jobs/job-codec.ts';
 import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command as JobCommand } from '../../../src/state/machine/commands.ts';
-import { tableKey, tableRange } from '../../../src/state/machine/keys.ts';
+import { tableKey } from '../../../src/state/machine/keys.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { StoreFull } from '../../../src/store/port.ts';
@@ -54,8 +53,6 @@ const commands: Readonly<Record<string, Command>> = {
   },
   /** damage JOB: changes a byte of the stored job. */
   damage: (script, [name = '']) => script.damage(name),
-  /** forget-hashes: removes the hashes of all jobs. Earlier releases did not write them. */
-  'forget-hashes': (script) => script.forgetHashes(),
   jobs: (script) => script.showJobs(),
 };
 
@@ -146,14 +143,10 @@ export class StateScript {
 
   damage(name: string): void {
     const key = tableKey('jobs', name);
-    const job = decodeJob(this.store.get(key) ?? new Uint8Array());
-    this.store.publish([{ key, value: encodeJob({ ...job, owner: 'nobody' }) }]);
-  }
-
-  forgetHashes(): void {
-    const keys: Uint8Array[] = [];
-    this.store.range(tableRange('recordHashes'), (key) => keys.push(key) > 0);
-    this.store.publish(keys.map((key) => ({ key, value: null })));
+    const stored = this.store.get(key) ?? new Uint8Array();
+    this.store.publish([
+      { key, value: Buffer.from(Buffer.from(stored).toString('latin1').replace('true', 'trux'), 'latin1') },
+    ]);
   }
 
   showJobs(): void {

@@ -14,5 +14,5 @@ export const alarmReads = (reader: StateReader) => ({
   pauses: () => reader.list('schedulePauses'),
   notes: reader.notes.bind(reader),
   waitingWork: reader.waitingWork.bind(reader),
-  executions: reader.executions.bind(reader),
+  runs: reader.runs.bind(reader),
 });

@@ -6,7 +6,7 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { NODE, type StateHarness } from './state-harness.ts';
 
 /** Creates a backup of the current state. */
-export function backupBytes({ reader, nowMs }: StateHarness): Uint8Array {
+export function backupBytes({ reader, nowMs }: StateHarness, hasPreviousFormat = false): Uint8Array {
   const backup = reader.backup({
     version: 'devel',
     node: NODE,
@@ -14,6 +14,7 @@ export function backupBytes({ reader, nowMs }: StateHarness): Uint8Array {
     clusterId: 'c1',
     defaultUntagged: 'all',
     agents: [],
+    hasPreviousFormat,
   });
   const pieces: Uint8Array[] = [];
   for (let piece = backup.next(); piece !== null; piece = backup.next()) pieces.push(piece);

@@ -9,6 +9,7 @@ import {
   type WallMs,
   wallMs,
   wallNs,
+  wallNsOf,
 } from '../../../src/common/units.ts';
 import { convertNext } from '../../../src/state/conversion/convert-state.ts';
 import { emptyDraft, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
@@ -27,6 +28,7 @@ import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
+import { upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
 import type { ExecutionRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 
@@ -178,6 +180,11 @@ export class StateHarness {
       0,
       Array.from({ length: count }, (_, index) => `n${index}`),
     );
+    this.finishAll(name);
+  }
+
+  /** Lets all running executions of a job succeed with one command. */
+  finishAll(name: string): void {
     const items = this.running(name).map((record) => finishItem(record, 'success', 'out', this.nowMs));
     this.apply({ type: 'finish', nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n), items });
   }
@@ -185,6 +192,15 @@ export class StateHarness {
   /** Begins to apply the rules of this release, as a new leader does. */
   adoptRules(): void {
     this.apply({ type: 'adoptRules', level: commandLevel });
+  }
+
+  /** Starts the planned runs that are due by this time, as the scheduler does. Returns their number. */
+  startPlans(untilMs: number = this.nowMs): number {
+    const runs = upcomingPlans(this.reader, { job: null, limit: Number.POSITIVE_INFINITY })
+      .filter(({ plan }) => plan.startsAtMs <= untilMs)
+      .map(({ job, plan }) => ({ atMs: plan.startsAtMs, job, id: plan.id }));
+    if (runs.length > 0) this.apply({ type: 'startPlannedRuns', nowNs: wallNsOf(this.nowMs), runs });
+    return runs.length;
   }
 
   /** Assigns all waiting work to these nodes. Returns the number of assignments. */

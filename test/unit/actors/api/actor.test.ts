@@ -30,7 +30,7 @@ import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
 import { encodeChanges } from '../../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../../src/state/machine/changes.ts';
-import { oldestLevel } from '../../../../src/state/machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../../src/state/machine/command-results.ts';
 import { decodeEntry, type Entry } from '../../../../src/state/machine/log-entries.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
@@ -546,12 +546,11 @@ describe('a change through the API', () => {
     expect(api.proposal().entry.command).toMatchObject({ by: { who: 'local' }, keepsFormer: true });
   });
 
-  it('a change that contains a new event is rejected if a server is too old to read it', () => {
+  it('a change that contains a new kind of schedule is rejected if a server is too old to read it', () => {
     api.lead('open', oldestLevel);
-    const withStopped = job.replace('{', '{"notify":{"on":["stopped"],"to":["webhook:http://127.0.0.1/"]},');
-    const client = api.request('POST', '/v1/jobs', withStopped);
+    const client = api.request('POST', '/v1/jobs', job.replace('@manually', '@after 5m'));
     const [proposal] = api.actor.takeMessages<{ type: string; sequence: number; level: number }>().filter(isProposal);
-    expect(proposal?.level).toBe(release05Level);
+    expect(proposal?.level).toBe(release07Level);
     api.actor.deliver({ type: 'proposalRefused', sequence: proposal?.sequence ?? 0, reason: 'servers_too_old' });
     expect(client.answer && [client.answer.status, header(client.answer, 'Carillon-Error')]).toEqual([
       409,

@@ -20,7 +20,7 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
-import { release07Level } from '../../../../src/state/machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../../../../src/state/machine/command-levels.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
@@ -104,7 +104,7 @@ describe('the dispatcher', () => {
   });
 
   it.each([
-    [release06Level, 0],
+    [oldestLevel, 0],
     [release07Level, 1],
   ])('with the command level %i, records the progress of a Kubernetes Job %i times', (level, count) => {
     const one = start(1n, { executor: 'kubernetes', executorConfig: { image: 'busybox' } });

@@ -61,8 +61,6 @@ describe('the dispatcher actor', () => {
       ...fields,
     });
   const follow = (): void => {
-    state.store.commit([...missingRecordHashes(state.store)], () => undefined);
-    state.store.settle();
     dispatcher.deliver({ type: 'following', appliedIndex: state.reader.appliedIndex() });
   };
   const report = (running: readonly ExecutionId[] = []): void =>
@@ -331,7 +329,7 @@ describe('the dispatcher actor', () => {
     it('the real end of a lost execution is recorded if its job was deleted, and then acknowledged', () => {
       state.adoptRules();
       const id = oneLost(() => state.apply({ type: 'deleteJob', name: jobName('job1'), running: 'kept' }));
-      const results = () => state.reader.list('outcomes').flatMap(({ ranges }) => ranges.map(({ kind }) => kind));
+      const results = () => state.reader.list('history').flatMap(({ ranges }) => ranges.map(({ kind }) => kind));
       expect(results()).toEqual(['lost']);
       ended(id);
       dispatcher.advance(5);

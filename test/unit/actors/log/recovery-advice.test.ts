@@ -78,7 +78,10 @@ async function write(fault: Fault): Promise<void> {
   const hash = { first: fault.isStateDamaged === true ? 1 : 0, second: 0 };
   state.publish([
     { key: singleKey('applied'), value: singles.applied.encode(logIndex(applied)) },
-    { key: singleKey('check'), value: stateCheck.encode({ format: STATE_HASH_FORMAT, hash, marks: [] }) },
+    {
+      key: singleKey('check'),
+      value: stateCheck.encode({ format: STATE_HASH_FORMAT, hash, marks: [], decisions: null }),
+    },
   ]);
   if (fault.isInEtcd === true) state.publish([{ key: singleKey('mark'), value: Buffer.from('5') }]);
   await new Promise((resolve) => state.makeDurable(resolve));

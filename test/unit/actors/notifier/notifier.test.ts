@@ -588,7 +588,7 @@ describe('the notifier', () => {
       if (stored === undefined) throw new Error('there is no job');
       let job: JobRecord = { ...stored, effectiveFromMs: wallMs(monday), anchorMs: wallMs(monday), lastSuccess: at };
       const none = {
-        executions: () => [],
+        runs: () => [],
         waitingWork: () => [],
         jobsAfter: () => [],
         jobCount: () => 1,

@@ -38,7 +38,7 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
   const stored = {
     job: reader.job.bind(reader),
     deletedJob: (name: JobName) => readVersion(reader.deletedJob(name)?.former ?? '{}'),
-    latestExecutions: (name: JobName) => reader.executions(name),
+    latestRuns: (name: JobName) => reader.runs(name),
     executions,
     output: reader.output.bind(reader),
     untagged: () => 'all' as const,
@@ -250,7 +250,11 @@ const numbers = Array.from({ length: 1_100 }, (_, at) => at);
 it('with `repeat: once`, each job is reported once, however many jobs fail', () => {
   const { changes, record } = failedRun('once');
   const job = state.job('job');
-  const notifier = createNotifier({ job: () => job, executions: (name) => [{ ...record, job: name }] });
+  const notifier = createNotifier({
+    job: () => job,
+    latestRuns: () => state.reader.runs(job.name).slice(-1),
+    executions: (name) => [{ ...record, job: name }],
+  });
   const [ended] = changes.filter((change) => change.type === 'launchEnded');
   if (ended === undefined) throw new Error('the run has not ended');
   const failAll = (): number => {

@@ -40,7 +40,7 @@ class World {
       const job = state.reader.job(name);
       if (job === undefined) continue;
       const visit = (each: Parameters<Parameters<typeof keeper.checked>[0]['visit']>[0]): void =>
-        state.reader.scan('executions', `${name}\0`, (_, record) => each(record));
+        state.reader.visitExecutions(name, each);
       const item = keeper.checked({ job, visit }, nowMs);
       if (item !== null) items.push(item);
     }

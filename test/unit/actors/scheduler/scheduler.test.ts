@@ -89,21 +89,17 @@ describe('the scheduler', () => {
     expect(scheduler.takeProposals()).toEqual([]);
   });
 
-  it.each([true, false])(
-    'sends the intervals between missed due times only if all servers support it: %s',
-    (hasRules) => {
-      scheduler = new Scheduler(hasRules);
-      const catchup = { policy: 'skip', window: '60s', cap: 1 } as const;
-      scheduler.state.setJob('missed', { schedule: '0,5,20 * * * * *', catchup });
-      scheduler.actor.advance(75_000);
-      scheduler.lead();
-      const missed = scheduler.actor
-        .takeMessages<Due>()
-        .flatMap((message) => (message.type === 'due' ? message.missed : []));
-      expect(missed).toMatchObject([{ name: 'missed', count: 3 }]);
-      expect(missed[0]?.gapsMs).toEqual(hasRules ? [5_000, 15_000] : undefined);
-    },
-  );
+  it('sends the intervals between missed due times', () => {
+    const catchup = { policy: 'skip', window: '60s', cap: 1 } as const;
+    scheduler.state.setJob('missed', { schedule: '0,5,20 * * * * *', catchup });
+    scheduler.actor.advance(75_000);
+    scheduler.lead();
+    const missed = scheduler.actor
+      .takeMessages<Due>()
+      .flatMap((message) => (message.type === 'due' ? message.missed : []));
+    expect(missed).toMatchObject([{ name: 'missed', count: 3 }]);
+    expect(missed[0]?.gapsMs).toEqual([5_000, 15_000]);
+  });
 
   describe('with more jobs than it reads in one turn', () => {
     const count = schedulerLimits.jobsPerSchedulerTurn + 50;

@@ -78,7 +78,7 @@ describe('a snapshot of a store', () => {
 
   it('has a manifest with its position in the log', () => {
     const servers = [{ id: voterId('ab'), name: 'n1', votes: true }];
-    const note = { id: '7-12', place: { index: logIndex(12), term: term(3), servers }, isWhole: true };
+    const note = { id: '7-12', place: { index: logIndex(12), term: term(3), servers }, isWhole: true, keepsLog: true };
     expect(decodeManifest(encodeManifest(note))).toEqual(note);
   });
 });

@@ -2,16 +2,15 @@ import { describe, expect, it } from 'vitest';
 import type { CommittedEntry, LogCommand } from '../../../../actors/log/protocol.ts';
 import { definition, limits as stateActorLimits } from '../../../../actors/state/actor.ts';
 import { limits as consistencyCheckLimits } from '../../../../actors/state/consistency-check.ts';
-import { snapshotLimits } from '../../../../actors/state/limits.ts';
 import type { StateCommand } from '../../../../actors/state/protocol.ts';
 import { epoch, jobName, logIndex, nodeName, term, wallNs } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
-import { decodeJob, encodeJob } from '../../../../src/state/jobs/job-codec.ts';
-import { singleKey, tableKey, tableRange } from '../../../../src/state/machine/keys.ts';
+import { singleKey, tableKey } from '../../../../src/state/machine/keys.ts';
 import { decodeEntry, encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { STATE_HASH_FORMAT, stateCheck } from '../../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
-import { StoreFull, type StoreWrite } from '../../../../src/store/port.ts';
+import { rowOf } from '../../../../src/state/machine/tables.ts';
+import { StoreFull } from '../../../../src/store/port.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { type MemoryStore, MemoryStores } from '../../../support/fakes/memory-store.ts';
 import { submitted, T0 } from '../../../support/state/state-harness.ts';
@@ -59,8 +58,8 @@ class Server {
   /** Changes a record directly in the store, as a faulty disk would. */
   damage(name: string): void {
     const key = tableKey('jobs', name);
-    const job = decodeJob(this.store.get(key) ?? new Uint8Array(0));
-    this.write(key, encodeJob({ ...job, owner: 'nobody' }));
+    const { decode, encode } = rowOf('jobs');
+    this.write(key, encode({ ...decode(this.store.get(key) ?? new Uint8Array(0)), owner: 'nobody' }));
   }
 
   write(key: Uint8Array, value: Uint8Array | null): void {
@@ -69,7 +68,6 @@ class Server {
   }
 }
 
-const origin = { node: nodeName('n1'), actor: 'api', epoch: 4, sequence: 1 };
 const at = (index: number, entry: Uint8Array): CommittedEntry => ({ index: logIndex(index), term: term(1), entry });
 const jobAt = (index: number): CommittedEntry =>
   at(
@@ -141,7 +139,7 @@ describe('checks of the state hash', () => {
   it('a check of the state hash is skipped if its format is unknown, or if there is no hash for the entry that it refers to', () => {
     const origin = { node, actor: 'state', epoch: 0, sequence: 1 };
     const server = new Server();
-    const check = { type: 'checkState', markedIndex: 2, first: 1, second: 2 } as const;
+    const check = { type: 'checkState', markedIndex: 2, first: 1, second: 2, origin: 0 } as const;
     const mark = encodeEntry(origin, { ...check, format: STATE_HASH_FORMAT, markedIndex: 0 });
     const foreign = encodeEntry(origin, { ...check, format: STATE_HASH_FORMAT + 1 });
     const unknown = encodeEntry(origin, { ...check, format: STATE_HASH_FORMAT, markedIndex: 1 });
@@ -153,7 +151,7 @@ describe('checks of the state hash', () => {
 });
 
 describe('the scan of the state store after a start', () => {
-  const jobs = Array.from({ length: snapshotLimits.scannedRecords + 100 }, (_, index) => jobAt(index + 1));
+  const jobs = Array.from({ length: consistencyCheckLimits.scannedRecords + 100 }, (_, index) => jobAt(index + 1));
   /** Long enough for the scan to read all records. */
   const scanMs = stateActorLimits.scanAfterMs + stateActorLimits.scanPauseMs * 20;
 
@@ -214,7 +212,7 @@ describe('the scan of the state store after a start', () => {
   });
 });
 
-describe('the hash of a job record', () => {
+describe('the checksum of a job record', () => {
   const runOf = (index: number, name: string): CommittedEntry =>
     at(
       index,
@@ -223,7 +221,6 @@ describe('the hash of a job record', () => {
         { type: 'run', nowNs: wallNs(1n), name: jobName(name), targets: [{ node, epoch: epoch(1) }] },
       ),
     );
-  const applied = (server: Server): number => new StateReader(server.store).appliedIndex();
 
   it('stops the node if the record of a launched job is no longer readable', () => {
     const server = new Server();
@@ -232,20 +229,5 @@ describe('the hash of a job record', () => {
     server.boot();
     server.commit(runOf(2, 'job1'));
     expect(server.actor.stoppedNode?.exitCode).toBe(exitCodes.stateDiffers);
-  });
-
-  it('the hashes of job records are computed again if an earlier release has changed the state without updating them', () => {
-    const server = new Server();
-    server.commit(jobAt(1), jobAt(2));
-    const hashes: StoreWrite[] = [];
-    server.store.range(tableRange('recordHashes'), (key, value) => hashes.push({ key, value }) > 0);
-    server.commit(runOf(3, 'job1'), at(4, encodeEntry(origin, { type: 'deleteJob', name: jobName('job2') })));
-    for (const { key, value } of hashes) server.write(key, value);
-    server.boot();
-    server.actor.peerStarted('log');
-    server.actor.advance(1);
-    server.commit(runOf(5, 'job1'));
-    expect([server.actor.stoppedNode, applied(server)]).toEqual([null, 5]);
-    expect(server.store.get(recordHashKey(tableKey('jobs', 'job2')) ?? new Uint8Array(0))).toBeUndefined();
   });
 });

@@ -2,19 +2,20 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ConsistencyCheck } from '../../../../actors/state/consistency-check.ts';
 import { epoch, jobName, logIndex, nodeName, wallMs, wallNs, wallNsOf } from '../../../../src/common/units.ts';
+import { previousTables } from '../../../../src/state/conversion/previous-records.ts';
 import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
 import { applyCommand } from '../../../../src/state/machine/apply.ts';
 import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../../src/state/machine/commands.ts';
-import { isHashedKey, tableKey } from '../../../../src/state/machine/keys.ts';
+import { isHashedKey } from '../../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../../src/state/machine/ledger.ts';
 import { RecordSum, type StateHash } from '../../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../src/state/machine/state-writes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { MemoryStore } from '../../../support/fakes/memory-store.ts';
-import { readRunIndex } from '../../../support/state/run-index.ts';
 import { NODE, submitted, T0 } from '../../../support/state/state-harness.ts';
+import { readTimeline } from '../../../support/state/timeline.ts';
 
 const name = fc.constantFrom('a', 'a-child', 'b', 'c').map(jobName);
 const ms = fc.integer({ min: 0, max: 60_000 }).map((after) => wallMs(T0 + after));
@@ -93,7 +94,7 @@ const step: fc.Arbitrary<Command | FinishAll> = fc.oneof(
 class Server {
   readonly store = new MemoryStore();
   readonly reader = new StateReader(this.store);
-  readonly audit = new ConsistencyCheck(this.store, logIndex(0));
+  readonly audit = new ConsistencyCheck(this.store, logIndex(0), 0);
   readonly #ledger = new Ledger(this.reader);
   #index = 0;
 
@@ -104,9 +105,8 @@ class Server {
       applyCommand(this.#ledger, logIndex(this.#index), origin, command, []);
     }
     const writes = stateWrites(this.#ledger.drain(), logIndex(this.#index));
-    const hashes = this.audit.stage(writes, logIndex(this.#index), false);
-    expect(hashes.damage).toBeNull();
-    this.store.commit([...writes, ...hashes.writes], () => this.audit.written());
+    const hashes = this.audit.stage(writes, [], logIndex(this.#index), false);
+    this.store.commit([...writes, ...hashes], () => this.audit.written());
     this.store.settle();
     if (scanned > 0) expect(this.audit.scanNext(scanned)).toBeNull();
   }
@@ -133,7 +133,7 @@ class Server {
 }
 
 describe('the state hash', () => {
-  it('covers all records after each batch, for any batch size and while the store is scanned, and the index of runs is complete', () => {
+  it('covers all records after each batch, for any batch size and while the store is scanned, and the timeline is complete', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.nat({ max: 7 }), fc.nat({ max: 5 }), (steps, size, scanned) => {
         const first = new Server();
@@ -148,7 +148,7 @@ describe('the state hash', () => {
         for (let at = 0; at < commands.length; at += size + 1) second.apply(commands.slice(at, at + size + 1), 0);
         expect(second.audit.hash).toEqual(first.audit.hash);
         expect(second.read()).toEqual(first.read());
-        const { stored, expected } = readRunIndex(second.store);
+        const { stored, expected } = readTimeline(second.reader);
         expect(stored).toEqual(expected);
       }),
       { numRuns: 200 },
@@ -185,7 +185,7 @@ describe('the state hash', () => {
     expect(second.read()).toEqual(first.read());
   });
 
-  it('has no outdated entries in the index of runs if a lost execution is corrected in the batch that ends its run', () => {
+  it('has no outdated entries in the timeline if a lost execution is corrected in the batch that ends its run', () => {
     const server = new Server();
     const nowNs = wallNsOf(T0);
     const targets = ['n0', 'n1'].map((node) => ({ node: nodeName(node), epoch: epoch(1) }));
@@ -200,7 +200,7 @@ describe('the state hash', () => {
     };
     server.apply([finish(0, 'lost')], 0);
     server.apply([finish(1, 'lost'), finish(0, 'success')], 0);
-    const { stored, expected } = readRunIndex(server.store);
+    const { stored, expected } = readTimeline(server.reader);
     expect(stored).toEqual(expected);
   });
 
@@ -234,17 +234,17 @@ describe('the state hash', () => {
         expect(sum.hash.first).not.toBe(before.first);
         expect(sum.hash.second).not.toBe(before.second);
       }
-      const audit = new ConsistencyCheck(server.store, logIndex(5));
+      const audit = new ConsistencyCheck(server.store, logIndex(5), 0);
       write(server.store, key, null);
       expect(audit.scanNext()).toMatch(/the hash of the stored state is [0-9a-f]{16}, but should be [0-9a-f]{16}/);
       write(server.store, key, value);
-      expect(new ConsistencyCheck(server.store, logIndex(5)).scanNext()).toBeNull();
+      expect(new ConsistencyCheck(server.store, logIndex(5), 0).scanNext()).toBeNull();
     }
   });
 
   it('is the same in every release for the same record', () => {
     const sum = new RecordSum();
-    sum.add(tableKey('jobs', 'a job'), Uint8Array.of(1, 2, 3, 4, 5, 6, 7));
+    sum.add(Uint8Array.of(previousTables.job.code, ...Buffer.from('a job')), Uint8Array.of(1, 2, 3, 4, 5, 6, 7));
     expect(sum.hash).toEqual({ first: 2_378_363_026, second: 3_158_309_768 });
   });
 });

@@ -13,6 +13,7 @@ import {
   slowNotification,
 } from '../../../../src/notifications/notifications.ts';
 import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
+import { because } from '../../../../src/state/runs/reasons.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
@@ -43,9 +44,17 @@ const skipped = {
   fromMs: at('01:00:00'),
   toMs: at('01:00:00'),
   count: 1,
-  reason: overlapReason,
+  result: 'skipped',
+  reason: because('overlap'),
 } as const;
-const missed = { ...skipped, kind: 'missed', toMs: at('03:00:00'), count: 3, reason: 'not launched in time' } as const;
+const missed = {
+  ...skipped,
+  kind: 'missed',
+  result: 'missed',
+  toMs: at('03:00:00'),
+  count: 3,
+  reason: 'not launched in time',
+} as const;
 
 it.each<readonly [string, Notification, subject: string, line: string]>([
   [

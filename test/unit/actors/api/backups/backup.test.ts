@@ -368,7 +368,8 @@ describe('a backup', () => {
     target.state.nowMs = wallMs(state.nowMs + 3_600_000);
     target.state.run('busy');
     for (const record of target.state.running('busy')) target.state.finish(record, 'success');
-    const before = target.state.executions('busy');
+    // Retention deletes in groups, so the job has one execution too many until the restore.
+    const before = target.state.executions('busy').slice(1);
     restore(target, file);
     expect(target.state.executions('busy')).toEqual(before);
     expect(target.state.job('busy').executionsKept).toBe(runLimits.executionsPerJob);

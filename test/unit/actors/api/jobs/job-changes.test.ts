@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { limits } from '../../../../../src/state/jobs/job-changes.ts';
+import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
@@ -112,18 +113,18 @@ describe('the history of a job', () => {
     const idOf = () => header(api.send('GET', '/v1/jobs/gone'), 'Carillon-Job-Id');
     const id = idOf();
     api.state.launch('gone', 10_000, []);
-    const outcomes = api.state.reader.list('outcomes', 'gone\0');
-    expect(outcomes).toMatchObject([{ ranges: [{ kind: 'missed' }] }]);
+    const outcomes = readOutcomes(api.state.reader, jobName('gone')).ranges;
+    expect(outcomes).toMatchObject([{ kind: 'missed' }]);
     api.send('DELETE', '/v1/jobs/gone');
     api.send('POST', '/v1/jobs/gone/changes/latest/undo');
     expect(id).toMatch(/^[0-9a-z]{12}$/);
     expect(idOf()).toBe(id);
-    expect(api.state.reader.list('outcomes', 'gone\0')).toEqual(outcomes);
+    expect(readOutcomes(api.state.reader, jobName('gone')).ranges).toEqual(outcomes);
     // A new job with the same name gets a new ID.
     api.send('DELETE', '/v1/jobs/gone');
     set(api, { name: 'gone' });
     expect(idOf()).not.toBe(id);
-    expect(api.state.reader.list('outcomes', 'gone\0')).toEqual([]);
+    expect(readOutcomes(api.state.reader, jobName('gone')).ranges).toEqual([]);
   });
 
   describe('requests by a person who may not use all secrets of the job', () => {

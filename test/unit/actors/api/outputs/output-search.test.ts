@@ -106,7 +106,7 @@ describe('GET /v1/executions/matches', () => {
   it('ends in time if nearly all executions belong to other jobs, and can then be continued', () => {
     const jobs = ['b', ...Array.from({ length: 2_000 }, (_, index) => `other${index}`)].map(jobName);
     run('b', 'deadlock');
-    api.state.runOnMany('a', 2_500);
+    for (let count = 0; count < 1_100; count += 1) api.state.run('a');
     const [since, end] = [stamp(0n), stamp(wallNsOf(api.state.nowMs) * 2n)];
     const query = { pattern: textPattern('deadlock', false), since, jobs, most: 10, isCancelled: () => false };
     const first = runToCompletion(searchOutputs(api.state.reader, { ...query, before: end, isOver: () => true }));

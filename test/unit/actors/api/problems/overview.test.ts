@@ -472,7 +472,7 @@ describe('job problems', () => {
         scheduled_at: '2026-11-21T07:05:20.001Z',
         since: '2026-11-21T07:05:10Z',
         count: 5,
-        error: 'no leader',
+        error: 'not launched in time (catchup all, 60s, at most 100)',
       },
     ]);
     run('a', 'success');
@@ -618,6 +618,7 @@ describe('job problems', () => {
     const ledger = new Ledger(api.state.reader);
     ledger.putJob({ ...api.state.job('a'), openRuns: -1 });
     api.state.store.publish(stateWrites(ledger.drain(), api.state.reader.appliedIndex()));
+    api.state.restart();
     expect(titles()).toEqual(['Disabled because of an internal error: a']);
     expect(get('/v1/problems').problems).toMatchObject([{ error: expect.stringContaining('openLaunches') }]);
     const { nowMs } = api.state;

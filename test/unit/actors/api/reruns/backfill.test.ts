@@ -106,7 +106,7 @@ describe('/v1/jobs/{job}/backfill', () => {
     expect(list).toMatchObject([{ state: 'succeeded' }, { state: 'unknown' }]);
     api.state.apply({ type: 'deleteJob', name: jobName('load') });
     removeExpired();
-    expect(api.state.reader.list('outcomes', 'load\0')).toEqual([]);
+    expect(api.state.reader.list('history', 'load\0')).toEqual([]);
   });
 
   it('lists due times as unknown if only a deleted job with the same name has run', () => {

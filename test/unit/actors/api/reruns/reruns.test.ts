@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, type WallMs, wallMs } from '../../../../../src/common/units.ts';
+import { Ledger } from '../../../../../src/state/machine/ledger.ts';
+import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
@@ -201,7 +203,7 @@ describe('a plan', () => {
     ]);
   });
 
-  it('omits runs of a backfill, and missed runs whose exact times are unknown after a schedule change', () => {
+  it('omits runs of a backfill, and knows the times of missed runs even after a schedule change', () => {
     const night = new Night('changed', 'backfilled');
     night.miss('changed', 1, 4);
     night.set('changed', { schedule: '@daily' });
@@ -210,10 +212,27 @@ describe('a plan', () => {
     night.api.send('POST', '/v1/jobs/backfilled/backfill', { body: JSON.stringify({ due_times }) });
     night.api.state.assignAll();
     const plan = night.plan();
-    expect(plan.steps.map(shown)).toEqual(['changed 01:00 missed', 'backfilled 03:00 failed', 'changed 04:00 missed']);
+    expect(plan.steps.map(shown)).toEqual([
+      'changed 01:00 missed',
+      'changed 02:00 missed',
+      'backfilled 03:00 failed',
+      'changed 03:00 missed',
+      'changed 04:00 missed',
+    ]);
+    expect(reasons(plan)).toEqual(['backfilled 1: is running now', 'backfilled 1: is part of a backfill']);
+  });
+
+  it('omits missed runs of an earlier release whose exact times are unknown after a schedule change', () => {
+    const night = new Night('changed');
+    const { reader, store } = night.api.state;
+    const ledger = new Ledger(reader);
+    const range = { kind: 'missed', firstMs: at(1), lastMs: at(4), count: 4, isEven: false } as const;
+    ledger.runs.history.change(jobName('changed'), (ranges) => ranges.push(range));
+    store.publish(stateWrites(ledger.drain(), reader.appliedIndex()));
+    night.set('changed', { schedule: '@daily' });
+    const plan = night.plan();
+    expect(plan.steps.map(shown)).toEqual(['changed 01:00 missed', 'changed 04:00 missed']);
     expect(reasons(plan)).toEqual([
-      'backfilled 1: is running now',
-      'backfilled 1: is part of a backfill',
       "changed 2: can't be repeated: the schedule has changed since, so the exact times are not known",
     ]);
   });
@@ -289,14 +308,15 @@ describe('a plan', () => {
   it('contains only jobs that the token may access', () => {
     const night = new Night('mine-1', 'other');
     for (const name of ['mine-1', 'other']) night.run(name, 1, 'failed');
+    night.run('mine-1', 2, 'failed');
     night.start();
     const token = { name: 'ci', role: 'runner', jobs: 'mine-' };
     const { token: secret } = JSON.parse(textOf(night.api.send('POST', '/v1/tokens', { body: JSON.stringify(token) })));
     night.api.asksForTokens = true;
     night.headers = { authorization: `Bearer ${secret}` };
-    expect(reasons(night.plan())).toEqual(['mine-1 1: is part of rerun 1']);
-    expect(night.ask('GET', '').json).toMatchObject([{ id: 1, total: 1, running: 1, first_job: 'mine-1' }]);
-    expect(night.ask('GET', '/1').json.steps).toMatchObject([{ job: 'mine-1' }]);
+    expect(reasons(night.plan())).toEqual(['mine-1 1: is running now', 'mine-1 1: is part of rerun 1']);
+    expect(night.ask('GET', '').json).toMatchObject([{ id: 1, total: 2, running: 1, first_job: 'mine-1' }]);
+    expect(night.ask('GET', '/1').json.steps).toMatchObject([{ job: 'mine-1' }, { job: 'mine-1' }]);
     expect(night.ask('DELETE', '/1').error).toMatch(/^not_allowed; the rerun also includes other jobs/);
   });
 });
@@ -329,6 +349,7 @@ describe('a rerun by a person with several roles', () => {
     expect([status, json.steps.map(shown)]).toEqual([201, ['billing-x 01:00 failed', 'shop-x 01:00 failed']]);
     expect(night.ask('POST', '', { from: '01:00', plan: json.plan }).status).toBe(200);
     expect(night.ask('GET', '').json).toMatchObject([{ id: 1, total: 2 }]);
+    night.api.state.assignAll();
     expect(night.ask('DELETE', '/1').json).toMatchObject({ state: 'stopping', cancelled: 1 });
   });
 
@@ -402,6 +423,7 @@ describe('POST /v1/reruns', () => {
     const night = new Night('a');
     for (const hour of [1, 2, 3]) night.run('a', hour, 'failed');
     expect(night.start().json).toMatchObject({ running: 1, waiting: 2 });
+    night.api.state.assignAll();
     expect(night.ask('DELETE', '/1').json).toMatchObject({ state: 'stopping', running: 1, cancelled: 2 });
     expect(night.ask('DELETE', '/1').error).toMatch(/^rerun_not_found; /);
     night.end('a', 'success');

@@ -168,7 +168,8 @@ describe('the list of executions of all jobs', () => {
     expect(ask('state=lost&job=a').rows.map(({ id }) => id)).toEqual(ids);
   });
 
-  it('is the same while the index of runs by time is being created after an upgrade', () => {
+  it('is the same if it is read from the timeline, and from the runs of some jobs', () => {
+    for (const name of 'abc') api.state.setJob(name, { owner: 'Data' });
     for (const [index, outcome] of (['success', 'failed', 'lost', 'success', 'failed', 'success'] as const).entries())
       run('abc'[index % 3] ?? '', outcome);
     const from = new Date(api.state.nowMs - 35_000).toISOString();
@@ -181,14 +182,14 @@ describe('the list of executions of all jobs', () => {
       `to=${from}&state=failed`,
     ];
     const complete = queries.map(ask);
-    api.state.reader.hasRunIndex = () => false;
-    expect(queries.map(ask)).toEqual(complete);
+    api.state.reader.latestEntries = () => expect.fail('the timeline contains the executions of all jobs');
+    expect(queries.map((query) => ask(`${query}&owner=Data`))).toEqual(complete);
     expect(complete.map(({ rows }) => rows.length)).toEqual([6, 3, 2, 2, 4, 1]);
   });
 
   it('does not read the executions of jobs that last ran before the oldest listed execution', () => {
-    api.state.reader.hasRunIndex = () => false;
-    for (let at = 0; at < 40; at += 1) api.state.setJob(`old${at}`);
+    for (const name of 'abc') api.state.setJob(name, { owner: 'Data' });
+    for (let at = 0; at < 40; at += 1) api.state.setJob(`old${at}`, { owner: 'Data' });
     for (let at = 0; at < 40; at += 1) run(`old${at}`);
     run('a', 'failed');
     for (const name of ['b', 'c']) run(name);
@@ -198,7 +199,7 @@ describe('the list of executions of all jobs', () => {
       read.push(job);
       return latestExecutions.call(api.state.reader, job, limit);
     };
-    expect(shown('_end=3')).toEqual(['c succeeded', 'b succeeded', 'a failed']);
+    expect(shown('_end=3&owner=Data')).toEqual(['c succeeded', 'b succeeded', 'a failed']);
     expect(read.length).toBeLessThan(6);
   });
 

@@ -98,7 +98,7 @@ describe('launches in the API', () => {
           from: '2026-11-21T07:05:20Z',
           to: '2026-11-21T07:05:22Z',
           count: 3,
-          reason: 'no leader',
+          reason: 'not launched in time (catchup all, 60s, at most 100)',
         },
         {
           job: 'a',
@@ -106,7 +106,7 @@ describe('launches in the API', () => {
           from: '2026-11-21T07:05:10Z',
           to: '2026-11-21T07:05:10Z',
           count: 1,
-          reason: 'no leader',
+          reason: 'not launched in time (catchup all, 60s, at most 100)',
         },
       ],
     });
@@ -346,7 +346,7 @@ describe('launches in the API', () => {
     skip('a');
     skip('a');
     expect([ask('state=missed').total, ask('state=skipped').total]).toEqual([String(runLimits.notesPerJob - 2), '2']);
-    for (let index = 0; index < runLimits.executionsPerJob + 5; index += 1) lose('b');
+    for (let index = 0; index < runLimits.executionsPerJob + 10; index += 1) lose('b');
     expect([ask('state=lost').total, ask('state=lost&job=b').total]).toEqual(['100', '100']);
     expect(list('state=lost')).toEqual(list('state=lost&job=b'));
   });

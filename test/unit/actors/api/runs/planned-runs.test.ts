@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
+import { wallMs, jobName } from '../../../../../src/common/units.ts';
+import { restoreBytes, backupBytes } from '../../../../support/state/backups.ts';
 
 let api: ApiHarness;
 beforeEach(() => {
@@ -23,7 +25,7 @@ const send = (method: string, target: string, body?: unknown): [status: number, 
 describe('planned runs', () => {
   it('are created, listed and cancelled', () => {
     const run = {
-      id: '1de66b1e',
+      id: '3630439294d5d3a1',
       job: 'a',
       at: '2026-11-21T22:00:00+01:00',
       params: { day: 'x' },
@@ -35,8 +37,10 @@ describe('planned runs', () => {
     expect(send('POST', path, { at: '22:00', params: { day: 'x' } })).toEqual([201, run]);
     expect(send('GET', path)).toEqual([200, [run]]);
     expect(send('GET', '/v1/planned-runs')).toEqual([200, [run]]);
-    expect(send('DELETE', `${path}/1de66b1e`)).toEqual([200, run]);
-    expect(send('DELETE', `${path}/1de66b1e`)).toMatchObject([404, { code: 'planned_run_not_found' }]);
+    const cancelled = { ...run, state: 'cancelled', reason: 'cancelled', result: 'skipped' };
+    for (const method of ['DELETE', 'DELETE', 'GET'])
+      expect(send(method, `${path}/${run.id}`)).toEqual([200, cancelled]);
+    expect(send('DELETE', `${path}/other`)).toMatchObject([404, { code: 'planned_run_not_found' }]);
     expect(send('GET', path)).toEqual([200, []]);
   });
 
@@ -59,5 +63,116 @@ describe('planned runs', () => {
       400,
       { code: 'run_invalid', message: expect.stringMatching(message) },
     ]);
+  });
+});
+
+describe('a service that plans runs with its own keys, and only has the role runner', () => {
+  const HOUR = 3_600_000;
+  let authorization: string;
+  beforeEach(() => {
+    api.state.adoptRules();
+    api.state.setJob('a', { schedule: '@manually', params: [day], retention: { count: 1, age: null } });
+    const token = api.send('POST', '/v1/tokens', { body: '{"name":"shop","role":"runner"}' });
+    authorization = `Bearer ${JSON.parse(textOf(token)).token}`;
+    api.asksForTokens = true;
+  });
+  const day = { name: 'day', default: 'today', choices: null, help: null };
+
+  function ask(method: string, target: string, idempotencyKey = '', body?: object): [status: number, body: unknown] {
+    const sent = { headers: { authorization, idempotencyKey }, body: body === undefined ? '' : JSON.stringify(body) };
+    const answer = api.send(method, target, sent);
+    return [answer.status, JSON.parse(textOf(answer))];
+  }
+  const plan = (key: string, params: object = { day: 'x' }) => ask('POST', path, key, { at: '1h', params });
+  const read = (key: string, job = 'a') => ask('GET', `/v1/jobs/${job}/planned-runs/${key}`);
+
+  /** Lets time pass, starts the runs that are due, and lets them end. */
+  function pass(ms: number, outcome: 'success' | 'failed' = 'success', job = 'a'): void {
+    const { state } = api;
+    state.nowMs = wallMs(state.nowMs + ms);
+    state.startPlans();
+    state.assignAll();
+    for (const record of state.running(job)) state.finish(record, outcome);
+  }
+
+  function runManually(job = 'a'): void {
+    api.state.run(job);
+    pass(0, 'success', job);
+  }
+
+  it('gets the same run if it repeats a request, before and after the run', () => {
+    const first = plan('order-1');
+    expect(first).toMatchObject([201, { id: 'order-1', state: 'planned' }]);
+    pass(1_000);
+    expect(plan('order-1')).toEqual(first);
+    pass(HOUR);
+    expect(plan('order-1')).toMatchObject([201, { state: 'started', result: 'succeeded' }]);
+    pass(2 * HOUR);
+    expect(api.state.job('a').successCount).toBe(1);
+  });
+
+  it.each([[{ day: 'y' }], [{}]])('cannot use a key again with the parameters %j', (params) => {
+    plan('order-1');
+    expect(plan('order-1', params)).toMatchObject([400, { code: 'run_invalid' }]);
+    pass(HOUR);
+    expect(plan('order-1', { day: 'y' })).toMatchObject([400, { code: 'run_invalid' }]);
+    expect(read('order-1')).toMatchObject([200, { params: { day: 'x' }, result: 'succeeded' }]);
+  });
+
+  it('can cancel a run until it starts, and a repeated request does not plan it again', () => {
+    for (const key of ['order-1', 'order-2']) plan(key);
+    expect(ask('DELETE', `${path}/order-1`)).toMatchObject([200, { state: 'cancelled' }]);
+    expect(plan('order-1')).toMatchObject([201, { state: 'cancelled' }]);
+    pass(HOUR);
+    expect(api.state.job('a').successCount).toBe(1);
+    expect(ask('DELETE', `${path}/order-2`)).toMatchObject([409, { code: 'planned_run_started' }]);
+  });
+
+  it('reads the result after retention has deleted the run, and after the job was renamed', () => {
+    const rename = (name: string, to: string) => api.state.apply({ type: 'renameJob', name: jobName(name), to: jobName(to), nowMs: api.state.nowMs });
+    for (const key of ['order-1', 'order-2']) plan(key);
+    pass(HOUR, 'failed');
+    plan('order-3');
+    const results = (job: string) => ['order-1', 'order-2', 'order-3'].map((key) => read(key, job));
+    expect(api.state.executions('a')).toHaveLength(1);
+    rename('a', 'b');
+    const failed = { result: 'failed', run: expect.any(String) };
+    expect(results('b')).toMatchObject([failed, failed, { state: 'planned' }].map((run) => [200, { ...run, job: 'b' }]));
+    pass(HOUR, 'success', 'b');
+    runManually('b');
+    rename('b', 'c');
+    expect(results('c')).toMatchObject([failed, failed, { result: 'succeeded' }].map((run) => [200, { ...run, job: 'c' }]));
+  });
+
+  it('finds a run for a day after its end, and can then use the key again', () => {
+    for (const key of ['order-1', 'order-2']) plan(key);
+    ask('DELETE', `${path}/order-2`);
+    pass(HOUR);
+    pass(24 * HOUR - 1);
+    for (const _ of [1, 2]) runManually();
+    expect([read('order-1'), read('order-2')]).toMatchObject([[200, { result: 'succeeded' }], [200, { state: 'cancelled' }]]);
+    pass(1);
+    for (const _ of [1, 2]) runManually();
+    expect([read('order-1')[0], read('order-2')[0], api.state.reader.list('planIndex')]).toEqual([404, 404, []]);
+    expect(plan('order-1', { day: 'y' })).toMatchObject([201, { state: 'planned' }]);
+  });
+
+  it('finds its runs after a backup was restored', () => {
+    const keys = ['deleted', 'stored', 'cancelled', 'planned'];
+    for (const key of keys.slice(0, 3)) plan(key);
+    ask('DELETE', `${path}/cancelled`);
+    pass(HOUR);
+    plan('planned');
+    const before = keys.map((key) => read(key));
+    const { state: original } = api;
+    api = new ApiHarness();
+    api.state.adoptRules();
+    api.state.nowMs = original.nowMs;
+    restoreBytes(api.state, backupBytes(original), (command) => api.state.apply(command));
+    api.asksForTokens = true;
+    expect(keys.map((key) => read(key))).toEqual(before);
+    expect(keys.map((key) => plan(key)[1])).toEqual(before.map(([, run]) => run));
+    pass(HOUR);
+    expect([read('planned'), api.state.job('a').successCount]).toMatchObject([[200, { result: 'succeeded' }], 3]);
   });
 });

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, type WallMs, wallMs } from '../../../../../src/common/units.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
+import { rowOf } from '../../../../../src/state/machine/tables.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, firstSecret, textOf } from '../../../../support/api/api-harness.ts';
 
@@ -225,10 +226,17 @@ describe('GET /v1/runs/summary', () => {
   it('the report shows if a job has run so often that some results are no longer stored', () => {
     set('busy');
     run('busy', -1);
-    const key = tableKey('outcomes', 'busy\0latest').slice();
-    const latest = api.state.reader.get('outcomes', 'busy\0latest');
+    const key = tableKey('history', 'busy\0latest').slice();
     const ordinal = runLimits.outcomeRecordsPerJob + 1;
-    api.state.store.publish([{ key, value: encodeOutcomes({ ordinal, ranges: latest?.ranges ?? [] }) }]);
+    api.state.store.publish([
+      {
+        key,
+        value: rowOf('history').encode({
+          ordinal,
+          ranges: [{ kind: 'succeeded', firstMs: at(-2), lastMs: at(-2), count: 1, isEven: true }],
+        }),
+      },
+    ]);
     expect(summary().incomplete_jobs).toBe(1);
   });
 

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
-import { tableRange } from '../../../../../src/state/machine/keys.ts';
 import { addStats, emptyMinute, limits, permilleMs } from '../../../../../src/state/runs/history/minute-stats.ts';
 import { decodeMinute, encodeMinute } from '../../../../../src/state/runs/history/stats-records.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
@@ -178,9 +177,9 @@ describe('run statistics', () => {
       if (at % 20 === 0) launch('b', [1, 1]);
       pass(2 * MINUTE);
     }
-    const stored: number[] = [];
-    api.state.store.range({ ...tableRange('jobMinutes'), keysOnly: true }, () => stored.push(1) > 0);
-    expect(stored).toHaveLength(limits.statMinutesPerJob + 4);
+    // The statistics of a job remain when retention deletes its runs.
+    api.state.apply({ type: 'prune', items: [{ job: jobName('a'), endedBeforeMs: api.state.nowMs }] });
+    expect(api.state.reader.get('jobStats', 'a')).toHaveLength(limits.statMinutesPerJob);
     const day = 'from=2026-11-21T00:00:00Z';
     expect(steps(`${day}&job=a`)).toHaveLength(limits.statMinutesPerJob);
     expect(steps(`${day}&job=a`)[0]?.at).toBe('2026-11-21T08:40:00Z');

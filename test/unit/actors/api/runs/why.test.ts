@@ -3,7 +3,7 @@ import { changesOf } from '../../../../../actors/api/jobs/job-changes.ts';
 import { JobTimes } from '../../../../../actors/api/runs/why/read-situation.ts';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { describeSkip } from '../../../../../src/state/runs/explanations/reason-texts.ts';
-import { tooManyRuns } from '../../../../../src/state/runs/launch-rules.ts';
+import { because } from '../../../../../src/state/runs/reasons.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';
 import { NODE } from '../../../../support/state/state-harness.ts';
@@ -230,7 +230,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
   [
     'stopped by a user',
     'stopped',
-    'Stopped by a user after 1 min',
+    'Stopped by ann after 1 min',
     () => {
       launch();
       world.stop('report');
@@ -547,9 +547,13 @@ it('explains stored reasons for skipped runs, such as too many unfinished runs',
     jobName('report'),
     changesOf(world.api.services.state, 'report') ?? [],
   );
-  const texts = [tooManyRuns, rolledBackReason, notStartedReason, expiredReason, 'job is quarantined: x'].map(
-    (reason) => describeSkip(reason, situation.at(wallMs(Date.parse(NOON)))).text,
-  );
+  const texts = [
+    because('too_many_runs'),
+    because('rolled_back'),
+    because('not_yet_valid'),
+    because('expired'),
+    because('quarantined', 'x'),
+  ].map((reason) => describeSkip(reason, situation.at(wallMs(Date.parse(NOON)))).text);
   expect(texts).toEqual([
     'the job had reached the maximum of 16384 unfinished runs',
     'the cluster was restored from an older copy of its data, so the job may already have run',

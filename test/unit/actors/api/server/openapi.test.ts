@@ -718,6 +718,11 @@ const withPlannedRun = (api: ApiHarness): void => {
   api.send('POST', '/v1/jobs/ended/planned-runs', { body: later });
 };
 
+function withStartedPlan(api: ApiHarness): void {
+  withPlannedRun(api);
+  api.state.startPlans(Number.POSITIVE_INFINITY);
+}
+
 const plannedCases: Case[] = [
   { ask: 'GET /v1/planned-runs', given: withPlannedRun },
   { ask: 'GET /v1/jobs/ended/planned-runs', given: withPlannedRun },
@@ -727,9 +732,14 @@ const plannedCases: Case[] = [
   { ask: 'POST /v1/jobs/none/planned-runs', body: later, code: 'job_not_found' },
   { ask: 'POST /v1/jobs/off/planned-runs', body: later, code: 'job_disabled' },
   ...failing('POST /v1/jobs/ended/planned-runs', ['limit_reached', 'servers_too_old', ...writes], { body: later }),
-  { ask: 'DELETE /v1/jobs/ended/planned-runs/1de66b1e', given: withPlannedRun },
+  { ask: 'DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withPlannedRun },
+  { ask: 'GET /v1/planned-runs?from=x', code: 'query_invalid' },
+  { ask: 'GET /v1/jobs/ended/planned-runs?from=x', code: 'query_invalid' },
+  { ask: 'GET /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withStartedPlan },
+  { ask: 'GET /v1/jobs/ended/planned-runs/none', code: 'planned_run_not_found' },
+  { ask: 'DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withStartedPlan, code: 'planned_run_started' },
   { ask: 'DELETE /v1/jobs/ended/planned-runs/none', code: 'planned_run_not_found' },
-  ...failing('DELETE /v1/jobs/ended/planned-runs/1de66b1e', ['servers_too_old', ...writes]).map(
+  ...failing('DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', ['servers_too_old', ...writes]).map(
     withGiven(withPlannedRun),
   ),
 ];
@@ -805,13 +815,6 @@ const executionCases: Case[] = [
   { ask: 'GET /v1/jobs/ended/executions/1-n0/output', code: 'execution_not_found' },
   { ask: 'GET /v1/executions/matches?text=e' },
   { ask: 'GET /v1/executions/matches', code: 'query_invalid' },
-  {
-    ask: 'GET /v1/executions/matches?text=e',
-    given: ({ state }) => {
-      state.reader.hasRunIndex = () => false;
-    },
-    code: 'not_ready',
-  },
   {
     ask: 'GET /v1/executions/matches?text=e',
     given: ({ services }) => {

@@ -12,6 +12,7 @@ import {
 } from '../../../../../src/notifications/notifications.ts';
 import { causeOfDelay, causeOfMissedRun } from '../../../../../src/notifications/problem-causes.ts';
 import type { Acknowledgement } from '../../../../../src/state/problems/records.ts';
+import { because } from '../../../../../src/state/runs/reasons.ts';
 
 const ann = { type: 'mail', to: 'ann@b.c' } as const;
 const chat = { type: 'slackWebhook', url: 'http://chat/x' } as const;
@@ -110,7 +111,14 @@ it('the end is not reported while the problem continues', () => {
 
 it('late starts after an outage belong to the outage, and its end is reported', () => {
   const atMs = wallMs(0);
-  const missed = { kind: 'missed', count: 1, reason: 'not launched in time', fromMs: atMs, toMs: atMs } as const;
+  const missed = {
+    kind: 'missed',
+    result: 'missed',
+    count: 1,
+    reason: because('not_in_time', 'skip'),
+    fromMs: atMs,
+    toMs: atMs,
+  } as const;
   const times = { dueAtMs: atMs, startedAtMs: wallMs(60_000) };
   const cause = causeOfDelay('launch', '', node);
   report(names(50).map((name) => missedNotification({ ...missed, job: jobName(name) })));
@@ -124,7 +132,14 @@ it('late starts after an outage belong to the outage, and its end is reported', 
 
 it('an outage is over when the jobs that have not succeeded again are deleted', () => {
   const atMs = wallMs(0);
-  const missed = { kind: 'missed', count: 1, reason: 'not launched in time', fromMs: atMs, toMs: atMs } as const;
+  const missed = {
+    kind: 'missed',
+    result: 'missed',
+    count: 1,
+    reason: because('not_in_time', 'skip'),
+    fromMs: atMs,
+    toMs: atMs,
+  } as const;
   report(names(4).map((name) => missedNotification({ ...missed, job: jobName(name) })));
   expect(after(3)).toEqual(['4 jobs did not run: no server was available in time']);
   for (const name of names(3)) messages.endOutage(recovered(name), nowMs);
@@ -135,7 +150,14 @@ it('an outage is over when the jobs that have not succeeded again are deleted', 
 
 it('jobs that missed a run in an outage are not reported as late only, and are listed in order', () => {
   const atMs = wallMs(0);
-  const missed = { kind: 'missed', count: 1, reason: 'not launched in time', fromMs: atMs, toMs: atMs } as const;
+  const missed = {
+    kind: 'missed',
+    result: 'missed',
+    count: 1,
+    reason: because('not_in_time', 'skip'),
+    fromMs: atMs,
+    toMs: atMs,
+  } as const;
   const times = { dueAtMs: atMs, startedAtMs: wallMs(60_000) };
   for (const name of ['job10', 'job9']) {
     report([missedNotification({ ...missed, job: jobName(name) })]);
@@ -152,7 +174,8 @@ it('a host that is off is one problem: its runs were interrupted, did not take p
   const missed = {
     kind: 'skipped',
     count: 1,
-    reason: 'no target nodes found to run job x',
+    result: 'missed',
+    reason: because('no_targets', 'x'),
     fromMs: atMs,
     toMs: atMs,
   } as const;
@@ -197,7 +220,14 @@ it('jobs that report a broken database with different errors cause one message',
 
 it('a job that missed a run and then failed is reported once when it succeeds again', () => {
   const atMs = wallMs(0);
-  const missed = { kind: 'missed', count: 1, reason: 'not launched in time', fromMs: atMs, toMs: atMs } as const;
+  const missed = {
+    kind: 'missed',
+    result: 'missed',
+    count: 1,
+    reason: because('not_in_time', 'skip'),
+    fromMs: atMs,
+    toMs: atMs,
+  } as const;
   report([missedNotification({ ...missed, job: jobName('a') }), failed('a')]);
   expect(after(3)).toHaveLength(2);
   report([recovered('a')]);

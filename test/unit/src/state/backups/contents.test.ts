@@ -2,9 +2,11 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, nodeName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures } from '../../../../../src/state/jobs/records.ts';
+import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
 import { type Single, singles, type Table, tables } from '../../../../../src/state/machine/tables.ts';
+import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -68,8 +70,13 @@ function setUpEverything(): StateHarness {
     { type: 'planRun', run: { atMs: inHours(3), job: report, id: 'r1', input: null, by: 'ann', failure: '' } },
   );
   state.launch(report, 60_000);
-  state.launch(fragile, 60_000);
-  state.finish(state.running(fragile)[0]!, 'failed', 'no');
+  // The record of a run has no room for so many attempts.
+  state.launch(
+    fragile,
+    60_000,
+    Array.from({ length: 10 }, (_, at) => `m${at}`),
+  );
+  for (const record of state.running(fragile)) state.finish(record, 'failed', 'no'.repeat(200));
   return state;
 }
 
@@ -120,13 +127,13 @@ describe('a restore into an empty cluster', () => {
 
   it('starts nothing whose time has passed since the backup, and lists the planned run once as not started', () => {
     const state = restore(restore(emptyCluster(inHours(4))));
-    expect([state.reader.list('schedulePauses'), state.reader.list('plannedRuns'), state.assignAll()]).toEqual([
-      [],
-      [],
-      0,
-    ]);
-    expect(readPlannedRuns(state.reader)).toMatchObject([
-      { id: 'r1', failure: expect.stringContaining('may already have run') },
+    expect([
+      state.reader.list('schedulePauses'),
+      upcomingPlans(state.reader, { job: null, limit: 10 }),
+      state.assignAll(),
+    ]).toEqual([[], [], 0]);
+    expect(failedPlans(state.reader)).toMatchObject([
+      { plan: { id: 'r1' }, reason: { code: 'passed_before_restore' } },
     ]);
   });
 
@@ -147,7 +154,7 @@ describe('a restore into an empty cluster', () => {
     };
     const plain = emptyCluster(T0);
     plain.setJob(report);
-    expect(highestLevel(plain)).toBeLessThanOrEqual(release06Level);
-    expect(highestLevel(original)).toBeGreaterThan(release06Level);
+    expect(highestLevel(plain)).toBeLessThanOrEqual(oldestLevel);
+    expect(highestLevel(original)).toBeGreaterThan(oldestLevel);
   });
 });

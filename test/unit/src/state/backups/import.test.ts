@@ -5,6 +5,8 @@ import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
+import { tables } from '../../../../../src/state/machine/tables.ts';
+import { startedRuns } from '../../../../../src/state/runs/records.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
@@ -70,5 +72,9 @@ it('importing history between launches gives the same state, however many comman
   const oneByOne = contentAfter(commands, 1);
   for (const perBatch of [2, 3, 5, commands.length]) expect(contentAfter(commands, perBatch)).toEqual(oneByOne);
   // Only the four latest runs are retained: 20, 40, 41 and 42.
-  expect(oneByOne.filter((entry) => entry.startsWith('\u0003'))).toHaveLength(4);
+  expect(
+    oneByOne.filter((entry) =>
+      entry.startsWith(`${String.fromCharCode(tables.runs.code)}${startedRuns(jobName('busy'))}`),
+    ),
+  ).toHaveLength(4);
 });

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { epoch, jobName, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { decodePlain, FieldReader } from '../../../../../src/encoding/msgpack.ts';
@@ -6,10 +5,10 @@ import { plainSubmittedJob, readSubmittedJob } from '../../../../../src/state/jo
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
-import { tables } from '../../../../../src/state/machine/tables.ts';
 import type { NotifyPolicy } from '../../../../../src/state/notifications/notify-policy.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
 import { decodeExecution, encodeExecution } from '../../../../../src/state/runs/run-codec.ts';
+import { hex, readReleased } from '../../../../support/state/released-records.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const FIELDS_OF_FIRST_RELEASE = 20;
@@ -24,52 +23,35 @@ describe('a job record of the first release', () => {
   });
 });
 
-/** The records that commit e4d476a stored after these commands, and its encoding of the first command in the log. */
-const released = readFileSync(new URL('../../../../fixtures/released-records.txt', import.meta.url), 'utf8');
-
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
-
-/** Returns the stored records, without the index of runs by time, which later releases have added. */
-function recordsOf({ store }: StateHarness, isKnown: (key: Uint8Array) => boolean = () => true): string[] {
-  const lines: string[] = [];
-  store.range({ from: null, to: null }, (key, value) => {
-    if (key[0] !== tables.runsByTime.code && isKnown(key)) lines.push(`${hex(key)} ${hex(value)}`);
-    return true;
-  });
-  return lines;
-}
-
-it('jobs without new features are stored byte for byte as in the first release', () => {
-  const harness = new StateHarness();
+it('the records of the first release are converted, and its log entry is still encoded byte for byte', () => {
+  // Commit e4d476a has stored these after `old` had succeeded once.
+  const { store, entries } = readReleased('released-records.txt');
+  const harness = new StateHarness(store);
   const fields = { retries: 2, metadata: { team: 'a' } };
-  harness.setJob('old', fields);
-  harness.setJob('child', { parentJob: 'old', schedule: '' });
-  harness.launch('old', 10_000);
-  for (const record of harness.running('old')) harness.finish(record, 'success');
-  const later = [tables.launchParents.code, tables.outcomes.code, tables.outcomeCleanup.code];
-  const lines = recordsOf(harness, ([table]) => !later.some((code) => code === table));
+  expect(harness.job('old')).toMatchObject({ ...fields, successCount: 1, status: 'success', dependentJobs: ['child'] });
+  expect(harness.reader.runs(jobName('old'))).toMatchObject([
+    { scheduledAtMs: T0 + 10_000, result: 'succeeded', executions: [{ node: NODE, outcome: 'success' }] },
+  ]);
+  expect(harness.assignAll()).toBe(1);
+  expect(harness.running('child')).toMatchObject([{ cause: 'parent' }]);
   const command = { type: 'setJob', nowMs: T0, job: submitted('old', fields), next: null } as const;
-  const entry = encodeEntry({ node: NODE, actor: 'api', epoch: 1, sequence: 1 }, command);
-  lines.push(`ENTRY ${hex(entry)}`);
-  expect(`${lines.join('\n')}\n`).toBe(released);
+  expect([`ENTRY ${hex(encodeEntry({ node: NODE, actor: 'api', epoch: 1, sequence: 1 }, command))}`]).toEqual(entries);
 });
 
-/** The records that commit f7c9cc4 stored for the new features of release 0.2.0, and its encoding of each command. */
-const released02 = readFileSync(new URL('../../../../fixtures/released-records-0.2.txt', import.meta.url), 'utf8');
-
-it('the same commands produce the same state as in release 0.2', () => {
-  const harness = new StateHarness();
+it('the records of release 0.2 are converted, and its log entries are still encoded byte for byte', () => {
+  // Commit f7c9cc4 has stored these after the following commands.
+  const released = readReleased('released-records-0.2.txt');
+  const harness = new StateHarness(released.store);
   const entries: string[] = [];
   const by = { who: 'ann', from: '10.0.0.1', atMs: T0 };
-  const apply = (command: Command): void => {
+  const encode = (command: Command): void => {
     entries.push(`ENTRY ${hex(encodeEntry({ node: NODE, actor: 'api', epoch: 1, sequence: 1 }, command))}`);
-    harness.apply(command);
   };
   const set = (name: string, fields: Partial<SubmittedJob>): void =>
-    apply({ type: 'setJob', nowMs: T0, job: submitted(name, fields), next: null, by, keepsFormer: true });
-  apply({ type: 'setCalendar', nowMs: T0, name: 'off', days: { '2024-12-25': 'Christmas' }, next: [] });
+    encode({ type: 'setJob', nowMs: T0, job: submitted(name, fields), next: null, by, keepsFormer: true });
+  encode({ type: 'setCalendar', nowMs: T0, name: 'off', days: { '2024-12-25': 'Christmas' }, next: [] });
   const sealed = Uint8Array.of(1, 2, 3);
-  apply({ type: 'setSecret', name: 'db', sealed, changedAtMs: T0, replaces: null, by });
+  encode({ type: 'setSecret', name: 'db', sealed, changedAtMs: T0, replaces: null, by });
   const params = [{ name: 'day', default: 'today', choices: null, help: 'Which?' }];
   const notify = { on: ['success'], to: ['failure:mail:a@b.c'], repeat: 'once', slowAfter: '1h' } as const;
   const calendars = { except: ['off'], only: [], shift: null };
@@ -79,23 +61,28 @@ it('the same commands produce the same state as in release 0.2', () => {
   set('daily', { calendars, pool: 'disks' });
   const nowNs = wallNs(BigInt(T0) * 1_000_000n);
   const input = { params: { day: 'monday' }, command: 'false', env: 'A=b', node: NODE };
-  apply({ type: 'run', nowNs, name: jobName('new'), targets: [{ node: NODE, epoch: epoch(1) }], input });
-  for (const { stamp, node, startedAtNs } of harness.running('new')) {
+  encode({ type: 'run', nowNs, name: jobName('new'), targets: [{ node: NODE, epoch: epoch(1) }], input });
+  for (const { stamp, node, startedAtNs } of harness.executions('new')) {
     const [finishedAtNs, output] = [wallNs(startedAtNs + 5_000_000_000n), Buffer.from('exit status 1\nout\n')];
     const end = { job: jobName('new'), stamp, node, startedAtNs, finishedAtNs, output, droppedBytes: 0 };
     const retryAtMs = wallMs(T0 + 6_000);
-    apply({ type: 'finish', nowNs, items: [{ ...end, outcome: 'failed', values: { rows: '7' }, retryAtMs }] });
+    encode({ type: 'finish', nowNs, items: [{ ...end, outcome: 'failed', values: { rows: '7' }, retryAtMs }] });
   }
-  apply({ type: 'backfill', nowNs, name: jobName('daily'), dueTimes: [wallMs(T0 - 60_000)], atOnce: 1, by });
+  encode({ type: 'backfill', nowNs, name: jobName('daily'), dueTimes: [wallMs(T0 - 60_000)], atOnce: 1, by });
   const value = { cause: 'c1', who: 'ann', note: 'mine', atMs: T0, untilMs: null, jobs: 1, prefix: '' };
-  apply({ type: 'acknowledge', cause: 'c1', value, by });
+  encode({ type: 'acknowledge', cause: 'c1', value, by });
   const token = { hash: 'ab', name: 'runs', role: 'runner', jobs: 'n', createdAtMs: T0, expiresAtMs: null } as const;
-  apply({ type: 'changeAccess', change: { type: 'setToken', token }, by });
-  apply({ type: 'changeAccess', change: { type: 'setToken', token: { ...token, hash: 'cd', name: 'old' } }, by });
-  apply({ type: 'changeAccess', change: { type: 'revokeToken', hash: 'cd', name: 'old' }, by });
-  apply({ type: 'deleteJob', name: jobName('later'), running: 'kept', by, keepsFormer: true });
-  const lines = [...recordsOf(harness), ...entries];
-  expect(`${lines.join('\n')}\n`).toBe(released02);
+  encode({ type: 'changeAccess', change: { type: 'setToken', token }, by });
+  encode({ type: 'changeAccess', change: { type: 'setToken', token: { ...token, hash: 'cd', name: 'old' } }, by });
+  encode({ type: 'changeAccess', change: { type: 'revokeToken', hash: 'cd', name: 'old' }, by });
+  encode({ type: 'deleteJob', name: jobName('later'), running: 'kept', by, keepsFormer: true });
+  expect(entries).toEqual(released.entries);
+  const { reader } = harness;
+  expect(harness.job('new')).toMatchObject({ params, envSecrets: { PASSWORD: 'db' }, notify, retries: 1 });
+  expect(harness.job('daily')).toMatchObject({ calendars: { except: ['off'] }, pool: 'disks' });
+  expect(reader.waitingWork(jobName('new'))).toMatchObject([{ reason: 'retry', attempt: 2 }]);
+  expect(reader.list('reruns')).toMatchObject([{ kind: 'backfill', total: 1, running: 1 }]);
+  expect([reader.access.tokens(), reader.deletedJob(jobName('later'))?.name]).toEqual([[token], 'later']);
   expect(harness.executions('new')).toMatchObject([{ outcome: 'failed', input, values: { rows: '7' } }]);
 });
 

@@ -1,14 +1,12 @@
 import { expect, it } from 'vitest';
+import { readReleased } from '../../../../support/state/released-records.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const idOf = ({ reader }: StateHarness, name: string): string | undefined => reader.get('jobIds', name);
 
 it('a job keeps its permanent ID when it changes, and a new job with its name gets another one', () => {
-  const harness = new StateHarness();
-  harness.setJob('old');
-  expect(idOf(harness, 'old')).toBeUndefined();
-  // Jobs of earlier releases get their IDs when the cluster adopts the rules of this release.
-  harness.adoptRules();
+  // The first release has no IDs, so the conversion assigns them.
+  const harness = new StateHarness(readReleased('released-records.txt').store);
   harness.setJob('a');
   const ids = ['old', 'a'].map((name) => idOf(harness, name));
   expect(new Set(ids).size).toBe(2);

@@ -94,11 +94,10 @@ describe('deleting a job', () => {
     harness.apply({ type: 'deleteJob', name: jobName('child') });
     harness.apply({ type: 'deleteJob', name: jobName('parent') });
     const remembered = 5;
-    const stateOfIndex = 2;
     const minutesOfAllJobs = 1;
-    const outcomes = harness.reader.list('outcomes').length + harness.reader.list('outcomeCleanup').length;
-    expect(harness.store.size).toBe(2 + stateOfIndex + remembered + minutesOfAllJobs + outcomes);
-    expect(harness.reader.list('outcomes', 'parent\0')).toHaveLength(1);
+    const outcomes = harness.reader.list('history').length + harness.reader.list('historyCleanup').length;
+    expect(harness.store.size).toBe(2 + remembered + minutesOfAllJobs + outcomes);
+    expect(harness.reader.list('history', 'parent\0')).toHaveLength(1);
   });
 });
 

@@ -1,13 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Instant, wallMs } from '../../../../../src/common/units.ts';
-import { decodePlain, encodePlain, type Plain } from '../../../../../src/encoding/msgpack.ts';
-import { decodeJob, decodeListedJob, encodeJob, searchedCommand } from '../../../../../src/state/jobs/job-codec.ts';
+import { encodePlain } from '../../../../../src/encoding/msgpack.ts';
+import {
+  decodeListedJob,
+  decodeSettings,
+  encodeSettings,
+  searchedCommand,
+} from '../../../../../src/state/jobs/job-codec.ts';
+import { withProgress } from '../../../../../src/state/jobs/job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from '../../../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../../../src/state/jobs/records.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
-
-const FIELDS_OF_FIRST_RELEASE = 20;
 
 const text = fc.oneof(
   fc.string({ unit: 'grapheme', maxLength: 40 }),
@@ -73,22 +77,16 @@ const listed = (job: JobRecord): ListedJob => ({
   next: job.next,
 });
 
-/** The record as the first release wrote it. */
-function shortened(bytes: Uint8Array): Uint8Array {
-  const [version, record] = decodePlain(bytes) as [number, [Plain[], ...Plain[]]];
-  const [definition, ...others] = record;
-  return encodePlain([version, [definition.slice(0, FIELDS_OF_FIRST_RELEASE), ...others]]);
-}
-
 describe('decodeListedJob', () => {
-  it('returns the same values as the full decoder, for records of the current and the first release', () => {
+  it('returns the same values as the full decoder', () => {
     const harness = new StateHarness();
     harness.setJob('a');
     const stored = harness.job('a');
     fc.assert(
       fc.property(fields, (changed) => {
-        const bytes = encodeJob({ ...stored, ...changed });
-        for (const each of [bytes, shortened(bytes)]) expect(decodeListedJob(each)).toEqual(listed(decodeJob(each)));
+        const job = { ...stored, ...changed };
+        const bytes = encodeSettings(job);
+        expect(decodeListedJob(bytes, job)).toEqual(listed(withProgress(decodeSettings(bytes), job)));
       }),
     );
   });
@@ -96,8 +94,9 @@ describe('decodeListedJob', () => {
   it('throws if the bytes are truncated or not a job record', () => {
     const harness = new StateHarness();
     harness.setJob('a');
-    const bytes = encodeJob(harness.job('a'));
-    expect(() => decodeListedJob(bytes.slice(0, 20))).toThrow('within a value');
-    expect(() => decodeListedJob(encodePlain([1, [[1, 2, 3]]]))).toThrow('expected a string');
+    const job = harness.job('a');
+    const bytes = encodeSettings(job);
+    expect(() => decodeListedJob(bytes.slice(0, 20), job)).toThrow('within a value');
+    expect(() => decodeListedJob(encodePlain([1, [1, 2, 3]]), job)).toThrow('expected a string');
   });
 });

@@ -4,6 +4,8 @@ import { currentName } from '../../../../../src/state/jobs/former-names.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
+import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
+import { upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const [a, b] = [jobName('a'), jobName('b')];
@@ -23,23 +25,28 @@ const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 describe('a renamed job', () => {
   it('keeps its ID, runs, outputs, notes, counters and due times', () => {
     const id = state.reader.get('jobIds', 'a');
+    state.launch('a', 1_000);
+    for (const record of state.running('a')) state.finish(record, 'success');
+    state.apply({ type: 'prune', items: [{ job: a, endedBeforeMs: wallMs(T0 + 2_000) }] });
+    state.launch('a', 5_000, []);
     state.launch('a', 10_000);
     state.finish(state.running('a')[0] as never, 'failed', 'no space');
     state.nowMs = wallMs(T0 + 60_000);
     const { name: _, ...before } = state.job('a');
     const [run] = state.executions('a');
-    const outcomes = state.reader.list('outcomes', 'a\0');
+    const outcomes = readOutcomes(state.reader, a);
+    expect(outcomes.ranges).toMatchObject([{ kind: 'succeeded' }, { kind: 'missed' }, { kind: 'failed' }]);
     expect(rename()).toEqual({ type: 'done' });
     expect(state.reader.job(a)).toBeUndefined();
     expect(state.job('b')).toEqual({ ...before, name: 'b' });
     expect(state.reader.get('jobIds', 'b')).toBe(id);
     expect(state.executions('b')).toEqual([{ ...run, job: 'b', startedAs: 'a' }]);
     expect(text(state.reader.output(state.executions('b')[0] as never))).toBe('no space');
-    expect(state.reader.list('outcomes', 'b\0')).toEqual(outcomes);
+    expect(readOutcomes(state.reader, b)).toEqual(outcomes);
     expect(state.reader.jobOfRun((run as never as { runStamp: never }).runStamp)).toBe('b');
     // The counters of the whole state must not change either.
     expect(state.reader.jobCount()).toBe(1);
-    for (const table of ['executions', 'notes', 'outcomes', 'jobMinutes', 'work', 'launches'] as const)
+    for (const table of ['runs', 'attempts', 'history', 'work'] as const)
       expect(state.reader.list(table, 'a\0')).toEqual([]);
   });
 
@@ -111,7 +118,9 @@ describe('a renamed job', () => {
     state.apply({ type: 'pauseSchedules', pause });
     state.launch('a', 10_000);
     rename();
-    expect(state.reader.list('plannedRuns', plannedPrefix)).toMatchObject([{ ...planned, job: 'b' }]);
+    expect(upcomingPlans(state.reader, { job: b, limit: 10 })).toMatchObject([
+      { job: 'b', scheduledAtMs: planned.atMs, plan: { id: 'r1' } },
+    ]);
     expect(state.reader.list('schedulePauses')[0]?.selector.names).toEqual(['b']);
     expect(state.run('b', ['n0'], undefined, 'key')).toEqual(first);
     expect(state.reader.access.token('h')?.jobs).toBe('b');

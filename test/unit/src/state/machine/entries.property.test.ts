@@ -150,6 +150,7 @@ const command: fc.Arbitrary<Command> = fc.oneof(
     type: fc.constant('checkState' as const),
     format: count,
     markedIndex: count,
+    origin: count,
     first: fc.nat({ max: 2 ** 32 - 1 }),
     second: fc.nat({ max: 2 ** 32 - 1 }),
   }),

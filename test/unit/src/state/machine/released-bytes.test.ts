@@ -1,20 +1,18 @@
-import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { epoch, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
+import { epoch, jobName, stamp, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import type { ImportItem } from '../../../../../src/state/backups/command-fields.ts';
-import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { decodeEntry, encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
-import { tables } from '../../../../../src/state/machine/tables.ts';
+import { type Table, tables } from '../../../../../src/state/machine/tables.ts';
+import { hex, readReleased } from '../../../../support/state/released-records.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
+import { readTimeline } from '../../../../support/state/timeline.ts';
 
 /**
- * The encodings of release 0.3: each of its commands as a log entry, and the state after a scenario that creates a
- * record in every table. If a later release changed an encoding, its state hash would differ, and servers would stop
- * during a rolling upgrade.
+ * The encodings of release 0.3: each of its commands as a log entry, and a state with a record in every table. Logs and
+ * states of all releases must remain readable.
  */
-const fixture = new URL('../../../../fixtures/released-records-0.3.txt', import.meta.url);
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+const fixture = 'released-records-0.3.txt';
 
 const nowNs = wallNs(BigInt(T0) * 1_000_000n);
 const by = { who: 'ann', from: '10.0.0.1', atMs: T0 };
@@ -36,7 +34,7 @@ const finished = {
   retryAtMs: T0,
 };
 
-type ImportType = ImportItem['type'];
+type ImportType = Exclude<ImportItem['type'], 'run'>;
 const importItems: { readonly [Type in ImportType]: Extract<ImportItem, { type: Type }> } = {
   job: {
     type: 'job',
@@ -134,7 +132,7 @@ const commands: { readonly [Type in Command['type']]?: readonly Extract<Command,
       ],
     },
   ],
-  checkState: [{ type: 'checkState', format: 1, markedIndex: 7, first: 8, second: 9 }],
+  checkState: [{ type: 'checkState', format: 1, markedIndex: 7, first: 8, second: 9, origin: 0 }],
   prune: [
     {
       type: 'prune',
@@ -184,80 +182,30 @@ const entryLines = Object.values(commands).flatMap((all) =>
   all.map((command) => `${command.type} ${hex(encodeEntry(origin, command))}`),
 );
 
-/** Creates a record in every table. */
-function scenario(): StateHarness {
-  const harness = new StateHarness();
-  const apply = (command: Command): unknown => harness.apply(command);
-  const set = (name: string, fields: Partial<SubmittedJob>): unknown =>
-    apply({ type: 'setJob', nowMs: T0, job: submitted(name, fields), next: [1_705_314_100, 0], by, keepsFormer: true });
-  apply({ type: 'setPool', name: 'disks', size: 1, by });
-  apply({ type: 'setUntagged', untagged: 'one', by });
-  apply({ type: 'setCalendar', nowMs: T0, name: 'off', days: { '2024-12-25': 'Christmas' }, next: [] });
-  apply({ type: 'setSecret', ...secret, replaces: null, by });
-  set('a', { pool: 'disks', envSecrets: { PASSWORD: 'db' }, calendars: { except: ['off'], only: [] } });
-  set('a', { pool: 'disks', retries: 1, concurrency: 'forbid' });
-  set('b', { pool: 'disks', envSecrets: { PASSWORD: 'db' }, calendars: { except: ['off'], only: [] } });
-  set('child', { schedule: '', parentJob: 'a' });
-  set('follower', { schedule: '', after: { jobs: ['a'], when: 'all', on: 'end', within: '12h' } });
-  harness.launch('a', 10_000);
-  harness.launch('a', 20_000);
-  harness.launch('b', 20_000);
-  apply({ type: 'backfill', nowNs, name: jobName('b'), dueTimes: [wallMs(T0 - 60_000)], atOnce: 1, by });
-  for (const record of harness.running('a')) {
-    harness.finish({ ...record, startedAtNs: wallNs(record.startedAtNs + 5_000_000_000n) }, 'failed', 'out');
-  }
-  harness.assignAll();
-  for (const record of harness.running('a')) harness.finish(record, 'lost');
-  harness.assignAll();
-  apply({
-    type: 'missed',
-    items: [
-      {
-        name: a,
-        scheduleRevision: harness.job('a').scheduleRevision,
-        fromMs: wallMs(T0 + 60_000),
-        toMs: wallMs(T0 + 90_000),
-        count: 4,
-        reason: 'no leader',
-        next: null,
-      },
-    ],
-  });
-  apply({ type: 'noteRollback', untilMs: T0, stamp: at });
-  const value = { cause: 'c1', who: 'ann', note: 'mine', atMs: T0, untilMs: null, jobs: 1, prefix: '' };
-  apply({ type: 'acknowledge', cause: 'c1', value, by });
-  apply({ type: 'changeAccess', change: { type: 'setToken', token }, by });
-  apply({ type: 'changeAccess', change: { type: 'setRule', rule: 'everywhere' }, by });
-  apply({ type: 'changeAccess', change: { type: 'revokeToken', hash: 'cd', name: 'old' }, by });
-  set('gone', {});
-  apply({ type: 'deleteJob', name: jobName('gone'), by, keepsFormer: true });
-  harness.launch('b', 30_000, ['n1']);
-  apply({ type: 'stop', nowNs, job: jobName('b'), stamp: at, node: nodeName('n9') });
-  return harness;
-}
+it('all commands are encoded byte for byte as in release 0.3', () => {
+  expect(entryLines).toEqual(readReleased(fixture).entries);
+});
 
-/** Tables that were added after release 0.3. The state hash doesn't cover them. */
-const laterTables: readonly number[] = [tables.outcomes.code, tables.outcomeCleanup.code, tables.runsByTime.code];
-
-function storedRecords(): readonly (readonly [key: Uint8Array, value: Uint8Array])[] {
-  const records: (readonly [Uint8Array, Uint8Array])[] = [];
-  scenario().store.range({ from: null, to: null }, (key, value) => records.push([key.slice(), value.slice()]) > 0);
-  return records.filter(([[table = 0]]) => !laterTables.includes(table));
-}
-
-/** Release 0.3 doesn't have tables with this code or a higher one. */
-const firstCodeOfNextRelease = 44;
-
-it('all commands and records are encoded byte for byte as in release 0.3', () => {
-  const records = storedRecords();
-  const stored = new Set(records.map(([[table]]) => table));
-  const released = Object.entries(tables).filter(([, { code }]) => code < firstCodeOfNextRelease);
-  const missing = released.filter(([, { isHashed, code }]) => isHashed && !stored.has(code));
-  expect(missing.map(([name]) => name)).toEqual([]);
-  const lines = [...entryLines, ...records.map(([key, value]) => `${hex(key)} ${hex(value)}`)];
-  const text = `${lines.join('\n')}\n`;
-  if (process.env.PIN_RELEASE === '0.3') writeFileSync(fixture, text);
-  expect(text.split('\n')).toEqual(readFileSync(fixture, 'utf8').split('\n'));
+it('all records of release 0.3 can be read after the conversion', () => {
+  const state = new StateHarness(readReleased(fixture).store);
+  const { reader } = state;
+  for (const table of Object.keys(tables) as Table[]) reader.list(table);
+  expect(reader.jobNamesAfter('', 10)).toEqual(['a', 'b', 'child', 'follower']);
+  expect(state.job('a')).toMatchObject({ pool: 'disks', retries: 1, concurrency: 'forbid' });
+  expect(reader.runs(a)).toMatchObject([{ result: 'lost', executions: [{ outcome: 'failed' }, { outcome: 'lost' }] }]);
+  expect(state.executions('a').map((record) => Buffer.from(reader.output(record)).toString())).toEqual(['out', '']);
+  expect(reader.notes(a)).toMatchObject([
+    { result: 'skipped', reason: { code: 'overlap' } },
+    { result: 'missed', count: 4 },
+  ]);
+  expect(reader.list('reruns')).toMatchObject([{ kind: 'backfill', total: 1 }]);
+  expect([reader.access.tokens(), reader.untagged(), reader.rollback()]).toEqual([
+    [token],
+    'one',
+    { untilMs: T0, stamp: at },
+  ]);
+  const { stored, expected } = readTimeline(reader);
+  expect(stored).toEqual(expected);
 });
 
 it('all commands decode to their original values', () => {

@@ -2,8 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { epoch, jobName, logIndex, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
+import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import { findRunObstacle, hasTooManyRuns } from '../../../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
+import { because } from '../../../../../src/state/runs/reasons.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const HOUR_MS = 3_600_000;
@@ -82,7 +84,7 @@ describe('disabling a job while its work waits for a node', () => {
     disable(harness, 'child');
     harness.assignAll();
     expect(harness.running('child')).toMatchObject([{ attempt: 2, cause: 'manual' }]);
-    expect(harness.reader.notes(jobName('child'))).toMatchObject([{ kind: 'skipped', reason: 'job is disabled' }]);
+    expect(harness.reader.notes(jobName('child'))).toMatchObject([{ kind: 'skipped', reason: because('disabled') }]);
     expect(harness.job('child').openRuns).toBe(1);
   });
 });
@@ -145,7 +147,9 @@ describe('limits of the state', () => {
     const harness = new StateHarness();
     harness.setJob('job1');
     const full = { ...harness.job('job1'), openRuns: runLimits.openRunsPerJob };
-    expect(findRunObstacle(full, T0, null)).toBe('16384 launches of the job have not ended: it takes no more');
+    expect(reasonText(findRunObstacle(full, T0, null) ?? undefined)).toBe(
+      '16384 launches of the job have not ended: it takes no more',
+    );
     expect(hasTooManyRuns({ ...full, openRuns: runLimits.openRunsPerJob - 1 })).toBe(false);
   });
 
@@ -164,8 +168,8 @@ describe('limits of the state', () => {
     harness.setJob('job1');
     for (let index = 1; index <= runLimits.executionsPerJob + 20; index += 1) harness.launch('job1', index);
     expect(harness.job('job1')).toMatchObject({ executionsKept: 120, executionsRunning: 120 });
-    for (const record of harness.running('job1').slice(0, 5)) harness.finish(record, 'success');
+    for (const record of harness.running('job1').slice(0, 10)) harness.finish(record, 'success');
     harness.launch('job1', 1_000);
-    expect(harness.job('job1')).toMatchObject({ executionsKept: 116, executionsRunning: 116 });
+    expect(harness.job('job1')).toMatchObject({ executionsKept: 111, executionsRunning: 111 });
   });
 });

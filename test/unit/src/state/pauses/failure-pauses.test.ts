@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
@@ -22,7 +23,7 @@ const run = (outcome: 'success' | 'failed'): void => {
   expect(state.run('a').type).toBe('launched');
   for (const record of state.running('a')) state.finish(record, outcome);
 };
-const reasons = () => state.reader.notes(jobName('a')).map(({ reason }) => describeNoteReason(reason));
+const reasons = () => state.reader.notes(jobName('a')).map(({ reason }) => reasonText(reason));
 
 it('a job is not started after the given number of failures in a row, until a manual run succeeds', () => {
   expect([due('failed'), due('success'), due('failed'), due('failed')]).toEqual([true, true, true, true]);

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
+import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const MINUTE = 60_000;
@@ -52,7 +53,9 @@ it('a pause is followed by a rerun that shows the progress, and can be stopped b
   end(state);
   const progress = () => {
     const [rerun] = state.reader.list('reruns');
-    const steps = state.reader.list('rerunSteps').map((step) => `${step.planned.job} ${step.state} ${step.reason}`);
+    const steps = state.reader
+      .list('rerunSteps')
+      .map((step) => `${step.planned.job} ${step.state} ${reasonText(step.reason)}`);
     return { ...rerun, steps };
   };
   expect(progress()).toMatchObject({ kind: 'pause', plan: 'p1', who: 'ann', total: 5, running: 4, cancelled: 1 });
@@ -141,7 +144,7 @@ it('the reason is readable if a run after a pause could not start because of fai
   state.launch('a', 1);
   state.nowMs = wallMs(T0 + 10 * MINUTE);
   end(state);
-  expect(notes(state, 'a').map(({ reason }) => describeNoteReason(reason))).toEqual([
+  expect(notes(state, 'a').map(({ reason }) => reasonText(reason))).toEqual([
     'schedule paused: upgrade',
     'run by hand for 2024-01-15T10:20:30.001Z: schedule paused: 1 failures in a row',
   ]);

@@ -5,6 +5,7 @@ import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { orderSteps } from '../../../../../src/state/reruns/order.ts';
 import type { PlannedStep } from '../../../../../src/state/reruns/records.ts';
 import { limits, rerunKey } from '../../../../../src/state/reruns/reruns.ts';
+import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const step = (job: string, hour: number, ...after: readonly number[]): PlannedStep => ({
@@ -35,7 +36,7 @@ class Repair extends StateHarness {
   /** The state of each step, and why it was cancelled. */
   get steps(): readonly string[] {
     const steps = this.reader.list('rerunSteps', `${rerunKey(1)}\0`);
-    return steps.map(({ state, reason }) => (reason === '' ? state : `${state}: ${reason}`));
+    return steps.map(({ state, reason }) => (reason === undefined ? state : `${state}: ${reasonText(reason)}`));
   }
 
   end(name: string, outcome: 'success' | 'failed' = 'success'): void {

@@ -81,7 +81,7 @@ describe('the end of a run whose job was deleted', () => {
     }
     expect(records[0] && outcomeOf(harness, records[0])).toBe(expected);
     expect(harness.executions('job1')).toEqual([]);
-    expect([...harness.reader.list('launches')]).toEqual([]);
+    expect(harness.reader.list('runs')).toEqual([]);
   });
 });
 

@@ -45,6 +45,5 @@ it('all details of a result reach the record of the execution unchanged', () => 
 it('removes exactly the details that the oldest server in the cluster cannot read', () => {
   const namesAt = (level: number): readonly string[] => Object.keys(readableBy(level, { job: 'a', ...details }));
   expect(namesAt(oldestLevel - 1)).toEqual(['job']);
-  expect(namesAt(oldestLevel)).toEqual(['job', 'values', 'outputTimes', 'droppedLines', 'measured']);
-  expect(namesAt(release06Level)).toEqual(['job', ...Object.keys(details)]);
+  expect(namesAt(oldestLevel)).toEqual(['job', ...Object.keys(details)]);
 });

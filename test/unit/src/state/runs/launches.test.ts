@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { epoch, jobName, wallNs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
+import { because } from '../../../../../src/state/runs/reasons.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 function one(harness: StateHarness, name = 'job1') {
@@ -60,7 +61,7 @@ describe('manual runs', () => {
     harness.setJob('job1');
     expect(harness.run('job1', [])).toMatchObject({ type: 'refused', code: 'no_targets' });
     expect(harness.executions('job1')).toHaveLength(0);
-    const note = { kind: 'skipped', reason: 'run by hand: no target nodes found to run job job1' };
+    const note = { kind: 'skipped', reason: { ...because('no_targets', 'job1'), request: 'manual' } };
     expect(harness.reader.notes(jobName('job1'))).toMatchObject([note]);
     // Older servers proposed this command even if there was no node. It must have the same effect as on those servers.
     harness.apply({ type: 'run', nowNs: wallNs(1n), name: jobName('job1'), targets: [] });
@@ -106,7 +107,7 @@ describe('the default retention', () => {
     harness.setJob('job1');
     harness.launch('job1', 1);
     const unfinished = one(harness);
-    for (let index = 2; index <= runLimits.executionsPerJob + 3; index += 1) {
+    for (let index = 2; index <= runLimits.executionsPerJob + 10; index += 1) {
       harness.launch('job1', index);
       const record = harness.running('job1').at(-1);
       if (record === undefined) throw new Error('no execution is running');
@@ -116,6 +117,6 @@ describe('the default retention', () => {
     expect(kept).toHaveLength(runLimits.executionsPerJob);
     expect(kept[0]?.stamp).toBe(unfinished.stamp);
     expect(harness.job('job1').executionsKept).toBe(runLimits.executionsPerJob);
-    expect(harness.job('job1').successCount).toBe(runLimits.executionsPerJob + 2);
+    expect(harness.job('job1').successCount).toBe(runLimits.executionsPerJob + 9);
   });
 });

@@ -3,7 +3,7 @@ import { wallMs } from '../../../../../src/common/units.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 describe('open executions', () => {
-  it('are read only once each, even if a job has many launches', () => {
+  it('are found without a scan of the runs, even if a job has many launches', () => {
     const harness = new StateHarness();
     const launches = 50;
     for (const name of ['a', 'b']) {
@@ -16,8 +16,8 @@ describe('open executions', () => {
       open += 1;
     });
     expect(open).toBe(2 * launches);
-    // One read for each launch, and one for its execution.
-    expect(harness.store.visits).toBe(2 * 2 * launches);
+    // A few records of the timeline lead to the runs, which are read by their keys.
+    expect(harness.store.visits).toBe(2);
   });
 
   it('do not include executions that have ended, regardless of the order in which they ended', () => {

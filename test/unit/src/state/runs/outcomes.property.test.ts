@@ -1,22 +1,26 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { jobName, logIndex, type WallMs, wallMs } from '../../../../../src/common/units.ts';
+import { jobName, logIndex, stamp, type WallMs, wallMs } from '../../../../../src/common/units.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
+import { runOfAbsence, skippedAt } from '../../../../../src/state/runs/absences.ts';
+import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import type { OutcomeRange } from '../../../../../src/state/runs/history/history-records.ts';
 import { addOutcome } from '../../../../../src/state/runs/history/outcome-ranges.ts';
 import { StoredOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import type { RunResult } from '../../../../../src/state/runs/records.ts';
+import { because, type Reason } from '../../../../../src/state/runs/reasons.ts';
+import { newRun, type RunResult } from '../../../../../src/state/runs/records.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { T0 } from '../../../../support/state/state-harness.ts';
 
 const job = jobName('job1');
+const noLeader = because('not_in_time', 'skip');
 const DAY_MS = 86_400_000;
 
-/** Records outcomes as the state machine does, and also in a plain list. */
+/** Adds deleted runs to the history, and also in a plain list. */
 class Recorder {
   readonly #store = new MemoryStore();
   readonly #reader = new StateReader(this.#store);
@@ -32,16 +36,20 @@ class Recorder {
     this.#ledger = new Ledger(this.#reader);
   }
 
-  ended(name: string, dueMs: number, kind: RunResult, nowMs = dueMs, isRepetition = false): void {
-    const run = { job: jobName(name), dueMs: wallMs(dueMs), isRepetition, isTrial: false };
-    this.#ledger.outcomes.ended(run, kind, wallMs(nowMs));
-    if (name === job) this.expected.set(dueMs, kind);
+  /** Does what happens when a run ends and retention deletes it. */
+  ended(name: string, dueMs: number, result: RunResult, nowMs = dueMs, isRepetition = false): void {
+    const run = { ...newRun(jobName(name), stamp(1n), wallMs(dueMs), isRepetition ? 'manual' : 'schedule', 0), result };
+    const { history } = this.#ledger.runs;
+    history.add(isRepetition ? { ...run, startedBy: { how: 'rerun', who: '' } } : run);
+    history.removeExpired(wallMs(nowMs));
+    if (name === job) this.expected.set(dueMs, result);
   }
 
-  noted(dueTimes: readonly number[], kind: 'missed' | 'skipped', reason: string): void {
+  noted(dueTimes: readonly number[], reason: Reason): void {
     const [fromMs, toMs] = [wallMs(dueTimes[0] ?? 0), wallMs(dueTimes.at(-1) ?? 0)];
-    this.#ledger.outcomes.noted({ job, kind, reason, fromMs, toMs, count: dueTimes.length });
-    for (const dueMs of dueTimes) this.expected.set(dueMs, kind + reason);
+    const run = runOfAbsence({ ...skippedAt(job, fromMs, reason), toMs, count: dueTimes.length }, stamp(1n));
+    this.#ledger.runs.history.add(run);
+    for (const dueMs of dueTimes) this.expected.set(dueMs, run.result + reasonText(reason));
   }
 
   stored(): StoredOutcomes {
@@ -51,11 +59,12 @@ class Recorder {
 
   records(name: string) {
     this.commit();
-    return this.#reader.list('outcomes', `${name}\0`);
+    return this.#reader.list('history', `${name}\0`);
   }
 }
 
-const told = (range: OutcomeRange | null): string | null => (range === null ? null : range.kind + range.reason);
+const told = (range: OutcomeRange | null): string | null =>
+  range === null ? null : range.kind + reasonText(range.reason);
 
 /** Several consecutive due times with the same outcome, whose runs end in any order. */
 const period = fc.record({
@@ -67,8 +76,7 @@ const period = fc.record({
     ['succeeded', 'failed'],
     ['lost', 'succeeded', 'stopped'],
   ),
-  noted: fc.constantFrom(null, null, null, 'missed' as const, 'skipped' as const),
-  reason: fc.constantFrom('no leader', 'paused'),
+  noted: fc.constantFrom(null, null, null, null, noLeader, because('paused', 'a'), because('paused', 'b')),
   order: fc.infiniteStream(fc.nat()),
   restarts: fc.boolean(),
 });
@@ -78,9 +86,9 @@ it('each due time has the outcome that was recorded for it, regardless of the or
     fc.property(fc.array(period, { minLength: 1, maxLength: 60 }), (periods) => {
       const recorder = new Recorder();
       let dueMs: number = T0;
-      for (const { count, stepMs, kinds, noted, reason, order, restarts } of periods) {
+      for (const { count, stepMs, kinds, noted, order, restarts } of periods) {
         const times = Array.from({ length: count }, () => (dueMs += stepMs));
-        if (noted !== null) recorder.noted(times, noted, reason);
+        if (noted !== null) recorder.noted(times, noted);
         else {
           const ends = times.map((time, at) => ({ time, kind: kinds[at % kinds.length] ?? 'succeeded' }));
           while (ends.length > 0) {
@@ -99,27 +107,27 @@ it('each due time has the outcome that was recorded for it, regardless of the or
   );
 });
 
-it('a later outcome of the same due time replaces the earlier one', () => {
+it('a failed repetition replaces the outcome in the middle of a range', () => {
   const recorder = new Recorder();
   for (let at = 0; at < 9; at += 1) recorder.ended(job, T0 + at * 1_000, 'succeeded');
-  recorder.ended(job, T0 + 4_000, 'failed');
+  recorder.ended(job, T0 + 4_000, 'failed', T0 + 9_000, true);
   const stored = recorder.stored();
   const kinds = Array.from({ length: 9 }, (_, at) => told(stored.of(wallMs(T0 + at * 1_000))));
   expect(kinds).toEqual([...Array(4).fill('succeeded'), 'failed', ...Array(4).fill('succeeded')]);
 });
 
 it('a job that is due every second needs one range while all runs have the same outcome', () => {
-  let ranges: readonly OutcomeRange[] = [];
-  for (let at = 0; at < 3_600; at += 3)
-    for (const second of [at, at + 2, at + 1])
-      ranges = addOutcome(ranges, { kind: 'succeeded', reason: '' }, wallMs(T0 + second * 1_000));
+  const ranges: OutcomeRange[] = [];
+  // Retention deletes runs in the order in which they began.
+  for (let second = 0; second < 3_600; second += 1)
+    addOutcome(ranges, { kind: 'succeeded' }, wallMs(T0 + second * 1_000));
   expect(ranges).toMatchObject([{ firstMs: T0, lastMs: T0 + 3_599_000, count: 3_600 }]);
 });
 
 it('a job that skips every second due time needs two ranges', () => {
-  let ranges: readonly OutcomeRange[] = [];
+  const ranges: OutcomeRange[] = [];
   for (let at = 0; at < 100; at += 1)
-    ranges = addOutcome(ranges, { kind: at % 2 === 0 ? 'succeeded' : 'skipped', reason: '' }, wallMs(T0 + at * 1_000));
+    addOutcome(ranges, { kind: at % 2 === 0 ? 'succeeded' : 'skipped' }, wallMs(T0 + at * 1_000));
   expect(ranges.map(({ kind, count }) => [kind, count])).toEqual([
     ['succeeded', 50],
     ['skipped', 50],
@@ -169,7 +177,7 @@ it('a clock that is ahead for a moment removes no outcomes', () => {
   for (const name of others) recorder.ended(name, T0, 'succeeded');
   recorder.commit();
   for (const endMs of [T0 + yearMs, T0 + yearMs + 600_000]) {
-    recorder.noted([endMs - 60_000, endMs], 'missed', 'no leader');
+    recorder.noted([endMs - 60_000, endMs], noLeader);
     recorder.commit();
   }
   // The clock is ahead during the first two runs, which end in different minutes.
@@ -194,7 +202,7 @@ it('a successful repetition is stored in addition to the first result, and a fai
   const recorder = new Recorder();
   const [failed, paused, stopped] = [T0, T0 + 60_000, T0 + 120_000];
   recorder.ended(job, failed, 'failed');
-  recorder.noted([paused], 'skipped', 'schedule_paused');
+  recorder.noted([paused], because('paused', ''));
   recorder.ended(job, stopped, 'lost');
   const repeat = (dueMs: number, result: RunResult): void => recorder.ended(job, dueMs, result, T0 + 600_000, true);
   repeat(failed, 'succeeded');

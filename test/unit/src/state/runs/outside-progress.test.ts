@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { wallNsOf } from '../../../../../src/common/units.ts';
 import { noProgress, type OutsideProgress } from '../../../../../src/state/runs/outside-progress.ts';
-import { resultOf } from '../../../../support/services/kubernetes-runs.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 function begin() {
@@ -37,5 +36,5 @@ it.each([
   state.apply({ type: 'stop', job, stamp, node, nowNs: wallNsOf(state.nowMs) });
   note({ isStopRefused });
   state.finish(record, outcome);
-  expect(resultOf(state.executions('sync'))).toBe(result);
+  expect(state.reader.run(record)?.result).toBe(result);
 });

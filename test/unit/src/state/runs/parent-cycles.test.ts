@@ -20,10 +20,10 @@ interface Parent {
 class Cycles extends StateHarness {
   readonly #parents: Readonly<Record<string, Parent>>;
 
-  constructor(parents: Readonly<Record<string, Parent>>, { rule = {}, hasRules = true } = {}) {
+  constructor(parents: Readonly<Record<string, Parent>>, { rule = {} } = {}) {
     super();
     this.#parents = parents;
-    if (hasRules) this.adoptRules();
+    this.adoptRules();
     const jobs = Object.keys(parents);
     for (const name of jobs) this.setJob(name, parents[name]?.settings);
     const after: AfterRule = { jobs, when: 'all', on: 'success', within: '12h', ...rule };
@@ -137,12 +137,11 @@ describe('a job that runs after several scheduled jobs', () => {
     expect(state.playUntil(60).reports).toEqual(['10+15', '20+25', '37+35', '47+45', '57+55']);
   });
 
-  it.each([
-    ['combines the latest results until all servers support cycles', false, [16, 31, 41, 51]],
-    ['combines the results of the same cycle as soon as all servers support this', true, [16, 36, 46, 56]],
-  ])('%s', (_, hasRules, times) => {
+  it('combines the results of the same cycle', () => {
     const parents = { orders: { due: [10, 30, 40, 50] }, prices: { due: every(10, 5, 5) } };
-    const state = new Cycles(parents, { hasRules }).playUntil(60);
-    expect(state.executions('report').map(({ scheduledAtMs }) => (scheduledAtMs - T0) / 1_000)).toEqual(times);
+    const state = new Cycles(parents).playUntil(60);
+    expect(state.executions('report').map(({ scheduledAtMs }) => (scheduledAtMs - T0) / 1_000)).toEqual([
+      16, 36, 46, 56,
+    ]);
   });
 });

@@ -53,7 +53,9 @@ it('a child launch receives the executions, output and values of the last attemp
   expect(extractLastLines(Buffer.from('lines\n'.repeat(50))).split('\n')).toHaveLength(20);
   harness.assignAll();
   for (const record of harness.running('child')) harness.finish(record, 'success');
-  expect(harness.reader.parentRuns(jobName('child'), work?.runStamp ?? first.stamp)).toEqual([]);
+  expect(harness.reader.runs(jobName('child'))).toMatchObject([
+    { result: 'succeeded', startedBy: { parents: [{ job: 'parent', runStamp: first.runStamp, status: 'success' }] } },
+  ]);
 });
 
 it('a child launch receives the output of the attempt that has succeeded on another node', () => {

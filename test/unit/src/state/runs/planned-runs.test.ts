@@ -1,9 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { epoch, jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
-import { tableKey } from '../../../../../src/state/machine/keys.ts';
-import { rowOf } from '../../../../../src/state/machine/tables.ts';
-import { rerunLimits } from '../../../../../src/state/reruns/limits.ts';
+import { Ledger } from '../../../../../src/state/machine/ledger.ts';
+import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
+import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
+import { findPlan, hasJob, recordOfPlan } from '../../../../../src/state/runs/plan-ledger.ts';
+import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
 import type { PlannedRun, UnplacedWork } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -43,24 +45,28 @@ function place(): void {
   state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
 }
 
-/** Writes records directly. A thousand commands would take long, because each one reads all planned runs. */
+const MANY = 1_000;
+
+/** Stores many runs at once. Before the rules are adopted, each command would read all planned runs. */
 function storeRuns(count: number): void {
+  const ledger = new Ledger(state.reader);
   const jobId = state.reader.get('jobIds', 'a') ?? '';
-  const runs = Array.from({ length: count }, (_, index) => run({ id: String(index), jobId }));
-  const writes = runs.map((each) => ({
-    key: tableKey('plannedRuns', plannedRunKey(each)),
-    value: rowOf('plannedRuns').encode(each),
-  }));
-  state.store.commit(writes, () => undefined);
-  state.store.settle();
+  for (let index = 0; index < count; index += 1) ledger.runs.plans.add(recordOfPlan(run({ id: String(index) }), jobId));
+  state.store.publish(stateWrites(ledger.drain(), state.reader.appliedIndex()));
   state.restart();
 }
 
-const planned = () => state.reader.list('plannedRuns', plannedPrefix);
+function withPreviousRules(): void {
+  state = new StateHarness();
+  state.setJob('a', { schedule: '@manually', params: [day] });
+}
+
+const planned = () => upcomingPlans(state.reader, { job: null, limit: 2 * MANY });
 /** The planned runs that could not start. */
-const notRun = () => readPlannedRuns(state.reader).filter(({ failure }) => failure !== '');
-const failures = () => notRun().map(({ failure }) => failure);
-const reasons = () => state.reader.notes(a).map(({ reason }) => reason);
+const notRun = () =>
+  failedPlans(state.reader).map(({ job, plan, reason }) => `${job} ${plan.id}: ${reasonText(reason)}`);
+const failures = () => failedPlans(state.reader).map(({ reason }) => reasonText(reason));
+const reasons = () => state.reader.notes(a).map(({ reason }) => reasonText(reason));
 
 describe('a planned run', () => {
   it('starts once, with the definition that the job has at that time', () => {
@@ -85,18 +91,36 @@ describe('a planned run', () => {
     const { atMs, id } = run();
     const cancel = () => state.apply({ type: 'cancelPlannedRun', atMs, job: a, id });
     expect(cancel()).toEqual({ type: 'done' });
-    expect(cancel()).toMatchObject({ type: 'refused', code: 'planned_run_not_found' });
+    expect(cancel()).toEqual({ type: 'done' });
+    expect(state.apply({ type: 'cancelPlannedRun', atMs, job: a, id: 'other' })).toMatchObject({
+      code: 'planned_run_not_found',
+    });
     start(run());
     expect([state.reader.waitingWork(a), failures()]).toEqual([[], []]);
   });
 
-  it('is refused for a disabled job, for wrong parameters, and if there are too many planned runs', () => {
+  it('cannot be cancelled when it has started', () => {
+    plan();
+    start(run());
+    const { atMs, id } = run();
+    expect(state.apply({ type: 'cancelPlannedRun', atMs, job: a, id })).toMatchObject({ code: 'planned_run_started' });
+    expect(state.reader.waitingWork(a)).toHaveLength(1);
+  });
+
+  it('is refused for a disabled job, and for wrong parameters', () => {
     expect(plan({ input: { params: { moon: 'full' } } })).toMatchObject({ code: 'run_invalid' });
-    storeRuns(limits.plannedRuns - 1);
-    expect(plan()).toEqual({ type: 'done' });
-    expect(plan({ id: 'r2' })).toMatchObject({ code: 'limit_reached' });
     state.setJob('a', { disabled: true });
     expect(plan()).toMatchObject({ code: 'job_disabled' });
+  });
+
+  it('is refused if there are too many, but only until the cluster adopts the rules of this release', () => {
+    withPreviousRules();
+    storeRuns(MANY - 1);
+    expect(plan()).toEqual({ type: 'done' });
+    expect(plan({ id: 'r2' })).toMatchObject({ code: 'limit_reached' });
+    state.adoptRules();
+    expect(plan({ id: 'r2' })).toEqual({ type: 'done' });
+    expect(planned()).toHaveLength(MANY + 1);
   });
 
   it('is refused for a disabled child job, and cannot start if the child job is disabled later', () => {
@@ -132,16 +156,14 @@ describe('a planned run', () => {
     const later = run({ id: 'r2', atMs: wallMs(T0 + 2 * HOUR) });
     plan(later);
     state.apply({ type: 'deleteJob', name: a });
-    const cancelled = [run(), later].map((each) =>
-      expect.objectContaining({ ...each, failure: 'the job was deleted' }),
-    );
-    expect(readPlannedRuns(state.reader)).toEqual(cancelled);
+    expect(planned().map((each) => hasJob(state.reader, each))).toEqual([false, false]);
     start(run());
-    expect(readPlannedRuns(state.reader)).toEqual(cancelled);
+    expect(notRun()).toEqual(['a r1: the job was deleted']);
     state.setJob('a', { schedule: '@manually', params: [day] });
-    expect(readPlannedRuns(state.reader)).toEqual(cancelled);
+    expect(planned().map((each) => hasJob(state.reader, each))).toEqual([false]);
     start(later);
-    expect([state.reader.waitingWork(a), readPlannedRuns(state.reader)]).toEqual([[], cancelled]);
+    expect([state.reader.waitingWork(a), planned()]).toEqual([[], []]);
+    expect(notRun()).toEqual(['a r1: the job was deleted', 'a r2: the job was deleted']);
   });
 
   it('remains listed if its job is ephemeral and was deleted after a success', () => {
@@ -149,9 +171,9 @@ describe('a planned run', () => {
     plan();
     state.run('a');
     for (const record of state.running('a')) state.finish(record, 'success');
-    expect([state.reader.job(a), failures()]).toEqual([undefined, ['the job was deleted']]);
+    expect([state.reader.job(a), planned().map((each) => hasJob(state.reader, each))]).toEqual([undefined, [false]]);
     start(run());
-    expect([state.reader.list('plannedRuns'), failures()]).toEqual([[], ['the job was deleted']]);
+    expect([planned(), failures()]).toEqual([[], ['the job was deleted']]);
   });
 
   it('is restored if the deletion of its job is undone', () => {
@@ -159,47 +181,37 @@ describe('a planned run', () => {
     const jobId = state.reader.get('jobIds', 'a') ?? '';
     state.apply({ type: 'deleteJob', name: a });
     state.apply({ type: 'setJob', nowMs: state.nowMs, job: submitted('a', { params: [day] }), next: null, jobId });
-    expect(readPlannedRuns(state.reader)).toMatchObject([{ id: 'r1' }]);
+    expect(planned()).toMatchObject([{ plan: { id: 'r1' } }]);
     start(run());
     expect(state.reader.waitingWork(a)).toHaveLength(1);
   });
 
   it('can replace one of a deleted job, which remains listed, if there are too many planned runs', () => {
-    storeRuns(limits.plannedRuns);
+    withPreviousRules();
+    storeRuns(MANY);
     expect(plan({ id: 'r2' })).toMatchObject({ code: 'limit_reached' });
     const jobId = state.reader.get('jobIds', 'a') ?? '';
     state.apply({ type: 'deleteJob', name: a });
     state.setJob('b', { schedule: '@manually' });
     expect(plan({ id: 'r2', job: jobName('b'), input: null })).toEqual({ type: 'done' });
-    expect(state.reader.list('plannedRuns')).toHaveLength(limits.plannedRuns);
+    expect(planned()).toHaveLength(MANY);
     // After the deletion is undone, only the replaced run is listed as not run.
     state.apply({ type: 'setJob', nowMs: state.nowMs, job: submitted('a', { params: [day] }), next: null, jobId });
-    expect(notRun()).toEqual([run({ id: '0', failure: 'the job was deleted' })]);
+    expect(notRun()).toEqual(['a 0: the job was deleted']);
     expect(plan({ id: 'r3' })).toMatchObject({ code: 'limit_reached' });
-  });
-
-  it('of a deleted job is listed as not run when the cluster adopts the rules of this release', () => {
-    state = new StateHarness();
-    for (const name of ['a', 'b']) state.setJob(name, { schedule: '@manually' });
-    for (const job of [a, jobName('b')]) plan({ job, input: null });
-    state.apply({ type: 'deleteJob', name: a });
-    state.adoptRules();
-    expect(state.reader.list('plannedRuns')).toMatchObject([{ job: 'b' }]);
-    expect(notRun()).toMatchObject([{ job: 'a', failure: 'the job was deleted' }]);
   });
 
   describe('that waits for a node', () => {
     const assign = (nodes: readonly string[]): void => {
       plan();
       start(run());
-      expect(state.reader.list('plannedRuns')).toEqual([]);
+      expect(planned()).toEqual([]);
       state.assignAll(nodes);
     };
 
     it('is listed with the reason if no node is found for it', () => {
       assign([]);
-      const failure = 'no target nodes found to run job a';
-      expect(notRun()).toEqual([run({ failure })]);
+      expect(notRun()).toEqual(['a r1: no target nodes found to run job a']);
       expect(state.job('a')).toMatchObject({ openRuns: 0, notesKept: 1 });
     });
 
@@ -211,7 +223,7 @@ describe('a planned run', () => {
       start(other);
       for (const name of ['a', 'b']) state.apply({ type: 'deleteJob', name: jobName(name), running: 'kept' });
       for (const record of state.running('a')) state.finish(record, 'success');
-      expect(notRun()).toEqual([{ ...other, failure: 'the job was deleted during the run' }]);
+      expect(notRun()).toEqual(['b r1: the job was deleted']);
     });
 
     it('is not listed as failed if it has started on at least one node', () => {
@@ -222,7 +234,7 @@ describe('a planned run', () => {
     });
   });
 
-  it('is listed with its result among the reruns, and starts even if another run of the job is active', () => {
+  it('is found with its result, and starts even if another run of the job is active', () => {
     state.setJob('a', { schedule: '@manually', params: [day], concurrency: 'forbid' });
     state.run('a');
     plan();
@@ -230,25 +242,25 @@ describe('a planned run', () => {
     state.assignAll();
     const [, planned] = state.running('a');
     if (planned !== undefined) state.finish(planned, 'failed');
-    expect(state.reader.list('reruns')).toMatchObject([{ kind: 'plan', plan: 'r1', failed: 1, endedAtMs: T0 }]);
+    expect(findPlan(state.reader, a, 'r1')).toMatchObject({ result: 'failed', endedAtMs: T0 });
+    expect(state.reader.list('reruns')).toEqual([]);
     expect(notRun()).toEqual([]);
   });
 
-  it('remains listed after an upgrade if it could not start before', () => {
-    state = new StateHarness();
-    state.setJob('a', { schedule: '@manually', params: [day] });
+  it('is also a rerun until the cluster adopts the rules of this release, and remains listed after that', () => {
+    withPreviousRules();
     for (const id of ['r1', 'r2', 'r3']) plan({ id });
+    start(run());
+    state.assignAll();
+    for (const record of state.running('a')) state.finish(record, 'failed');
     state.setJob('a', { disabled: true });
-    start(run(), run({ id: 'r2' }));
-    const before = readPlannedRuns(state.reader);
-    expect(before.map(({ id, failure }) => [id, failure !== ''])).toEqual([
-      ['r1', true],
-      ['r2', true],
-      ['r3', false],
+    start(run({ id: 'r2' }));
+    expect(state.reader.list('reruns')).toMatchObject([
+      { kind: 'plan', plan: 'r1', failed: 1, endedAtMs: T0 },
+      { kind: 'plan', plan: 'r2', cancelled: 1 },
     ]);
     state.adoptRules();
-    expect(readPlannedRuns(state.reader)).toEqual(before);
-    expect(state.reader.list('plannedRuns')).toHaveLength(1);
+    expect([notRun(), planned().map(({ plan }) => plan.id)]).toEqual([['a r2: job a is disabled'], ['r3']]);
   });
 
   it('does not start if it may already have run before the servers were restored from older data', () => {
@@ -259,12 +271,10 @@ describe('a planned run', () => {
   });
 
   it('remains listed if it could not start, until there are too many such runs', () => {
-    const runs = Array.from({ length: rerunLimits.finishedPlannedRuns + 5 }, (_, index) =>
-      run({ id: String(1000 + index) }),
-    );
+    const runs = Array.from({ length: 105 }, (_, index) => run({ id: String(1000 + index) }));
     for (const each of runs) plan(each);
     state.setJob('a', { disabled: true });
     start(...runs);
-    expect(notRun().map(({ id }) => id)).toEqual(runs.slice(5).map(({ id }) => id));
+    expect(failedPlans(state.reader).map(({ plan }) => plan.id)).toEqual(runs.slice(5).map(({ id }) => id));
   });
 });

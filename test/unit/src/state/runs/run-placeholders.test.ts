@@ -77,7 +77,6 @@ it('a missing variable is only stored as the reason when all servers do this', (
   const state = new StateHarness();
   const params = [{ name: 'to', default: '${var.tenant}', choices: null, help: null, required: false }];
   state.setJob('a', { params });
-  state.apply({ type: 'adoptRules', level: release06Level });
   expect(state.run('a')).toMatchObject({ message: 'the parameter to is required' });
   state.adoptRules();
   expect(state.run('a')).toMatchObject({ message: 'the variable tenant does not exist' });

@@ -1,20 +1,39 @@
 import { describe, expect, it } from 'vitest';
-import { nodeName } from '../../../../../src/common/units.ts';
-import { lastAttempts } from '../../../../../src/state/runs/run-results.ts';
-import { resultOf } from '../../../../support/services/kubernetes-runs.ts';
+import { nodeName, stamp } from '../../../../../src/common/units.ts';
+import { guessRepetitions } from '../../../../../src/state/runs/previous-rules.ts';
+import { because, type Reason } from '../../../../../src/state/runs/reasons.ts';
+import { type ExecutionRecord, newRun, type Run } from '../../../../../src/state/runs/records.ts';
+import { countNode, lastAttempts, withResult } from '../../../../../src/state/runs/run-results.ts';
+import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
+
+const state = new StateHarness();
+state.setJob('a');
+state.launch('a', 0);
+const started = state.running('a')[0] ?? expect.fail('the job is not running');
 
 /** Creates an attempt from a text such as `a1 failed 2`: node, outcome and number of the attempt. */
-function attempt(text: string): Attempt {
+function attempt(text: string, at: number): ExecutionRecord {
   const [node = '', end = '', number = '1'] = text.split(' ');
-  const common = { node: nodeName(node), attempt: Number(number), late: null, stop: null };
+  const common = {
+    ...started,
+    stamp: stamp(started.stamp + BigInt(at)),
+    node: nodeName(node),
+    attempt: Number(number),
+  };
   if (end === 'stopped') return { ...common, outcome: 'failed', stop: 'request' };
   if (end === 'replaced') return { ...common, outcome: 'failed', stop: 'replaced' };
   if (end === 'late') return { ...common, outcome: 'lost', late: 'success' };
   if (end === 'late-failure') return { ...common, outcome: 'lost', late: 'failed' };
-  return { ...common, outcome: end as Attempt['outcome'] };
+  return { ...common, outcome: end as ExecutionRecord['outcome'] };
 }
 
-const result = (...attempts: readonly string[]): string | null => resultOf(attempts.map(attempt));
+const unfinished = (pending: number): Run => newRun(started.job, started.runStamp, T0, 'schedule', pending);
+
+/** The result of a run with these attempts. As in release 0.6, they don't name the attempts that they repeat. */
+function result(...attempts: readonly string[]): string {
+  const last = lastAttempts(guessRepetitions(attempts.map(attempt)));
+  return withResult(last.reduce(countNode, unfinished(last.length)), T0).result;
+}
 
 describe('the result of a run', () => {
   it.each([
@@ -39,11 +58,19 @@ describe('the result of a run', () => {
     ['stopped', ['a1 success', 'a2 stopped']],
     ['stopped', ['a1 failed', 'a1 stopped 2']],
     ['replaced', ['a1 replaced']],
-    [null, ['a1 running']],
-    [null, ['a1 success', 'a2 running']],
-    [null, []],
   ])('is %s after %j', (expected, attempts) => {
     expect(result(...attempts)).toBe(expected);
+  });
+
+  it('is only set when the run has ended on all its nodes', () => {
+    const state = new StateHarness();
+    state.setJob('a');
+    state.launch('a', 0, ['n0', 'n1']);
+    const results = state.running('a').map((record) => {
+      state.finish(record, 'success');
+      return state.reader.run(record)?.result;
+    });
+    expect(results).toEqual([null, 'succeeded']);
   });
 
   it("a success doesn't depend on the order of the executions", () => {
@@ -52,13 +79,13 @@ describe('the result of a run', () => {
 });
 
 it('attempts that were repeated on another node are not among the last attempts', () => {
-  const attempts = ['a1 failed', 'a2 lost', 'a3 success 2', 'a1 failed 2'].map(attempt);
+  const attempts = guessRepetitions(['a1 failed', 'a2 lost', 'a3 success 2', 'a1 failed 2'].map(attempt));
   expect(lastAttempts(attempts).map(({ node, attempt: number }) => `${node} ${number}`)).toEqual(['a3 2', 'a1 2']);
 });
 
-it('due times for which there was no node count as missed, even if they are stored as skipped', () => {
-  const note = (kind: 'missed' | 'skipped', reason: string): string => resultOfNote({ kind, reason });
-  expect(note('skipped', 'no target nodes found to run job a')).toBe('missed');
-  expect(note('skipped', 'concurrent execution (forbid)')).toBe('skipped');
-  expect(note('missed', 'not launched in time')).toBe('missed');
+it('due times for which there was no node count as missed, and those that a setting prevents as skipped', () => {
+  const resultFor = (reason: Reason): string => withResult({ ...unfinished(0), reason }, T0).result;
+  expect(resultFor(because('no_targets', 'a'))).toBe('missed');
+  expect(resultFor(because('overlap'))).toBe('skipped');
+  expect(resultFor(because('not_in_time', 'skip'))).toBe('missed');
 });

@@ -1,9 +1,12 @@
 import { expect, it } from 'vitest';
-import { nodeName } from '../../../../../src/common/units.ts';
 import { explainSkip } from '../../../../../src/state/runs/explanations/reason-texts.ts';
+import { because } from '../../../../../src/state/runs/reasons.ts';
 
 it('a cordoned node is a reason that concerns the nodes, for scheduled and for manual runs', () => {
-  const reason = cordonedReason(nodeName('n1'));
+  const reason = because('node_cordoned', 'n1');
   const expected = { text: 'the node n1 was cordoned, so it started no new runs', kind: 'nodes' };
-  expect([reason, `run by hand: ${reason}`].map((each) => explainSkip(each))).toEqual([expected, expected]);
+  expect([reason, { ...reason, request: 'manual' } as const].map((each) => explainSkip(each))).toEqual([
+    expected,
+    expected,
+  ]);
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runToCompletion } from '../../../../../src/common/time-slices.ts';
 import { type Instant, jobName, wallMs, ZERO_INSTANT } from '../../../../../src/common/units.ts';
 import type { JobRecord } from '../../../../../src/state/jobs/records.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
@@ -25,8 +26,8 @@ describe('jobs due before an instant', () => {
         const jobs: JobRecord[] = [];
         harness.reader.eachJob((job) => jobs.push(job));
         const expected = jobs.filter(({ next: [at] }) => at > 0 && at <= second).sort((a, b) => a.next[0] - b.next[0]);
-        const due = harness.reader.jobsDueBefore(wallMs(second * 1_000), 10);
-        expect(due.map(({ name }) => name)).toEqual(expected.map(({ name }) => name));
+        const due = runToCompletion(harness.reader.namesDueBefore(wallMs(second * 1_000), 10));
+        expect(due).toEqual(expected.map(({ name }) => name));
       }),
     );
   });

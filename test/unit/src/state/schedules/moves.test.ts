@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { wallMs, wallMsOfInstant } from '../../../../../src/common/units.ts';
+import { upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { T0 } from '../../../../support/state/state-harness.ts';
@@ -37,7 +38,8 @@ async function command(time: string, ...args: readonly string[]): Promise<string
   return out;
 }
 const move = (time: string, by: string) => command(time, 'jobs', 'move', 'a', `--by=${by}`, '--yes');
-const plannedTimes = () => upcomingPlannedRuns(api.harness.state.reader).map(({ atMs }) => atMs);
+const plannedTimes = () =>
+  upcomingPlans(api.harness.state.reader, { job: null, limit: 10 }).map((run) => run.scheduledAtMs);
 
 describe('a move', () => {
   it("to a later time doesn't repeat today's run, and says why it is skipped", async () => {

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { instantOfMs, jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -38,7 +39,7 @@ describe('after a clock that was ahead is corrected', () => {
     missed(10_000, 20_000, count);
     missed(30_000, 2 * hourMs, count);
     rewind(25_000);
-    const ranges = harness.reader.list('outcomes', 'a\0').flatMap((record) => record.ranges);
+    const { ranges } = readOutcomes(harness.reader, jobName('a'));
     expect(ranges).toMatchObject([{ kind: 'missed', firstMs: later(10_000), lastMs: later(20_000), count }]);
   });
 

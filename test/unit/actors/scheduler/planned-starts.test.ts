@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
+import { jobName, wallMs, monoMs } from '../../../../src/common/units.ts';
+import { Ledger } from '../../../../src/state/machine/ledger.ts';
+import { recordOfPlan, findPlan } from '../../../../src/state/runs/plan-ledger.ts';
+import { stateWrites } from '../../../../src/state/machine/state-writes.ts';
+import { PlannedStarts } from '../../../../actors/scheduler/planned-starts.ts';
+import { runLimits } from '../../../../src/state/runs/limits.ts';
+
+it('5,000 runs that are due at once all start once, although fewer may wait', () => {
+  const [job, count] = [jobName('a'), 5_000];
+  const state = new StateHarness();
+  state.adoptRules();
+  state.setJob(job, { schedule: '@manually' });
+  const ids = Array.from({ length: count }, (_, at) => `order-${at}`);
+  const ledger = new Ledger(state.reader);
+  const jobId = state.reader.get('jobIds', job) ?? '';
+  for (const id of ids) ledger.runs.plans.add(recordOfPlan({ job, id, atMs: T0, input: null, by: '', failure: '' }, jobId));
+  state.store.publish(stateWrites(ledger.drain(), state.reader.appliedIndex()));
+  state.restart();
+
+  const starts = new PlannedStarts(state.reader);
+  let mostOpen = 0;
+  for (let round = 0; round < 20 && state.job(job).successCount < count; round += 1) {
+    // The runs become due faster than they end.
+    for (let turn = 0; turn < 7; turn += 1) {
+      state.nowMs = wallMs(state.nowMs + 1_000);
+      const command = starts.takeDue(state.nowMs, monoMs(state.nowMs), state.nowMs);
+      if (command !== null) state.apply(command);
+    }
+    mostOpen = Math.max(mostOpen, state.job(job).openRuns);
+    state.assignAll();
+    state.finishAll(job);
+  }
+  expect(mostOpen).toBe(runLimits.queuedExecutionsPerJob);
+  expect(state.job(job)).toMatchObject({ successCount: count, openRuns: 0, notesKept: 0 });
+  expect(ids.filter((id) => findPlan(state.reader, job, id)?.result !== 'succeeded')).toEqual([]);
+});
