@@ -12,6 +12,7 @@ import { because } from './reasons.ts';
 import type { PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
 import { reusedKeyMessage } from './run-keys.ts';
+import { findStepObstacle } from '../reruns/apply-rerun.ts';
 
 const limits = {
   /** How long a planned run is put off if its job has as many unfinished runs as may wait. */
@@ -96,9 +97,9 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
     return;
   }
   const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
-  const begun: Begun = isCurrent
-    ? startRequestedRun(ledger, request, nowNs, out)
-    : { type: 'refused', reason: because('job_deleted') };
+  const obstacle = isCurrent ? findStepObstacle(ledger, job, input) : null;
+  const reason = isCurrent ? obstacle && because('refused', obstacle) : because('job_deleted');
+  const begun: Begun = reason ? { type: 'refused', reason } : startRequestedRun(ledger, request, nowNs, out);
   if (!hasRules) listPlanAsBefore(ledger, run, begun, nowNs);
   if (begun.type !== 'refused') return;
   plans.addEnded(withoutStart(run, begun.reason, nowMs));

@@ -1,19 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { retryPauseMs } from '../../../actors/dispatcher/core/waiting-work.ts';
 import { assertNever } from '../../../src/common/assert.ts';
-import {
-  epoch,
-  type Instant,
-  instantOfMs,
-  jobName,
-  nodeName,
-  type Stamp,
-  type WallMs,
-  wallMs,
-  wallMsOf,
-  wallNs,
-  wallNsOf,
-} from '../../../src/common/units.ts';
+import { epoch, type Instant, instantOfMs, jobName, nodeName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs, wallNsOf } from '../../../src/common/units.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { AfterRule, PlacementRule, Priority, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
@@ -30,6 +18,7 @@ import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/r
 import { backupBytes, restoreBytes } from '../state/backups.ts';
 import { StateHarness, T0 } from '../state/state-harness.ts';
 import { catchupOf, comeBack } from './job-script-wheel.ts';
+import { readTimeline } from '../state/timeline.ts';
 
 type Command = (script: JobScript, words: readonly string[]) => void;
 
@@ -211,8 +200,8 @@ export class JobScript {
     if (command === undefined) throw new Error(`unknown command ${name}`);
     this.#result = [];
     command(this, words);
-    const { stored, expected } = readRunIndex(this.harness.store);
-    deepStrictEqual(stored, expected, 'the index of runs by time must contain all stored runs');
+    const { stored, expected } = readTimeline(this.harness.reader);
+    deepStrictEqual(stored, expected, 'the timeline must contain all stored runs');
     return this.#result;
   }
 

@@ -165,13 +165,20 @@ export class NodeScript {
 
   /** Shows which processes have begun and ended since the last call. */
   #showProcesses(): void {
-    const { begun, running } = this.#under.machine;
+    const { begun } = this.#under.machine;
+    // Both can happen between two calls, and a run that replaces another one only begins after its end.
+    this.#showEnds();
     for (const { executionId, jobName, attempt } of begun.slice(this.#shownStarts)) {
       const shown = this.#nameOf(jobName, executionId);
       this.#shownRunning.set(executionId, shown);
       this.#show(`${this.#time()} ${shown} begins${attempt > 1 ? `, attempt ${attempt}` : ''}`);
     }
     this.#shownStarts = begun.length;
+    this.#showEnds();
+  }
+
+  #showEnds(): void {
+    const { running } = this.#under.machine;
     for (const [id, shown] of this.#shownRunning) {
       if (running.includes(id)) continue;
       this.#shownRunning.delete(id);

@@ -76,7 +76,7 @@ export class StateHarness {
   nowMs: WallMs = T0;
   #ledger: Ledger;
   #index: number;
-  #sequence = 0;
+  #sequence: number;
 
   /** `store` can contain the state of an earlier harness, or of an earlier release. */
   constructor(store = new MemoryStore()) {
@@ -85,6 +85,8 @@ export class StateHarness {
     this.reader = new StateReader(store);
     this.#ledger = new Ledger(verifyingReader(this.store));
     this.#index = this.reader.appliedIndex();
+    // Commands with the numbers of earlier ones would count as repetitions.
+    this.#sequence = this.#index;
   }
 
   apply(command: Command, origin?: Origin): CommandResult {

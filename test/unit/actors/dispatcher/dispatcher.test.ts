@@ -4,22 +4,9 @@ import type { DispatcherCommand, OutputEvent } from '../../../../actors/dispatch
 import type { LeadershipEvent } from '../../../../actors/log/protocol.ts';
 import type { MemberStatus } from '../../../../actors/membership/protocol.ts';
 import type { StringMap } from '../../../../src/common/string-map.ts';
-import {
-  type ExecutionId,
-  epoch,
-  executionId,
-  jobName,
-  logIndex,
-  monoMs,
-  nodeName,
-  stamp,
-  term,
-  wallNs,
-  wallNsOf,
-} from '../../../../src/common/units.ts';
+import { type ExecutionId, epoch, executionId, jobName, logIndex, monoMs, nodeName, stamp, term, wallNs, wallNsOf } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
-import { decodeJob, encodeJob } from '../../../../src/state/jobs/job-codec.ts';
 import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
 import type { Origin } from '../../../../src/state/machine/command-results.ts';
 import { tableKey } from '../../../../src/state/machine/keys.ts';
@@ -233,8 +220,8 @@ describe('the dispatcher actor', () => {
     state.apply({ type: 'run', nowNs: wallNs(1n), name: jobName('job1'), targets });
     follow();
     const key = tableKey('jobs', 'job1');
-    const job = decodeJob(state.store.get(key) ?? new Uint8Array(0));
-    const value = encodeJob({ ...job, executorConfig: { command: 'nobody wrote this' } });
+    const stored = Buffer.from(state.store.get(key) ?? []).toString('latin1');
+    const value = Buffer.from(stored.replace('true', 'halt'), 'latin1');
     state.store.commit([{ key, value }], () => undefined);
     state.store.settle();
     lead();

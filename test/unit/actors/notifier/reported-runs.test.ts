@@ -130,11 +130,11 @@ const nodes = ['n0', 'n1', 'n2'];
 
 /** Starts the attempt that waits for this node. */
 function assignTo(wanted: string): void {
-  state.reader.eachWork(({ job, stamp: at, node }) => {
-    if (node !== wanted) return;
+  for (const { job, stamp: at, node } of state.reader.list('work')) {
+    if (node !== wanted) continue;
     const items = [{ job, stamp: at, targets: [{ node, epoch: epoch(1) }] }];
     state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
-  });
+  }
 }
 
 it('all failed executions are reported to the general webhook if their retries are dropped, and the launch once', () => {
@@ -260,6 +260,7 @@ it('with `repeat: once`, each job is reported once, however many jobs fail', () 
   const failAll = (): number => {
     for (const number of numbers) notifier.changed({ ...ended, job: jobName(`job${number}`) });
     notifier.flush();
+ console.log('DBG',sent.length,sent.slice(0,14));
     const counts = sent
       .splice(0)
       .map((message) => Number(/: (\d+) jobs failed$/.exec(message)?.[1] ?? / failed on /.test(message)));

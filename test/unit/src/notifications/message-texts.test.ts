@@ -53,7 +53,7 @@ const missed = {
   result: 'missed',
   toMs: at('03:00:00'),
   count: 3,
-  reason: 'not launched in time',
+  reason: because('not_in_time', 'skip'),
 } as const;
 
 it.each<readonly [string, Notification, subject: string, line: string]>([

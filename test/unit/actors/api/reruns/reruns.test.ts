@@ -1,7 +1,5 @@
+import { stamp, jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { describe, expect, it } from 'vitest';
-import { jobName, type WallMs, wallMs } from '../../../../../src/common/units.ts';
-import { Ledger } from '../../../../../src/state/machine/ledger.ts';
-import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
@@ -219,16 +217,14 @@ describe('a plan', () => {
       'changed 03:00 missed',
       'changed 04:00 missed',
     ]);
-    expect(reasons(plan)).toEqual(['backfilled 1: is running now', 'backfilled 1: is part of a backfill']);
+    expect(reasons(plan)).toEqual(['backfilled 1: is running now', 'backfilled 1: is part of backfill 1']);
   });
 
   it('omits missed runs of an earlier release whose exact times are unknown after a schedule change', () => {
     const night = new Night('changed');
-    const { reader, store } = night.api.state;
-    const ledger = new Ledger(reader);
-    const range = { kind: 'missed', firstMs: at(1), lastMs: at(4), count: 4, isEven: false } as const;
-    ledger.runs.history.change(jobName('changed'), (ranges) => ranges.push(range));
-    store.publish(stateWrites(ledger.drain(), reader.appliedIndex()));
+    const note = { job: jobName('changed'), kind: 'missed', fromMs: at(1), toMs: at(4), count: 4, reason: '' } as const;
+    const lastStamp = stamp(wallNsOf(at(4)));
+    night.api.state.apply({ type: 'import', nowMs: at(4), lastStamp, items: [{ type: 'note', stamp: lastStamp, note }] });
     night.set('changed', { schedule: '@daily' });
     const plan = night.plan();
     expect(plan.steps.map(shown)).toEqual(['changed 01:00 missed', 'changed 04:00 missed']);

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { type ExecutionId, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
+import { ApiHarness, header, textOf, firstSecret } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
 interface Row {
@@ -19,10 +19,15 @@ beforeEach(() => {
 });
 
 const ask = (query = ''): { status: number; total: string | null; rows: Row[] } => {
-  const answer = api.send('GET', `/v1/executions?${query}`);
+  const answer = api.send('GET', `/v1/executions?${query}`, { headers: api.asksForTokens ? { authorization: `Bearer ${firstSecret}` } : {} });
   return { status: answer.status, total: header(answer, 'X-Total-Count'), rows: JSON.parse(textOf(answer)) };
 };
 const shown = (query = ''): string[] => ask(query).rows.map((row) => `${row.job_name} ${row.state}`);
+
+function useTokenOfTeam(): void {
+  api.send('POST', '/v1/tokens', { body: '{"name":"team","role":"viewer","jobs":"team-"}' });
+  api.asksForTokens = true;
+}
 
 const pass = (ms: number): void => {
   api.state.nowMs = wallMs(api.state.nowMs + ms);
@@ -168,10 +173,10 @@ describe('the list of executions of all jobs', () => {
     expect(ask('state=lost&job=a').rows.map(({ id }) => id)).toEqual(ids);
   });
 
-  it('is the same if it is read from the timeline, and from the runs of some jobs', () => {
-    for (const name of 'abc') api.state.setJob(name, { owner: 'Data' });
+  it('is the same if it is read from the timeline, and from the runs of the jobs of a token', () => {
+ for (const name of 'abc') api.state.setJob(`team-${name}`);
     for (const [index, outcome] of (['success', 'failed', 'lost', 'success', 'failed', 'success'] as const).entries())
-      run('abc'[index % 3] ?? '', outcome);
+      run(`team-${'abc'[index % 3]}`, outcome);
     const from = new Date(api.state.nowMs - 35_000).toISOString();
     const queries = [
       '',
@@ -183,23 +188,25 @@ describe('the list of executions of all jobs', () => {
     ];
     const complete = queries.map(ask);
     api.state.reader.latestEntries = () => expect.fail('the timeline contains the executions of all jobs');
-    expect(queries.map((query) => ask(`${query}&owner=Data`))).toEqual(complete);
+    useTokenOfTeam();
+    expect(queries.map(ask)).toEqual(complete);
     expect(complete.map(({ rows }) => rows.length)).toEqual([6, 3, 2, 2, 4, 1]);
   });
 
   it('does not read the executions of jobs that last ran before the oldest listed execution', () => {
-    for (const name of 'abc') api.state.setJob(name, { owner: 'Data' });
-    for (let at = 0; at < 40; at += 1) api.state.setJob(`old${at}`, { owner: 'Data' });
-    for (let at = 0; at < 40; at += 1) run(`old${at}`);
-    run('a', 'failed');
-    for (const name of ['b', 'c']) run(name);
+    for (let at = 0; at < 40; at += 1) api.state.setJob(`team-old${at}`);
+ for (const name of 'abc') api.state.setJob(`team-${name}`);
+    for (let at = 0; at < 40; at += 1) run(`team-old${at}`);
+    run('team-a', 'failed');
+    for (const name of ['team-b', 'team-c']) run(name);
+ useTokenOfTeam();
     const read: string[] = [];
     const { latestExecutions } = api.state.reader;
     api.state.reader.latestExecutions = (job, limit) => {
       read.push(job);
       return latestExecutions.call(api.state.reader, job, limit);
     };
-    expect(shown('_end=3&owner=Data')).toEqual(['c succeeded', 'b succeeded', 'a failed']);
+    expect(shown('_end=3')).toEqual(['team-c succeeded', 'team-b succeeded', 'team-a failed']);
     expect(read.length).toBeLessThan(6);
   });
 

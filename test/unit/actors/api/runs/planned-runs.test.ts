@@ -93,6 +93,7 @@ describe('a service that plans runs with its own keys, and only has the role run
     state.startPlans();
     state.assignAll();
     for (const record of state.running(job)) state.finish(record, outcome);
+    state.apply({ type: 'prune', items: [{ job: jobName(job), endedBeforeMs: null }] });
   }
 
   function runManually(job = 'a'): void {

@@ -32,6 +32,7 @@ it('the records of the first release are converted, and its log entry is still e
   expect(harness.reader.runs(jobName('old'))).toMatchObject([
     { scheduledAtMs: T0 + 10_000, result: 'succeeded', executions: [{ node: NODE, outcome: 'success' }] },
   ]);
+  harness.adoptRules();
   expect(harness.assignAll()).toBe(1);
   expect(harness.running('child')).toMatchObject([{ cause: 'parent' }]);
   const command = { type: 'setJob', nowMs: T0, job: submitted('old', fields), next: null } as const;

@@ -73,11 +73,11 @@ it('the command of a program is never changed', () => {
   expect(resolved('shell', { command: "echo '${var.tenant}'" }).problem).toBeNull();
 });
 
-it('a missing variable is only stored as the reason when all servers do this', () => {
+it('a missing variable is the reason why a run is refused, before and after the rules are adopted', () => {
   const state = new StateHarness();
   const params = [{ name: 'to', default: '${var.tenant}', choices: null, help: null, required: false }];
   state.setJob('a', { params });
-  expect(state.run('a')).toMatchObject({ message: 'the parameter to is required' });
+  expect(state.run('a')).toMatchObject({ message: 'the variable tenant does not exist' });
   state.adoptRules();
   expect(state.run('a')).toMatchObject({ message: 'the variable tenant does not exist' });
 });

@@ -8,7 +8,7 @@ import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const state = new StateHarness();
 state.setJob('a');
-state.launch('a', 0);
+state.launch('a', 1);
 const started = state.running('a')[0] ?? expect.fail('the job is not running');
 
 /** Creates an attempt from a text such as `a1 failed 2`: node, outcome and number of the attempt. */
@@ -65,7 +65,7 @@ describe('the result of a run', () => {
   it('is only set when the run has ended on all its nodes', () => {
     const state = new StateHarness();
     state.setJob('a');
-    state.launch('a', 0, ['n0', 'n1']);
+    state.launch('a', 1, ['n0', 'n1']);
     const results = state.running('a').map((record) => {
       state.finish(record, 'success');
       return state.reader.run(record)?.result;

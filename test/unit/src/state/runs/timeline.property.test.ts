@@ -12,6 +12,7 @@ import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { applyCommand } from '../../../../../src/state/machine/apply.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import type { RunEntry } from '../../../../../src/state/machine/reads.ts';
+import { currentName } from '../../../../../src/state/jobs/former-names.ts';
 
 const names = ['a', 'b', 'c'];
 const actions = [
@@ -36,7 +37,8 @@ class World extends StateHarness {
     return super.apply(command);
   }
 
-  play({ action, name, number, afterMs }: Step): unknown {
+  play({ action, name: given, number, afterMs }: Step): unknown {
+ const name = currentName(this.reader, given);
     this.nowMs = wallMs(this.nowMs + afterMs);
     const { nowMs } = this;
     if (action === 'set' || this.reader.job(name) === undefined)
@@ -45,6 +47,7 @@ class World extends StateHarness {
         concurrency: (['allow', 'forbid', 'queue', 'replace'] as const)[(number >> 1) % 4] ?? 'allow',
         retention: { count: 1 + (number % 3) * 3, age: null },
       });
+    if (this.reader.job(name) === undefined) return null;
     // Ten attempts don't fit into the record of their run.
     const nodes = Array.from({ length: [1, 1, 2, 0, 10][number % 5] ?? 1 }, (_, at) => `n${at}`);
     const one = (outcome: ExecutionRecord['outcome']): readonly ExecutionRecord[] => {
