@@ -3,6 +3,7 @@ import type { Change } from '../machine/changes.ts';
 import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { findStepObstacle } from '../reruns/apply-rerun.ts';
 import { recordNotRepeated } from './absences.ts';
 import type { Begun } from './begin-launch.ts';
 import { runLimits } from './limits.ts';
@@ -12,7 +13,6 @@ import { because } from './reasons.ts';
 import type { PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
 import { reusedKeyMessage } from './run-keys.ts';
-import { findStepObstacle } from '../reruns/apply-rerun.ts';
 
 const limits = {
   /** How long a planned run is put off if its job has as many unfinished runs as may wait. */

@@ -156,7 +156,7 @@ export class ActorHarness<Message> {
     this.#isStopTaken = true;
     const { exitCode, message } = this.stoppedNode;
     const [name = exitCode] = Object.entries(exitCodes).find(([, code]) => code === exitCode) ?? [];
-    return `the node stops (${name}): ${message.split(/[:;.] /)[0]}`;
+    return `the node stops (${name}): ${message.split(/[;.] |: (?!the stored record)/)[0]}`;
   }
 
   /**

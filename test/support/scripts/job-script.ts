@@ -1,7 +1,19 @@
 import { deepStrictEqual } from 'node:assert';
 import { retryPauseMs } from '../../../actors/dispatcher/core/waiting-work.ts';
 import { assertNever } from '../../../src/common/assert.ts';
-import { epoch, type Instant, instantOfMs, jobName, nodeName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs, wallNsOf } from '../../../src/common/units.ts';
+import {
+  epoch,
+  type Instant,
+  instantOfMs,
+  jobName,
+  nodeName,
+  type Stamp,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallNs,
+  wallNsOf,
+} from '../../../src/common/units.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { AfterRule, PlacementRule, Priority, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
@@ -17,8 +29,8 @@ import { noRetry, retryPauses } from '../../../src/state/runs/launch-rules.ts';
 import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from '../state/backups.ts';
 import { StateHarness, T0 } from '../state/state-harness.ts';
-import { catchupOf, comeBack } from './job-script-wheel.ts';
 import { readTimeline } from '../state/timeline.ts';
+import { catchupOf, comeBack } from './job-script-wheel.ts';
 
 type Command = (script: JobScript, words: readonly string[]) => void;
 

@@ -548,7 +548,7 @@ describe('a change through the API', () => {
 
   it('a change that contains a new kind of schedule is rejected if a server is too old to read it', () => {
     api.lead('open', oldestLevel);
-    const client = api.request('POST', '/v1/jobs', job.replace('@manually', '@after 2030-01-01T00:00:00Z PT1H'));
+    const client = api.request('POST', '/v1/jobs', job.replace('@manually', '@after 2030-01-01T00:00:00Z <PT1H'));
     const [proposal] = api.actor.takeMessages<{ type: string; sequence: number; level: number }>().filter(isProposal);
     expect(proposal?.level).toBe(release07Level);
     api.actor.deliver({ type: 'proposalRefused', sequence: proposal?.sequence ?? 0, reason: 'servers_too_old' });

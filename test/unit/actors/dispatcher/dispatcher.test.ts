@@ -4,7 +4,19 @@ import type { DispatcherCommand, OutputEvent } from '../../../../actors/dispatch
 import type { LeadershipEvent } from '../../../../actors/log/protocol.ts';
 import type { MemberStatus } from '../../../../actors/membership/protocol.ts';
 import type { StringMap } from '../../../../src/common/string-map.ts';
-import { type ExecutionId, epoch, executionId, jobName, logIndex, monoMs, nodeName, stamp, term, wallNs, wallNsOf } from '../../../../src/common/units.ts';
+import {
+  type ExecutionId,
+  epoch,
+  executionId,
+  jobName,
+  logIndex,
+  monoMs,
+  nodeName,
+  stamp,
+  term,
+  wallNs,
+  wallNsOf,
+} from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
 import { everyJob } from '../../../../src/state/jobs/job-selector.ts';

@@ -260,10 +260,9 @@ it('with `repeat: once`, each job is reported once, however many jobs fail', () 
   const failAll = (): number => {
     for (const number of numbers) notifier.changed({ ...ended, job: jobName(`job${number}`) });
     notifier.flush();
- console.log('DBG',sent.length,sent.slice(0,14));
     const counts = sent
       .splice(0)
-      .map((message) => Number(/: (\d+) jobs failed$/.exec(message)?.[1] ?? / failed on /.test(message)));
+      .map((message) => Number(/: (\d+) more jobs failed$/.exec(message)?.[1] ?? / failed on /.test(message)));
     return counts.reduce((sum, count) => sum + count, 0);
   };
   expect([failAll(), failAll()]).toEqual([numbers.length, 0]);

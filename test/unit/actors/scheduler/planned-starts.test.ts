@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
-import { jobName, wallMs, monoMs } from '../../../../src/common/units.ts';
-import { Ledger } from '../../../../src/state/machine/ledger.ts';
-import { recordOfPlan, findPlan } from '../../../../src/state/runs/plan-ledger.ts';
-import { stateWrites } from '../../../../src/state/machine/state-writes.ts';
 import { PlannedStarts } from '../../../../actors/scheduler/planned-starts.ts';
+import { jobName, monoMs, wallMs } from '../../../../src/common/units.ts';
+import { Ledger } from '../../../../src/state/machine/ledger.ts';
+import { stateWrites } from '../../../../src/state/machine/state-writes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
+import { findPlan, recordOfPlan } from '../../../../src/state/runs/plan-ledger.ts';
+import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
 
 it('5,000 runs that are due at once all start once, although fewer may wait', () => {
   const [job, count] = [jobName('a'), 5_000];
@@ -15,7 +15,8 @@ it('5,000 runs that are due at once all start once, although fewer may wait', ()
   const ids = Array.from({ length: count }, (_, at) => `order-${at}`);
   const ledger = new Ledger(state.reader);
   const jobId = state.reader.get('jobIds', job) ?? '';
-  for (const id of ids) ledger.runs.plans.add(recordOfPlan({ job, id, atMs: T0, input: null, by: '', failure: '' }, jobId));
+  for (const id of ids)
+    ledger.runs.plans.add(recordOfPlan({ job, id, atMs: T0, input: null, by: '', failure: '' }, jobId));
   state.store.publish(stateWrites(ledger.drain(), state.reader.appliedIndex()));
   state.restart();
 

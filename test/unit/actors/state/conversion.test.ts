@@ -1,21 +1,21 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { definition } from '../../../../actors/state/actor.ts';
 import type { StateCommand } from '../../../../actors/state/protocol.ts';
-import { limits } from '../../../../src/state/conversion/convert-state.ts';
+import { jobName, wallMs } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
-import { type MemoryStore, MemoryStores } from '../../../support/fakes/memory-store.ts';
-import { NODE, StateHarness, T0 } from '../../../support/state/state-harness.ts';
-import { readTimeline } from '../../../support/state/timeline.ts';
-import { readReleased, recordLines, hex } from '../../../support/state/released-records.ts';
-import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { limits } from '../../../../src/state/conversion/convert-state.ts';
+import { previousTables } from '../../../../src/state/conversion/previous-records.ts';
 import { needsConversion, singleKey } from '../../../../src/state/machine/keys.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
-import { jobName, wallMs } from '../../../../src/common/units.ts';
-import { readOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
+import { readOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { findPlan } from '../../../../src/state/runs/plan-ledger.ts';
-import { previousTables } from '../../../../src/state/conversion/previous-records.ts';
-import { type StoreWrite, StoreFull } from '../../../../src/store/port.ts';
+import { StoreFull, type StoreWrite } from '../../../../src/store/port.ts';
+import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { type MemoryStore, MemoryStores } from '../../../support/fakes/memory-store.ts';
+import { hex, readReleased, recordLines } from '../../../support/state/released-records.ts';
+import { NODE, StateHarness, T0 } from '../../../support/state/state-harness.ts';
+import { readTimeline } from '../../../support/state/timeline.ts';
 
 /**
  * The state that commit 09219287 has stored for these jobs. `few` has run five times, and retains two executions. `mixed`
@@ -60,7 +60,9 @@ describe('the conversion of a state of release 0.6', () => {
       [null],
     ]);
     const countedOf = (name: string) =>
-      readOutcomes(reader, jobName(name)).ranges.flatMap(({ kind, count }) => Array<string>(count).fill(kind)).sort();
+      readOutcomes(reader, jobName(name))
+        .ranges.flatMap(({ kind, count }) => Array<string>(count).fill(kind))
+        .sort();
     expect(['few', 'mixed', 'retried', 'busy', 'gone'].map(countedOf)).toEqual([
       ['failed', 'failed', 'succeeded', 'succeeded', 'succeeded'],
       ['lost', 'missed', 'partially_failed'],
@@ -82,7 +84,14 @@ describe('the conversion of a state of release 0.6', () => {
     const names = ['retried', 'busy', 'order', 'gone'].map(jobName);
     for (const record of names.flatMap((name) => state.running(name))) state.finish(record, 'success');
     expect(state.reader.latestEntries('open', { limit: 10 })).toEqual([]);
-    expect(names.map((name) => readOutcomes(state.reader, name).ranges.reduce((sum, { kind, count }) => sum + (kind === 'succeeded' ? count : 0), 0))).toEqual([2, 1, 1, 2]);
+    expect(
+      names.map((name) =>
+        readOutcomes(state.reader, name).ranges.reduce(
+          (sum, { kind, count }) => sum + (kind === 'succeeded' ? count : 0),
+          0,
+        ),
+      ),
+    ).toEqual([2, 1, 1, 2]);
     expect(findPlan(state.reader, jobName('order'), 'later')).toMatchObject({ result: 'succeeded' });
   });
 
@@ -101,18 +110,24 @@ describe('the conversion of a state of release 0.6', () => {
     }
   });
 
-  it.each(['job', 'execution', 'openRun', 'work', 'note', 'plan'] as const)('stops the node and changes nothing if a record of the table %s is damaged or missing', (table) => {
-    const { code } = previousTables[table];
-    for (const damage of [(value: Uint8Array) => value.with(-1, (value.at(-1) ?? 0) ^ 1), () => null]) {
-      const store = released();
-      const writes: StoreWrite[] = [];
-      store.range({ from: Uint8Array.of(code), to: Uint8Array.of(code + 1), limit: 1 }, (key, value) => writes.push({ key, value: damage(value) }) > 0);
-      store.publish(writes);
-      const before = recordLines(store);
-      expect(boot(store).actor.stoppedNode?.exitCode).toBe(exitCodes.stateDiffers);
-      expect(recordLines(store)).toEqual(before);
-    }
-  });
+  it.each(['job', 'execution', 'openRun', 'work', 'note', 'plan'] as const)(
+    'stops the node and changes nothing if a record of the table %s is damaged or missing',
+    (table) => {
+      const { code } = previousTables[table];
+      for (const damage of [(value: Uint8Array) => value.with(-1, (value.at(-1) ?? 0) ^ 1), () => null]) {
+        const store = released();
+        const writes: StoreWrite[] = [];
+        store.range(
+          { from: Uint8Array.of(code), to: Uint8Array.of(code + 1), limit: 1 },
+          (key, value) => writes.push({ key, value: damage(value) }) > 0,
+        );
+        store.publish(writes);
+        const before = recordLines(store);
+        expect(boot(store).actor.stoppedNode?.exitCode).toBe(exitCodes.stateDiffers);
+        expect(recordLines(store)).toEqual(before);
+      }
+    },
+  );
 
   it('continues when the disk has room again', () => {
     const [whole, store] = [released(), released()];

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { jobListLimits } from '../../../../../actors/api/jobs/limits.ts';
 import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { noProblems } from '../../../../../actors/api/problems/problems.ts';
-import { jobName, nodeName, wallMs, instantOfMs } from '../../../../../src/common/units.ts';
+import { instantOfMs, jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
@@ -622,7 +622,13 @@ describe('job problems', () => {
     expect(titles()).toEqual(['Disabled because of an internal error: a']);
     expect(get('/v1/problems').problems).toMatchObject([{ error: expect.stringContaining('openLaunches') }]);
     const { nowMs } = api.state;
-    api.state.apply({ type: 'setDisabled', nowMs, name: jobName('a'), disabled: false, next: instantOfMs(wallMs(nowMs + 10_000)) });
+    api.state.apply({
+      type: 'setDisabled',
+      nowMs,
+      name: jobName('a'),
+      disabled: false,
+      next: instantOfMs(wallMs(nowMs + 10_000)),
+    });
     expect(titles()).toEqual([]);
   });
 

@@ -1,5 +1,5 @@
-import { stamp, jobName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { describe, expect, it } from 'vitest';
+import { jobName, stamp, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
@@ -224,7 +224,12 @@ describe('a plan', () => {
     const night = new Night('changed');
     const note = { job: jobName('changed'), kind: 'missed', fromMs: at(1), toMs: at(4), count: 4, reason: '' } as const;
     const lastStamp = stamp(wallNsOf(at(4)));
-    night.api.state.apply({ type: 'import', nowMs: at(4), lastStamp, items: [{ type: 'note', stamp: lastStamp, note }] });
+    night.api.state.apply({
+      type: 'import',
+      nowMs: at(4),
+      lastStamp,
+      items: [{ type: 'note', stamp: lastStamp, note }],
+    });
     night.set('changed', { schedule: '@daily' });
     const plan = night.plan();
     expect(plan.steps.map(shown)).toEqual(['changed 01:00 missed', 'changed 04:00 missed']);

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { type ExecutionId, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { ApiHarness, header, textOf, firstSecret } from '../../../../support/api/api-harness.ts';
+import { ApiHarness, firstSecret, header, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
 interface Row {
@@ -19,7 +19,9 @@ beforeEach(() => {
 });
 
 const ask = (query = ''): { status: number; total: string | null; rows: Row[] } => {
-  const answer = api.send('GET', `/v1/executions?${query}`, { headers: api.asksForTokens ? { authorization: `Bearer ${firstSecret}` } : {} });
+  const answer = api.send('GET', `/v1/executions?${query}`, {
+    headers: api.asksForTokens ? { authorization: `Bearer ${firstSecret}` } : {},
+  });
   return { status: answer.status, total: header(answer, 'X-Total-Count'), rows: JSON.parse(textOf(answer)) };
 };
 const shown = (query = ''): string[] => ask(query).rows.map((row) => `${row.job_name} ${row.state}`);
@@ -174,7 +176,7 @@ describe('the list of executions of all jobs', () => {
   });
 
   it('is the same if it is read from the timeline, and from the runs of the jobs of a token', () => {
- for (const name of 'abc') api.state.setJob(`team-${name}`);
+    for (const name of 'abc') api.state.setJob(`team-${name}`);
     for (const [index, outcome] of (['success', 'failed', 'lost', 'success', 'failed', 'success'] as const).entries())
       run(`team-${'abc'[index % 3]}`, outcome);
     const from = new Date(api.state.nowMs - 35_000).toISOString();
@@ -187,7 +189,7 @@ describe('the list of executions of all jobs', () => {
       `to=${from}&state=failed`,
     ];
     const complete = queries.map(ask);
-    api.state.reader.latestEntries = () => expect.fail('the timeline contains the executions of all jobs');
+    api.state.reader.executionOf = () => expect.fail('the timeline contains the executions of all jobs');
     useTokenOfTeam();
     expect(queries.map(ask)).toEqual(complete);
     expect(complete.map(({ rows }) => rows.length)).toEqual([6, 3, 2, 2, 4, 1]);
@@ -195,11 +197,11 @@ describe('the list of executions of all jobs', () => {
 
   it('does not read the executions of jobs that last ran before the oldest listed execution', () => {
     for (let at = 0; at < 40; at += 1) api.state.setJob(`team-old${at}`);
- for (const name of 'abc') api.state.setJob(`team-${name}`);
+    for (const name of 'abc') api.state.setJob(`team-${name}`);
     for (let at = 0; at < 40; at += 1) run(`team-old${at}`);
     run('team-a', 'failed');
     for (const name of ['team-b', 'team-c']) run(name);
- useTokenOfTeam();
+    useTokenOfTeam();
     const read: string[] = [];
     const { latestExecutions } = api.state.reader;
     api.state.reader.latestExecutions = (job, limit) => {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
-import { wallMs, jobName } from '../../../../../src/common/units.ts';
-import { restoreBytes, backupBytes } from '../../../../support/state/backups.ts';
+import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 
 let api: ApiHarness;
 beforeEach(() => {
@@ -130,7 +130,8 @@ describe('a service that plans runs with its own keys, and only has the role run
   });
 
   it('reads the result after retention has deleted the run, and after the job was renamed', () => {
-    const rename = (name: string, to: string) => api.state.apply({ type: 'renameJob', name: jobName(name), to: jobName(to), nowMs: api.state.nowMs });
+    const rename = (name: string, to: string) =>
+      api.state.apply({ type: 'renameJob', name: jobName(name), to: jobName(to), nowMs: api.state.nowMs });
     for (const key of ['order-1', 'order-2']) plan(key);
     pass(HOUR, 'failed');
     plan('order-3');
@@ -138,11 +139,15 @@ describe('a service that plans runs with its own keys, and only has the role run
     expect(api.state.executions('a')).toHaveLength(1);
     rename('a', 'b');
     const failed = { result: 'failed', run: expect.any(String) };
-    expect(results('b')).toMatchObject([failed, failed, { state: 'planned' }].map((run) => [200, { ...run, job: 'b' }]));
+    expect(results('b')).toMatchObject(
+      [failed, failed, { state: 'planned' }].map((run) => [200, { ...run, job: 'b' }]),
+    );
     pass(HOUR, 'success', 'b');
     runManually('b');
     rename('b', 'c');
-    expect(results('c')).toMatchObject([failed, failed, { result: 'succeeded' }].map((run) => [200, { ...run, job: 'c' }]));
+    expect(results('c')).toMatchObject(
+      [failed, failed, { result: 'succeeded' }].map((run) => [200, { ...run, job: 'c' }]),
+    );
   });
 
   it('finds a run for a day after its end, and can then use the key again', () => {
@@ -151,7 +156,10 @@ describe('a service that plans runs with its own keys, and only has the role run
     pass(HOUR);
     pass(24 * HOUR - 1);
     for (const _ of [1, 2]) runManually();
-    expect([read('order-1'), read('order-2')]).toMatchObject([[200, { result: 'succeeded' }], [200, { state: 'cancelled' }]]);
+    expect([read('order-1'), read('order-2')]).toMatchObject([
+      [200, { result: 'succeeded' }],
+      [200, { state: 'cancelled' }],
+    ]);
     pass(1);
     for (const _ of [1, 2]) runManually();
     expect([read('order-1')[0], read('order-2')[0], api.state.reader.list('planIndex')]).toEqual([404, 404, []]);

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
+import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
+import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
+import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 import { readTimeline } from '../../../../support/state/timeline.ts';
-import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
-import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
-import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 
 const job = jobName('a');
 
@@ -16,10 +16,15 @@ function withRuns(): StateHarness {
   state.adoptRules();
   const launch = (nodes: number): void => {
     state.nowMs = wallMs(state.nowMs + 10_000);
-    state.launch(job, 0, Array.from({ length: nodes }, (_, at) => `n${at}`));
+    state.launch(
+      job,
+      0,
+      Array.from({ length: nodes }, (_, at) => `n${at}`),
+    );
   };
   const end = (...outcomes: readonly FinishItem['outcome'][]): void => {
-    for (const [at, record] of state.running(job).entries()) state.finish(record, outcomes[at] ?? 'success', 'x'.repeat(100 * at + 1));
+    for (const [at, record] of state.running(job).entries())
+      state.finish(record, outcomes[at] ?? 'success', 'x'.repeat(100 * at + 1));
   };
   state.setJob(job, { retries: 1 });
   launch(1);
@@ -27,13 +32,19 @@ function withRuns(): StateHarness {
   state.assignAll(['n1']);
   end('success');
   state.setJob(job, { concurrency: 'forbid' });
-  for (const [nodes, outcome] of [[1, 'failed'], [1, 'lost'], [10, 'failed'], [0, 'success']] as const) {
+  for (const [nodes, outcome] of [
+    [1, 'failed'],
+    [1, 'lost'],
+    [10, 'failed'],
+    [0, 'success'],
+  ] as const) {
     launch(nodes);
     end(outcome);
   }
   launch(1);
   launch(1);
-  for (const { stamp, node } of state.running(job)) state.apply({ type: 'stop', nowNs: wallNsOf(state.nowMs), job, stamp, node });
+  for (const { stamp, node } of state.running(job))
+    state.apply({ type: 'stop', nowNs: wallNsOf(state.nowMs), job, stamp, node });
   end('failed');
   launch(1);
   const lost = state.running(job);
@@ -59,7 +70,9 @@ const runsOf = ({ reader }: StateHarness) =>
     runStamp,
     scheduledAtMs,
     result,
-    executions: executions.map((one) => `${one.stamp} ${one.node} ${one.outcome} ${one.repeats} ${reader.output(one).length}`),
+    executions: executions.map(
+      (one) => `${one.stamp} ${one.node} ${one.outcome} ${one.repeats} ${reader.output(one).length}`,
+    ),
   }));
 
 describe.each([
@@ -69,7 +82,14 @@ describe.each([
   it.each([1, 2])('restores each run once, with its result, if it is restored %i times', (times) => {
     const original = withRuns();
     const state = restored(original, hasPreviousFormat, times);
-    expect(runsOf(state).map(({ result }) => result)).toEqual(['succeeded', 'failed', 'lost', 'partially_failed', 'stopped', 'succeeded']);
+    expect(runsOf(state).map(({ result }) => result)).toEqual([
+      'succeeded',
+      'failed',
+      'lost',
+      'partially_failed',
+      'stopped',
+      'succeeded',
+    ]);
     expect(runsOf(state)).toEqual(runsOf(original));
     expect(state.reader.notes(job)).toMatchObject([{ result: 'missed' }, { result: 'skipped' }]);
     expect(state.reader.notes(job)).toEqual(original.reader.notes(job));
@@ -81,8 +101,11 @@ describe.each([
     const original = new StateHarness();
     original.setJob(job, { retention: { count: 1, age: null } });
     original.launch(job, 1, ['n0', 'n1']);
-    for (const [at, record] of original.running(job).entries()) original.finish(record, at === 0 ? 'failed' : 'success');
+    for (const [at, record] of original.running(job).entries())
+      original.finish(record, at === 0 ? 'failed' : 'success');
     original.apply({ type: 'prune', items: [{ job, endedBeforeMs: null }] });
-    expect(restored(original, hasPreviousFormat).reader.runs(job)).toMatchObject([{ result: 'partially_failed', executions: [{ outcome: 'success' }] }]);
+    expect(restored(original, hasPreviousFormat).reader.runs(job)).toMatchObject([
+      { result: 'partially_failed', executions: [{ outcome: 'success' }] },
+    ]);
   });
 });

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { T0 } from '../../../../support/state/state-harness.ts';
-import { type ReasonCode, reasonCodes, because } from '../../../../../src/state/runs/reasons.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { reasonOfText, storedTextOf } from '../../../../../src/state/conversion/previous-reasons.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
+import { because, type ReasonCode, reasonCodes } from '../../../../../src/state/runs/reasons.ts';
+import { T0 } from '../../../../support/state/state-harness.ts';
 
 /** Examples for the codes that have values. */
 const examples: Readonly<Partial<Record<ReasonCode, readonly (readonly string[])[]>>> = {
@@ -24,13 +24,23 @@ const examples: Readonly<Partial<Record<ReasonCode, readonly (readonly string[])
   refused: [['job a is disabled']],
 };
 
-const requests = [{}, { request: 'manual' }, { request: 'repetition', requestedMs: T0 }, { request: 'plan', requestedMs: wallMs(T0 + 1) }] as const;
+const requests = [
+  {},
+  { request: 'manual' },
+  { request: 'repetition', requestedMs: T0 },
+  { request: 'plan', requestedMs: wallMs(T0 + 1) },
+] as const;
 
 // Release 0.6 deletes a run that is cancelled, so it has no text for this.
-it.each(reasonCodes.filter((code) => code !== 'cancelled'))('the reason %s is read from the text that release 0.6 stores', (code) => {
-  const reasons = (examples[code] ?? [[]]).flatMap((values) => requests.map((request) => ({ ...because(code, ...values), ...request })));
-  expect(reasons.map((reason) => reasonOfText(storedTextOf(reason)))).toEqual(reasons);
-});
+it.each(reasonCodes.filter((code) => code !== 'cancelled'))(
+  'the reason %s is read from the text that release 0.6 stores',
+  (code) => {
+    const reasons = (examples[code] ?? [[]]).flatMap((values) =>
+      requests.map((request) => ({ ...because(code, ...values), ...request })),
+    );
+    expect(reasons.map((reason) => reasonOfText(storedTextOf(reason)))).toEqual(reasons);
+  },
+);
 
 it('an unknown text is kept for a skipped run, while a missed run was not launched in time', () => {
   expect(reasonText(reasonOfText('the moon is full'))).toBe('the moon is full');

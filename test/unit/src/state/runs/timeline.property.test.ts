@@ -1,18 +1,18 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { readTimeline, runLists } from '../../../../support/state/timeline.ts';
-import { NODE, StateHarness } from '../../../../support/state/state-harness.ts';
-import { jobName, wallMs, wallNsOf, logIndex } from '../../../../../src/common/units.ts';
-import type { Command } from '../../../../../src/state/machine/commands.ts';
+import { jobName, logIndex, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { currentName } from '../../../../../src/state/jobs/former-names.ts';
+import { applyCommand } from '../../../../../src/state/machine/apply.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
+import type { Command } from '../../../../../src/state/machine/commands.ts';
+import { Ledger } from '../../../../../src/state/machine/ledger.ts';
+import type { RunEntry } from '../../../../../src/state/machine/reads.ts';
+import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
+import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
-import { Ledger } from '../../../../../src/state/machine/ledger.ts';
-import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
-import { applyCommand } from '../../../../../src/state/machine/apply.ts';
-import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import type { RunEntry } from '../../../../../src/state/machine/reads.ts';
-import { currentName } from '../../../../../src/state/jobs/former-names.ts';
+import { NODE, StateHarness } from '../../../../support/state/state-harness.ts';
+import { readTimeline, runLists } from '../../../../support/state/timeline.ts';
 
 const names = ['a', 'b', 'c'];
 const actions = [
@@ -38,7 +38,7 @@ class World extends StateHarness {
   }
 
   play({ action, name: given, number, afterMs }: Step): unknown {
- const name = currentName(this.reader, given);
+    const name = currentName(this.reader, given);
     this.nowMs = wallMs(this.nowMs + afterMs);
     const { nowMs } = this;
     if (action === 'set' || this.reader.job(name) === undefined)
@@ -66,7 +66,10 @@ class World extends StateHarness {
         return this.apply({ type: 'missed', items: [item] });
       }
       case 'plan':
-        this.apply({ type: 'planRun', run: { job: name, atMs: nowMs, id: `r${this.commands.length}`, input: null, by: '', failure: '' } });
+        this.apply({
+          type: 'planRun',
+          run: { job: name, atMs: nowMs, id: `r${this.commands.length}`, input: null, by: '', failure: '' },
+        });
         return this.startPlans();
       case 'assign':
         return this.assignAll(nodes.slice(0, 1));
@@ -77,7 +80,9 @@ class World extends StateHarness {
       case 'correct':
         return one('lost').map((record) => this.finish(record, 'success'));
       case 'stop':
-        return one('running').map(({ stamp, node }) => this.apply({ type: 'stop', nowNs: wallNsOf(nowMs), job: name, stamp, node }));
+        return one('running').map(({ stamp, node }) =>
+          this.apply({ type: 'stop', nowNs: wallNsOf(nowMs), job: name, stamp, node }),
+        );
       case 'prune':
         return this.apply({ type: 'prune', items: [{ job: name, endedBeforeMs: nowMs }] });
       case 'wipe':
