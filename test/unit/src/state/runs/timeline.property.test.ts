@@ -124,6 +124,10 @@ it('the timeline lists exactly the stored runs, after any commands in batches of
       const world = played(steps);
       const { stored, expected } = readTimeline(world.reader);
       expect(stored).toEqual(expected);
+      world.reader.eachJob(({ name, quarantine, openRuns, executionsKept }) => {
+        const open = world.reader.runs(name).filter(({ result }) => result === null);
+        expect([quarantine, openRuns, executionsKept]).toEqual([null, open.length, world.executions(name).length]);
+      });
       const batched = new StateReader(applyInBatches(world.commands, size));
       expect(readTimeline(batched)).toEqual({ stored, expected });
       for (const table of ['runs', 'attempts', 'progress', 'work', 'jobStats'] as const)
