@@ -47,6 +47,9 @@ export const reasonCodes = [
   'not_in_time',
   /** The message with which a request for this run would have been refused. */
   'refused',
+  'skipped_by_user',
+  /** The run has succeeded, but starts no other jobs. */
+  'nothing_to_do',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

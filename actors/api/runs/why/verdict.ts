@@ -114,7 +114,7 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
     replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,
   };
   const reason = situation.record?.reason;
-  const leftOut = leavesOutNodes(reason) ? `; ${reasonText(reason)}` : '';
+  const leftOut = leavesOutNodes(reason) || reason?.code === 'nothing_to_do' ? `; ${reasonText(reason)}` : '';
   return { outcome: end, answer: `${answers[end]}${lateText(situation)}${leftOut}`, decidedBy };
 }
 
@@ -246,6 +246,8 @@ function verdictOnFuture(situation: Situation): Verdict {
   const { atMs, times, pauses, pausedAfterFailures, nodeProblem, leaderlessSinceMs } = situation;
   const [pause] = pauses;
   const when = `${times.time(atMs)} on ${times.day(atMs)}`;
+  if (situation.isSkipped)
+    return { outcome: 'upcoming', answer: `Won't run at ${when}: a user has skipped this run`, decidedBy: 'pause' };
   if (pause !== undefined) {
     const answer = `Won't run at ${when}: schedules are paused until ${times.at(pause.untilMs)}${byWhom({ who: pause.by || 'local' })}`;
     return { outcome: 'upcoming', answer, decidedBy: 'pause' };
