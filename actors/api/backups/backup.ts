@@ -9,7 +9,7 @@ import {
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
 import { decompressGzip, InputError, isGzip, utf8Of } from '../../../src/encoding/input-text.ts';
-import { text } from '../../../src/encoding/json-schema.ts';
+import { oneOf, text } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import {
@@ -27,7 +27,6 @@ import type { BackedUpSettings } from '../../../src/state/backups/records.ts';
 import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
-import { oneOf } from '../../../src/state/jobs/job-fields.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
