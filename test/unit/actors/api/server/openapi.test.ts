@@ -181,6 +181,11 @@ const failing = (ask: string, codes: readonly string[], sent: SentRequest = {}):
     },
   }));
 /** Adds a preparation that runs before the one of the case. */
+const withSchedule =
+  (schedule: string) =>
+  ({ state }: ApiHarness): void =>
+    void state.setJob('ended', { schedule });
+
 const withGiven =
   (first: (api: ApiHarness) => void) =>
   ({ given, changesNothing: _, ...one }: Case): Case => ({
@@ -391,6 +396,12 @@ const nodeCases: Case[] = [
   ...failing('POST /v1/bulk-changes/1de66b1e/undo', ['limit_reached', 'servers_too_old', ...writes]).map(
     withGiven(withBulkChange),
   ),
+  ...['POST', 'DELETE'].flatMap((method) => [
+    { ask: `${method} /v1/jobs/ended/skip`, given: withSchedule('@daily') },
+    { ask: `${method} /v1/jobs/none/skip`, code: 'job_not_found' },
+    ...failing(`${method} /v1/jobs/ended/skip`, ['servers_too_old', ...writes]).map(withGiven(withSchedule('@daily'))),
+  ]),
+  { ask: 'POST /v1/jobs/ended/skip', given: withSchedule('@manually'), code: 'no_next_run' },
   { ask: 'POST /v1/jobs/ended/resume' },
   { ask: 'POST /v1/jobs/none/resume', code: 'job_not_found' },
   ...failing('POST /v1/jobs/ended/resume', ['servers_too_old', ...writes]),
@@ -500,6 +511,7 @@ const nodeCases: Case[] = [
   { ask: 'GET /v1/openapi.json' },
   { ask: 'POST /v1/restore', ...multipart(`[${minimal}]`) },
   { ask: 'GET /v1/backup' },
+  { ask: 'GET /v1/backup?format=x', code: 'query_invalid' },
   {
     ask: 'GET /v1/backup',
     given: ({ services }) => {

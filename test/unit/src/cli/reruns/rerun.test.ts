@@ -41,7 +41,10 @@ it('jobs rerun lists failed runs, repeats them with --run, shows the progress, a
     exitCode: 0,
     error: 'Started rerun 1. To see its progress: carillon jobs rerun 1\n',
   });
-  expect((await rerun(...period)).out).toMatch(/^LEFT OUT .*\nload +2 .* is part of rerun 1\n$/);
+  harness.state.assignAll();
+  expect((await rerun(...period)).out).toMatch(
+    /^LEFT OUT .*\nload +1 .* is running now\nload +1 .* is part of rerun 1\n$/,
+  );
   expect((await rerun()).out).toMatch(/\n +1 .* local +running +2 +0 +0 +0 +1 +1\n$/);
   expect((await rerun('--stop')).out).toBe('Stopped rerun 1; its running jobs continue\n');
   expect((await rerun('1')).out).toMatch(/load +running +-\n.* load +cancelled +the rerun was stopped\n$/);
