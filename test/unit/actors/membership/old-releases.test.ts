@@ -15,8 +15,9 @@ it.each([
   ['0.2.317', 'failed'],
   [oldestClusterRelease, 'alive'],
   ['0.3.17', 'failed'],
-  ['0.4.2', 'alive'],
-  ['0.5.196', 'alive'],
+  ['0.4.2', 'failed'],
+  ['0.5.196', 'failed'],
+  ['0.6.12', 'alive'],
   [version, 'alive'],
   ['0.10.0', 'alive'],
   ['1.0.0', 'alive'],
@@ -26,7 +27,7 @@ it.each([
   expect(describeOldRelease(member)).toBe(
     status === 'alive'
       ? null
-      : `release ${release} on node n1 is too old for this cluster: install release 0.4.0 there first`,
+      : `release ${release} on node n1 is too old for this cluster: install release 0.6.0 there first`,
   );
 });
 

@@ -40,7 +40,7 @@ it('a job does not run while one of its variables is missing', async () => {
   // The form for a run contains the default value as it is defined.
   expect(state.run('upload', ['n0'], { params: { region: 'in ${var.region}' } })).toMatchObject({ type: 'refused' });
   expect(state.reader.notes(state.job('upload').name)).toMatchObject([
-    { reason: 'the variable region does not exist' },
+    { reason: { code: 'missing_variable', values: ['region'] } },
   ]);
   await run('vars set region eu');
   state.run('upload', ['n0'], { params: { region: 'in ${var.region}' } });
