@@ -1128,9 +1128,9 @@ describe('GET /v1/openapi.json', () => {
   it('documents every key of a job', () => {
     const { Job, SubmittedJob } = openApi.components.schemas;
     expect(Object.keys(SubmittedJob?.properties ?? {})).toEqual(namedFields.map(({ key }) => key));
-    const { waits_for: awaited, paused_after_failures: failures, ...kept } = Job?.properties ?? {};
+    const { waits_for: awaited, paused_after_failures: failures, skips_next: skips, ...kept } = Job?.properties ?? {};
     expect(kept).toEqual(SubmittedJob?.properties);
-    expect([awaited, failures]).not.toContain(undefined);
+    expect([awaited, failures, skips]).not.toContain(undefined);
     expect(errorsOf(SubmittedJob ?? {}, richJob)).toEqual([]);
     expect(errorsOf(SubmittedJob ?? {}, { ...richJob, name: 1, retries: -1 })).toHaveLength(2);
   });
