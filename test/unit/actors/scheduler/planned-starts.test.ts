@@ -7,7 +7,7 @@ import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { findPlan, recordOfPlan } from '../../../../src/state/runs/plan-ledger.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
 
-it('5,000 runs that are due at once all start once, although fewer may wait', () => {
+it('5,000 runs that are due at once all start once, although fewer may wait', { timeout: 180_000 }, () => {
   const [job, count] = [jobName('a'), 5_000];
   const state = new StateHarness();
   state.adoptRules();

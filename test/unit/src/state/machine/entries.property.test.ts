@@ -296,6 +296,7 @@ describe('log entries', () => {
       stop: 14,
       stopRun: 82,
       noteProgress: 88,
+      skipNextRun: 89,
       backfill: 24,
       stopBackfill: 25,
       startRerun: 37,
