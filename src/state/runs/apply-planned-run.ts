@@ -3,6 +3,7 @@ import type { Change } from '../machine/changes.ts';
 import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { findStepObstacle } from '../reruns/apply-rerun.ts';
 import { recordNotRepeated } from './absences.ts';
 import type { Begun } from './begin-launch.ts';
 import { runLimits } from './limits.ts';
@@ -96,9 +97,9 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
     return;
   }
   const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
-  const begun: Begun = isCurrent
-    ? startRequestedRun(ledger, request, nowNs, out)
-    : { type: 'refused', reason: because('job_deleted') };
+  const obstacle = isCurrent ? findStepObstacle(ledger, job, input) : null;
+  const reason = isCurrent ? obstacle && because('refused', obstacle) : because('job_deleted');
+  const begun: Begun = reason ? { type: 'refused', reason } : startRequestedRun(ledger, request, nowNs, out);
   if (!hasRules) listPlanAsBefore(ledger, run, begun, nowNs);
   if (begun.type !== 'refused') return;
   plans.addEnded(withoutStart(run, begun.reason, nowMs));

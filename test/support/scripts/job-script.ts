@@ -28,8 +28,8 @@ import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts
 import { noRetry, retryPauses } from '../../../src/state/runs/launch-rules.ts';
 import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { backupBytes, restoreBytes } from '../state/backups.ts';
-import { readRunIndex } from '../state/run-index.ts';
 import { StateHarness, T0 } from '../state/state-harness.ts';
+import { readTimeline } from '../state/timeline.ts';
 import { catchupOf, comeBack } from './job-script-wheel.ts';
 
 type Command = (script: JobScript, words: readonly string[]) => void;
@@ -212,8 +212,8 @@ export class JobScript {
     if (command === undefined) throw new Error(`unknown command ${name}`);
     this.#result = [];
     command(this, words);
-    const { stored, expected } = readRunIndex(this.harness.store);
-    deepStrictEqual(stored, expected, 'the index of runs by time must contain all stored runs');
+    const { stored, expected } = readTimeline(this.harness.reader);
+    deepStrictEqual(stored, expected, 'the timeline must contain all stored runs');
     return this.#result;
   }
 
