@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogCommand } from '../../actors/log/protocol.ts';
 import { jobName } from '../../src/common/units.ts';
 import { localRef } from '../../src/runtime/types.ts';
+import { reasonText } from '../../src/state/runs/explanations/reason-texts.ts';
 import { submitted } from '../support/state/state-harness.ts';
 import { stormOfEtcd } from './support/etcd-storm.ts';
 import { Fleet } from './support/fleet.ts';
@@ -61,7 +62,7 @@ describe('servers whose etcd was restored to an older state', () => {
     expect(fleet.agents[0]?.machine.begun.length).toBeGreaterThan(begun + 5);
     expect(dueTimes.length, 'no run is started twice').toBe(new Set(dueTimes).size);
     const notes = reader?.notes(jobName('kept')) ?? [];
-    expect(notes.map(({ kind, reason }) => `${kind}: ${reason}`)).toContain(
+    expect(notes.map(({ kind, reason }) => `${kind}: ${reasonText(reason)}`)).toContain(
       'missed: may have run: the cluster came back from an older copy of its data',
     );
     expect(etcd.records('lost', 'm'), 'the loss is only taken into account once').toEqual([]);

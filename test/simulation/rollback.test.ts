@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { jobName } from '../../src/common/units.ts';
+import { reasonText } from '../../src/state/runs/explanations/reason-texts.ts';
 import { textOf } from '../support/api/api-harness.ts';
 import { Fleet } from './support/fleet.ts';
 import type { OneNode } from './support/one-node.ts';
@@ -66,7 +67,7 @@ describe('a cluster whose servers are restored from an older copy of their disks
     expect(dueTimes.length).toBeGreaterThan(before + 4);
     expect(dueTimes.length, 'no run is started twice').toBe(new Set(dueTimes).size);
     const notes = fleet.awaitLeader().read()?.notes(jobName('a')) ?? [];
-    expect(notes.map((note) => `${resultOfNote(note)}: ${note.reason}`)).toContain(
+    expect(notes.map((note) => `${note.result}: ${reasonText(note.reason)}`)).toContain(
       'missed: may have run: the cluster came back from an older copy of its data',
     );
   });

@@ -1,3 +1,4 @@
+import type { ExecutionId, JobName } from '../../../src/common/units.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import { exclusiveJobs } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
@@ -60,7 +61,7 @@ export class FleetStarts {
   /** P2, P4: an execution is only started once, and not after the servers have recorded its end. */
   #checkOpen({ node }: OneNode, executionId: string, jobName: string): void {
     if (this.startsOf(executionId) > 1) this.wrong.push(`P2: ${executionId} of ${jobName} began again on ${node.name}`);
-    const records = this.#nodes.map((other) => other.read()?.get('executions', `${jobName}\0${executionId}`));
+    const records = this.#nodes.map((other) => other.read()?.execution(jobName as JobName, executionId as ExecutionId));
     const ended = records.find((record) => record !== undefined && record.outcome !== 'running');
     if (ended !== undefined)
       this.wrong.push(

@@ -2,7 +2,8 @@ import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { type ExecutionRecord, keyOfRun, type RunNote } from '../../../src/state/runs/records.ts';
+import type { ReasonCode } from '../../../src/state/runs/reasons.ts';
+import type { ExecutionRecord, Run, RunNote } from '../../../src/state/runs/records.ts';
 import type { JobHistory } from './mirror.ts';
 import type { Tally } from './tally.ts';
 
@@ -49,7 +50,7 @@ export class Followers {
     for (const name of touched) {
       const history = historyOf(name);
       if (history === undefined) continue;
-      for (const launch of openRuns(reader, history.job)) this.#remember(reader, launch);
+      for (const launch of openRuns(reader, history.job)) this.#remember(launch);
       if (history.job.dependentJobs !== null) this.#noteEnds(reader, history);
       for (const one of [name, ...(history.job.dependentJobs ?? [])]) {
         const follower = historyOf(one);
@@ -59,9 +60,9 @@ export class Followers {
     for (const follower of followers) this.#judge(reader, follower, historyOf);
   }
 
-  #remember(reader: StateReader, { job, runStamp, cause }: OpenRun): void {
+  #remember({ runStamp, cause, startedBy }: Run): void {
     if (cause !== 'parent' || this.#parentsOf.has(runStamp)) return;
-    const parents = reader.get('launchParents', keyOfRun(job, runStamp)) ?? [];
+    const parents = startedBy?.parents ?? [];
     this.#parentsOf.set(runStamp, new Map(parents.map((parent) => [parent.job, parent.runStamp])));
   }
 
@@ -78,8 +79,8 @@ export class Followers {
     if (known.length < parents.length) expect.fail(`a parent of ${job.name} doesn't exist`);
     const rule = JSON.stringify(job.after);
     const notes = JSON.stringify([
-      notesOf(history, /./),
-      known.map((parent) => notesOf(parent, /^no target|disabled/)),
+      notesOf(history),
+      known.map((parent) => notesOf(parent, ['no_targets', 'disabled', 'disabled_during_run'])),
     ]);
     let watched = this.#watched.get(job.name);
     const begun = openRuns(reader, job).filter(
@@ -202,15 +203,11 @@ function isSameCycle(reader: StateReader, { name }: JobRecord, parents: readonly
   return new Set(shifts).size <= 1;
 }
 
-/** Returns the latest note about a skipped run whose reason matches. */
-const notesOf = ({ notes }: JobHistory, reason: RegExp): RunNote | undefined =>
-  notes.findLast((note) => note.kind === 'skipped' && reason.test(note.reason));
+/** Returns the latest note about a skipped run with any reason or with one of these. */
+const notesOf = ({ notes }: JobHistory, codes?: readonly ReasonCode[]): RunNote | undefined =>
+  notes.findLast((note) => note.kind === 'skipped' && codes?.includes(note.reason.code) !== false);
 
-function openRuns(reader: StateReader, { name }: JobRecord): OpenRun[] {
-  const launches: OpenRun[] = [];
-  reader.scan('launches', `${name}\0`, (_, launch) => launches.push(launch) > 0);
-  return launches;
-}
+const openRuns = (reader: StateReader, { name }: JobRecord): readonly Run[] => reader.openRuns(name);
 
 const endedLaunches = (reader: StateReader, { job, executions }: JobHistory): readonly bigint[] => {
   const open = new Set(openRuns(reader, job).map(({ runStamp }) => runStamp));

@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import type { JobName, Stamp } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { ReasonCode } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import type { DueTimes } from './due-times.ts';
 import { forgetful, lasting, windowMsOfHurried } from './jobs.ts';
@@ -91,19 +92,19 @@ function checkOneLaunchPerDueTime({ job, executions: all, notes }: JobHistory, d
   for (const [dueMs, groups] of launchesAt(executions)) {
     if (groups.size > 1) expect.fail(`${groups.size} launches of ${job.name} at ${dueMs}`);
     const isOfDueTime = ({ fromMs, toMs, reason }: RunNote): boolean =>
-      fromMs <= dueMs && dueMs <= toMs && !reason.startsWith('run by hand');
+      fromMs <= dueMs && dueMs <= toMs && reason.request === undefined;
     const beside = notes.filter(isOfDueTime);
     if (beside.length === 0) continue;
     const hasFailed = executions.some(
       ({ scheduledAtMs, outcome }) => scheduledAtMs === dueMs && (outcome === 'failed' || outcome === 'lost'),
     );
-    const contradicting = beside.filter(({ reason }) => !(hasFailed && reason.startsWith('no target nodes')));
+    const contradicting = beside.filter(({ reason }) => !(hasFailed && reason.code === 'no_targets'));
     if (contradicting.length === 0) continue;
     expect.fail(`notes that contradict the launch of ${job.name} at ${dueMs}: ${contradicting.map(textOf).join(', ')}`);
   }
 }
 
-const textOf = (note: RunNote): string => `${note.kind} ${note.fromMs} to ${note.toMs}: ${note.reason}`;
+const textOf = (note: RunNote): string => `${note.kind} ${note.fromMs} to ${note.toMs}: ${note.reason.code}`;
 
 /** P1, "at least one record", and P8: all due times since the schedule took effect are recorded, and no others. */
 function checkEveryDueTime(history: JobHistory, options: CheckOptions): void {
@@ -241,7 +242,7 @@ export function checkDecidedInTime({ job, notes, work }: JobHistory, latestMs: n
   const givenUp = notes.find(({ kind, toMs }) => kind === 'missed' && toMs >= latestMs - windowMsOf(job));
   if (givenUp !== undefined) expect.fail(`P1: ${job.name} was missed within its window: ${textOf(givenUp)}`);
   const isEarly = (atMs: number): boolean => atMs > latestMs;
-  const leftOut = notes.find(({ reason, fromMs }) => becauseOfOthers.test(reason) && isEarly(fromMs));
+  const leftOut = notes.find(({ reason, fromMs }) => becauseOfOthers.has(reason.code) && isEarly(fromMs));
   if (leftOut !== undefined) expect.fail(`P3: ${job.name} was skipped before it was due: ${textOf(leftOut)}`);
   const waiting = work.find(({ waits, scheduledAtMs }) => waits?.for === 'queue' && isEarly(scheduledAtMs));
   if (waiting !== undefined) expect.fail(`P3: ${job.name} was queued before it was due at ${waiting.scheduledAtMs}`);
@@ -254,7 +255,7 @@ function windowMsOf({ name, catchup }: JobRecord): number {
   return catchup.policy === 'skip' ? promised.punctualMs : 0;
 }
 
-const becauseOfOthers = /^concurrent execution|^as many launches wait/u;
+const becauseOfOthers: ReadonlySet<ReasonCode> = new Set(['overlap', 'queue_limit']);
 
 /** Checks that waiting launches and executions are counted correctly and don't exceed their limits. */
 function checkWaiting({ job, executions, work, notes }: JobHistory, tally: Tally): void {
@@ -273,7 +274,7 @@ function checkWaiting({ job, executions, work, notes }: JobHistory, tally: Tally
   tally.count('execution that waited for max_executions', count('job'));
   tally.count('execution that waited for capacity on its node', count('node'));
   tally.count('execution replaced', executions.filter(({ stop }) => stop === 'replaced').length);
-  tally.count('launch superseded', notes.filter(({ reason }) => reason.endsWith('(replace)')).length);
+  tally.count('launch superseded', notes.filter(({ reason }) => reason.code === 'replaced').length);
 }
 
 /**

@@ -1,8 +1,16 @@
 import { type Stamp, stamp } from '../../../src/common/units.ts';
+import { withProgress } from '../../../src/state/jobs/job-fields.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { keyText } from '../../../src/state/machine/keys.ts';
-import { type Table, tables } from '../../../src/state/machine/tables.ts';
-import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { type RecordOf, type Table, tables } from '../../../src/state/machine/tables.ts';
+import {
+  type ExecutionRecord,
+  noteOf,
+  type Run,
+  type RunNote,
+  type UnplacedWork,
+} from '../../../src/state/runs/records.ts';
+import { isEarlier } from '../../../src/state/runs/run-ledger.ts';
 import type { StoreWrite } from '../../../src/store/port.ts';
 import type { SimulatedDisk } from '../host/store.ts';
 import { KeptSum } from './kept-sum.ts';
@@ -42,13 +50,22 @@ class Records<Value> {
 }
 
 class JobRecords {
-  job: JobRecord | null = null;
+  settings: RecordOf<'jobs'> | null = null;
+  progress: RecordOf<'progress'> | null = null;
   deletions = 0;
   /** Launches up to this stamp belong to deleted jobs with the same name. */
   deletedUntil = stamp(0n);
-  readonly executions = new Records(tables.executions.decode);
-  readonly notes = new Records(tables.notes.decode);
+  readonly runs = new Records<Run>(tables.runs.decode);
+  readonly attempts = new Records(tables.attempts.decode);
+  readonly notes = new Records((bytes) => noteOf(tables.runs.decode(bytes)));
   readonly work = new Records(tables.work.decode);
+  /** Null if it has to be computed again, because a record was written. */
+  history: JobHistory | null = null;
+
+  executions(): readonly ExecutionRecord[] {
+    const inRuns = this.runs.values.flatMap(({ attempts }) => attempts);
+    return [...inRuns, ...this.attempts.values].sort((a, b) => (isEarlier(a, b) ? -1 : 1));
+  }
 }
 
 /**
@@ -73,9 +90,15 @@ export class Mirror {
   /** Undefined if the job doesn't exist. */
   history(name: string): JobHistory | undefined {
     const records = this.#jobs.get(name);
-    if (records === undefined || records.job === null) return undefined;
-    const { job, executions, notes, work } = records;
-    return { job, executions: executions.values, notes: notes.values, work: work.values };
+    if (records === undefined || records.settings === null || records.progress === null) return undefined;
+    const { settings, progress, notes, work } = records;
+    records.history ??= {
+      job: withProgress(settings, progress),
+      executions: records.executions(),
+      notes: notes.values,
+      work: work.values,
+    };
+    return records.history;
   }
 
   deletionsOf(name: string): number {
@@ -103,21 +126,24 @@ export class Mirror {
   #take({ key, value }: StoreWrite): void {
     const is = (table: Table): boolean => key[0] === tables[table].code;
     if (is('jobs')) this.#takeJob(this.#of(keyText(key)), value);
-    else if (is('executions')) this.#ofRecord(key, (records, text) => records.executions.write(text, value));
-    else if (is('notes')) this.#ofRecord(key, (records, text) => records.notes.write(text, value));
+    else if (is('progress')) this.#of(keyText(key)).progress = value && tables.progress.decode(value);
+    else if (is('attempts')) this.#ofRecord(key, (records, text) => records.attempts.write(text, value));
+    else if (is('runs'))
+      this.#ofRecord(key, ({ runs, notes }, text) => (text.includes('\0n\0') ? notes : runs).write(text, value));
     else if (is('work')) this.#ofRecord(key, (records, text) => records.work.write(text, value));
   }
 
   #takeJob(records: JobRecords, value: Uint8Array | null): void {
-    records.job = value === null ? null : tables.jobs.decode(value);
+    records.settings = value === null ? null : tables.jobs.decode(value);
     if (value !== null) return;
     records.deletions += 1;
-    records.deletedUntil = records.executions.values.at(-1)?.stamp ?? records.deletedUntil;
+    records.deletedUntil = records.executions().at(-1)?.stamp ?? records.deletedUntil;
   }
 
   #ofRecord(key: Uint8Array, write: (records: JobRecords, key: string) => void): void {
     const text = keyText(key);
-    write(this.#of(text.slice(0, text.indexOf('\0'))), text);
+    // Planned runs and lost runs of deleted jobs are not among the records of a job.
+    if (!text.startsWith('\0')) write(this.#of(text.slice(0, text.indexOf('\0'))), text);
   }
 
   #of(name: string): JobRecords {
@@ -127,6 +153,7 @@ export class Mirror {
       records = new JobRecords();
       this.#jobs.set(name, records);
     }
+    records.history = null;
     return records;
   }
 }

@@ -1,6 +1,7 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
+import { isPause } from '../../../src/state/runs/reasons.ts';
 import { textOf } from '../../support/api/api-harness.ts';
 import { Fleet } from './fleet.ts';
 
@@ -97,7 +98,7 @@ class PausedCluster {
     const notes = reader.notes(jobName(job));
     const missed = notes.find(({ kind, fromMs: first }) => kind === 'missed' && first >= fromMs && first < untilMs);
     assert(missed === undefined, `${job} has a missed run during the pause`);
-    const paused = notes.filter(({ reason }) => isPausedReason(reason));
+    const paused = notes.filter(({ reason }) => isPause(reason));
     assert(paused.length <= 1, `${job} has ${paused.length} records of the pause`);
     const executions = reader.executions(jobName(job));
     const due = this.dueIn(job, fromMs, untilMs);

@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import { decodeLogEntry, entryKey } from '../../../actors/log/records.ts';
 import { type LogIndex, logIndex } from '../../../src/common/units.ts';
 import { singleKey } from '../../../src/state/machine/keys.ts';
+import { stateCheck } from '../../../src/state/machine/state-hash.ts';
 import { singles } from '../../../src/state/machine/tables.ts';
 import type { StoreName, StoreWrite } from '../../../src/store/port.ts';
 import { type OneNode, onlooker } from './one-node.ts';
@@ -75,7 +76,7 @@ export class ReplicationJudge {
   #applied({ node }: OneNode): void {
     const state = node.disk.portFor(onlooker).open('state', 'read');
     const index = state.read(appliedKey, singles.applied.decode);
-    const check = state.read(checkKey, decodeStateCheck);
+    const check = state.read(checkKey, stateCheck.decode);
     if (index === undefined || check === undefined) return;
     const stores = node.disk.portFor(onlooker);
     // If the log is in etcd, there are no local entries to compare. Instead, the state contains a mark that identifies

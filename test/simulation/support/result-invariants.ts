@@ -3,6 +3,8 @@ import type { WallMs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { findRange, isDueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';
+import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
+import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Tally } from './tally.ts';
 
@@ -24,16 +26,14 @@ function hasSucceeded(run: readonly ExecutionRecord[]): boolean {
  */
 export function checkResults(reader: StateReader, { name, openRuns }: JobRecord, tally: Tally): void {
   if (openRuns > 0) return;
-  const ranges = reader.list('outcomes', `${name}\0`).flatMap((record) => record.ranges.toReversed());
+  const ranges = readOutcomes(reader, name).ranges.toReversed();
   const runs = new Map<WallMs, Map<bigint, ExecutionRecord[]>>();
   for (const execution of reader.executions(name).filter(({ wiped }) => !wiped)) {
     const { scheduledAtMs, runStamp } = execution;
     const ofTime = runs.get(scheduledAtMs) ?? new Map<bigint, ExecutionRecord[]>();
     runs.set(scheduledAtMs, ofTime.set(runStamp, [...(ofTime.get(runStamp) ?? []), execution]));
   }
-  const incomplete = reader
-    .notes(name)
-    .filter(({ reason }) => /^(?:rollout_stopped|disabled_during_run): /.test(reason));
+  const incomplete = reader.notes(name).filter(({ reason }) => leavesOutNodes(reason));
   for (const [dueMs, ofTime] of runs) {
     const own = [...ofTime.values()];
     // The run has no executions on the nodes on which it wasn't started.

@@ -106,7 +106,7 @@ function putAllBack(seed: number, random: Prng): void {
   work.awaitMore('a cluster that was restored from a copy');
   simulation.runFor(10_000);
   const notes = fleet.awaitLeader().read()?.notes(jobName('short')) ?? [];
-  const isKnown = notes.some(({ reason }) => reason === rolledBackReason);
+  const isKnown = notes.some(({ reason }) => reason.code === 'rolled_back');
   assert(isKnown, 'runs that the copies do not know of must be recorded as missed, with the reason');
   work.judge();
 }

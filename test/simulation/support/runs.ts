@@ -116,7 +116,7 @@ export class Runs {
   }
 
   check(reader: StateReader): void {
-    const planned = reader.list('plannedRuns');
+    const planned = reader.list('runs', '\0plan\0').filter(({ runStamp }) => runStamp === 0n);
     for (const name of this.#counts.keys()) {
       const job = reader.job(jobName(name));
       if (job !== undefined) this.checkJob(historyOf(reader, job), planned.filter((run) => run.job === name).length);
@@ -136,7 +136,7 @@ export class Runs {
     const manual = executions.filter(isRun).length + work.filter(isRun).length;
     // A waiting run is skipped, with a note, if its job is disabled or its node is missing for too long.
     const isDropped = ({ reason }: RunNote): boolean =>
-      reason === disabledReason || reason.startsWith('no target nodes');
+      (reason.code === 'disabled' || reason.code === 'no_targets') && reason.request === undefined;
     const dropped = notes.filter(isDropped).length;
     const acknowledged = count.acknowledged + (planned === null ? 0 : later.acknowledged - planned);
     const unanswered = count.unanswered + later.unanswered + (planned === null ? later.acknowledged : 0);

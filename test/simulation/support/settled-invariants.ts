@@ -93,7 +93,7 @@ export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): 
   for (const { name, retries, onLost } of lasting) {
     const executions = reader.executions(name);
     // There was no node for these runs for a long time.
-    const withoutNode = reader.notes(name).filter(({ reason }) => reason.startsWith('no target nodes'));
+    const withoutNode = reader.notes(name).filter(({ reason }) => reason.code === 'no_targets');
     for (const { runStamp, attempt, outcome, finishedAtNs, stop, scheduledAtMs } of executions) {
       const isDue = outcome === 'lost' ? onLost === 'rerun' : outcome === 'failed' && attempt <= retries;
       if (!isDue || stop !== null) continue;

@@ -1,4 +1,4 @@
-import { type JobName, jobName } from '../../../src/common/units.ts';
+import { type ExecutionId, type JobName, jobName } from '../../../src/common/units.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
@@ -66,7 +66,7 @@ export class Starts {
     if (maxExecutions > 0 && atOnce > maxExecutions)
       this.wrong.push(`P3: ${executionId} of ${job} began, but ${atOnce} executions run on the node`);
     const reader = this.#under.read();
-    const known = reader?.get('executions', `${job}\0${executionId}`);
+    const known = reader?.execution(job, executionId as ExecutionId);
     const earlyMs = scheduledAtMs - this.#dueUntilMs(attempt, known?.cause, scheduledAtMs);
     if (earlyMs > 0) this.wrong.push(`P1: ${executionId} of ${job} began ${earlyMs} ms early`);
     if (this.isCalm && attempt === 1) this.#checkPunctual(executionId, reader?.job(job), scheduledAtMs);
