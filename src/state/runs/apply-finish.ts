@@ -32,7 +32,7 @@ import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { defaultInput, findRunObstacle, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { isRepeatedAsBefore, statusAsBefore } from './previous-rules.ts';
+import { isRepeatedAsBefore, statusAsBefore, stepAsBefore } from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
 import { isEarlier } from './run-ledger.ts';
@@ -65,7 +65,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   const isTrial = isTrialRun(run);
   const keepsStatus = status === null || isTrial;
   const job = changedJob(stored, { openRuns: stored.openRuns - 1, status: keepsStatus ? stored.status : status });
-  ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
+  ledger.reruns.runEnded(ledger.hasRules(release07Level) ? run : stepAsBefore(open), job.openRuns === 0, atNs);
   ledger.stats.add(statsOfRun(run));
   ledger.putJob(countFailure(job, result, isTrial));
   const isReported = status === 'success' && hasNotificationFor(job.notify, 'success');

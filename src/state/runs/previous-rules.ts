@@ -64,6 +64,12 @@ export function statusAsBefore({ succeeded, failed }: Run): (typeof endedStatuse
   return succeeded === 0 ? 'failed' : 'partially_failed';
 }
 
+/** Returns the run as its rerun counts it: by the counters alone, like the status. */
+export function stepAsBefore(run: Run): Run {
+  const status = statusAsBefore(run);
+  return { ...run, result: status === 'success' ? 'succeeded' : status };
+}
+
 /** A lost attempt counts as repeated if any attempt with the next number waits, even if it repeats another one. */
 export const isRepeatedAsBefore = (
   lost: ExecutionRecord,
