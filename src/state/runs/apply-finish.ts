@@ -32,7 +32,7 @@ import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { defaultInput, findRunObstacle, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { isRepeatedAsBefore, statusAsBefore, stepAsBefore } from './previous-rules.ts';
+import { droppedRetryAsBefore, isRepeatedAsBefore, statusAsBefore, stepAsBefore } from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
 import { isEarlier } from './run-ledger.ts';
@@ -202,8 +202,7 @@ export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallN
       late: null,
       stop: null,
     };
-    // Release 0.6 counts a lost attempt as failed here, even if its node has reported a success in the meantime.
-    nodeEnded(ledger, run, ledger.hasRules(release07Level) ? last : { ...last, late: null }, out);
+    nodeEnded(ledger, run, ledger.hasRules(release07Level) ? last : droppedRetryAsBefore(last), out);
   }
   settleRun(ledger, work, atNs, out);
 }

@@ -70,6 +70,13 @@ export function stepAsBefore(run: Run): Run {
   return { ...run, result: status === 'success' ? 'succeeded' : status };
 }
 
+/**
+ * A dropped retry always counts as a failure, even if the attempt before it has succeeded late, or if an attempt that has
+ * succeeded on another node is mistaken for that one.
+ */
+export const droppedRetryAsBefore = ({ outcome, stop }: Pick<ExecutionRecord, 'outcome' | 'stop'>) =>
+  ({ outcome: outcome === 'lost' ? outcome : 'failed', late: null, stop }) as const;
+
 /** A lost attempt counts as repeated if any attempt with the next number waits, even if it repeats another one. */
 export const isRepeatedAsBefore = (
   lost: ExecutionRecord,
