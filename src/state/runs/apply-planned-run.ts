@@ -58,8 +58,8 @@ function findDue({ runs }: Ledger, ref: PlannedRunRef): PlannedRecord | undefine
 
 export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef): CommandResult {
   const { plans } = ledger.runs;
-  // The run may have been put off since the client read it.
-  const run = findDue(ledger, ref) ?? findPlan(plans.reads, ref.job, ref.id);
+  // The run may have been put off since the client read it. Release 0.6 only finds runs that are still planned.
+  const run = findDue(ledger, ref) ?? (ledger.hasRules(release07Level) ? findPlan(plans.reads, ref.job, ref.id) : undefined);
   if (run === undefined) return refused('planned_run_not_found', '');
   if (run.reason?.code === 'cancelled') return DONE;
   if (run.result !== null || run.runStamp !== 0n) return refused('planned_run_started', '');
