@@ -4,6 +4,7 @@ import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordNotRepeated } from './absences.ts';
+import { findStepObstacle } from '../reruns/apply-rerun.ts';
 import type { Begun } from './begin-launch.ts';
 import { runLimits } from './limits.ts';
 import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
@@ -96,9 +97,11 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
     return;
   }
   const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
-  const begun: Begun = isCurrent
-    ? startRequestedRun(ledger, request, nowNs, out)
-    : { type: 'refused', reason: because('job_deleted') };
+  const obstacle = isCurrent ? findStepObstacle(ledger, job, input) : null;
+  const begun: Begun =
+    isCurrent && obstacle === null
+      ? startRequestedRun(ledger, request, nowNs, out)
+      : { type: 'refused', reason: obstacle === null ? because('job_deleted') : because('refused', obstacle) };
   if (!hasRules) listPlanAsBefore(ledger, run, begun, nowNs);
   if (begun.type !== 'refused') return;
   plans.addEnded(withoutStart(run, begun.reason, nowMs));
