@@ -108,6 +108,7 @@ function stormFor(patch) {
   if (basename(patch).startsWith('rollback-')) return 'rollback';
   if (basename(patch).startsWith('pause-')) return 'pause';
   if (basename(patch).startsWith('rerun-')) return 'rerun';
+  if (basename(patch).startsWith('result-')) return 'result';
   if (basename(patch).startsWith('rollout-')) return 'rollout';
   const files = changedFiles(patch).filter((path) => path !== '');
   if (files.every((path) => path.startsWith('actors/log/core/'))) return 'raft';

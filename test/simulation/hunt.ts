@@ -9,6 +9,7 @@ import { stormOfMembership } from './support/membership-storm.ts';
 import { stormOfPauses } from './support/pause-storm.ts';
 import { stormOfRaft } from './support/raft-storm.ts';
 import { stormOfReruns } from './support/rerun-storm.ts';
+import { stormOfResults } from './support/result-storm.ts';
 import { stormOfRollback } from './support/rollback-storm.ts';
 import { stormOfRollouts } from './support/rollout-storm.ts';
 import { stormOfSnapshots } from './support/snapshot-storm.ts';
@@ -92,6 +93,7 @@ const clusterStorms: Readonly<Record<string, (seed: number) => void>> = {
   pause: stormOfPauses,
   rerun: stormOfReruns,
   rollout: stormOfRollouts,
+  result: stormOfResults,
   etcd: stormOfEtcd,
   snapshots: stormOfSnapshots,
 };

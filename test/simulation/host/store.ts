@@ -162,6 +162,11 @@ export class SimulatedDisk {
     };
   }
 
+  /** Whether the store can be opened for reading. */
+  wasOpened(name: StoreName): boolean {
+    return this.#files.get(name)?.writerWasOpen === true;
+  }
+
   /** Returns the files for one incarnation of an actor. */
   openFiles(): AppendFiles {
     return this.#appendFiles.open(this);

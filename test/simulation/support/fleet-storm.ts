@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { watchCommitted } from './committed-log.ts';
 import { ourFault } from './disk-faults.ts';
 import { DueTimes } from './due-times.ts';
 import { Fleet, type FleetShape } from './fleet.ts';
@@ -13,9 +14,12 @@ import { bodyOf, lasting } from './jobs.ts';
 import { JudgedSpans } from './judged-spans.ts';
 import { checkJobs } from './launch-invariants.ts';
 import type { OneNode } from './one-node.ts';
+import type { Entries } from './replica.ts';
 import { ReplicationJudge } from './replication-judge.ts';
+import { judgeRuns } from './run-judge.ts';
 import { whatStays, withoutProcess } from './settled-invariants.ts';
 import { Tally } from './tally.ts';
+import { checkTimeline } from './timeline-invariant.ts';
 
 /** Durations in virtual time. */
 const stormMs = 60_000;
@@ -45,6 +49,7 @@ const shapeOf = (seed: number, isInEtcd: boolean): FleetShape => ({
 export class FleetStorm {
   readonly fleet: Fleet;
   readonly replication = new ReplicationJudge();
+  readonly entries: Entries;
   readonly #starts: FleetStarts;
   readonly #random: Prng;
   readonly #dueTimes = new DueTimes();
@@ -62,6 +67,7 @@ export class FleetStorm {
     this.#clients = new FleetClients(this.fleet, this.#random.fork('clients'));
     this.#jobClients = new JobClients(this.fleet, this.#random.fork('job clients'));
     for (const server of this.fleet.servers) this.replication.watch(server);
+    this.entries = watchCommitted(this.fleet.servers);
   }
 
   /** Summarizes what happened and what was checked. */
@@ -162,7 +168,10 @@ export class FleetStorm {
     const held = whatStays(look, () => this.fleet.simulation.runFor(500));
     expect(held, 'open executions without a process').toEqual([]);
     const reader = this.#read();
-    if (reader !== null) this.#clients.check(reader);
+    assert(reader !== null, 'the servers must be running');
+    this.#clients.check(reader);
+    checkTimeline(reader);
+    judgeRuns(this.entries);
     const applied = this.fleet.servers.map(({ node }) => node.metrics.readGauges().get('state_applied_index') ?? 0);
     expect(
       Math.max(...applied) - Math.min(...applied),

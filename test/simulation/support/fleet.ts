@@ -4,6 +4,7 @@ import { assert } from '../../../src/common/assert.ts';
 import { type NodeName, nodeName } from '../../../src/common/units.ts';
 import type { Envelope } from '../../../src/runtime/envelope.ts';
 import { Simulation } from '../host/simulation.ts';
+import type { SimulationTable } from '../host/table.ts';
 import { EtcdTwin } from './etcd-twin.ts';
 import { OneNode } from './one-node.ts';
 import type { HttpEnd } from './simulated-http.ts';
@@ -20,13 +21,22 @@ export interface FleetShape {
   /** The log is stored in an etcd that all servers share. */
   readonly isInEtcd?: boolean;
   readonly hasLogOnly?: boolean;
+  /** Returns the command level that a server is seen to announce, so that it can pose as one of an earlier release. */
+  readonly levelOf?: (server: string) => number;
+  /** Changes the table of each node's actors. */
+  readonly adapt?: (table: SimulationTable) => SimulationTable;
   /** Called with the result of each command that was submitted to a server. */
   readonly onEnded?: (request: number, outcome: ProposalOutcome) => void;
 }
 
 /** Encodes messages like a real node. Messages of `roster.ts`, which takes the place of gossip, are only copied. */
-const networkCodec = (envelope: Envelope, to: string): Envelope | null =>
-  envelope.to === 'membership' ? structuredClone(envelope) : messageCodec.carry(envelope, to);
+function carry(envelope: Envelope, to: string, levelOf: FleetShape['levelOf']): Envelope | null {
+  if (envelope.to !== 'membership') return messageCodec.carry(envelope, to);
+  const copy = structuredClone(envelope);
+  const { member } = copy.message as { member?: { readonly name: string; commandLevel: number } };
+  if (member !== undefined && levelOf !== undefined) member.commandLevel = levelOf(member.name);
+  return copy;
+}
 
 /** Several nodes with virtual time that form a cluster: servers s1 to sN, agents a1 to aN. */
 export class Fleet {
@@ -39,8 +49,8 @@ export class Fleet {
     seed: number,
     { servers, agents, expects = [], localZones = [], isInEtcd = false, ...shape }: FleetShape,
   ) {
-    const { keepsFewEntries = false, hasLogOnly = false, onEnded = () => undefined } = shape;
-    this.simulation = new Simulation(seed, { networkCodec });
+    const { keepsFewEntries = false, hasLogOnly = false, onEnded = () => undefined, adapt = (table) => table } = shape;
+    this.simulation = new Simulation(seed, { networkCodec: (envelope, to) => carry(envelope, to, shape.levelOf) });
     this.etcd = isInEtcd ? new EtcdTwin(this.simulation, this.simulation.random.fork('etcd')) : null;
     const log = this.etcd === null ? {} : { etcd: this.etcd };
     const names = (letter: string, count: number): NodeName[] =>
@@ -57,6 +67,7 @@ export class Fleet {
         nodes,
         keepsFewEntries,
         hasLogOnly,
+        adapt,
         ...log,
       });
     this.servers = serverNames.map((name, at) => make(name, true, expects[at], localZones[at]));

@@ -3,7 +3,10 @@ import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { isPause } from '../../../src/state/runs/reasons.ts';
 import { textOf } from '../../support/api/api-harness.ts';
+import { watchCommitted } from './committed-log.ts';
 import { Fleet } from './fleet.ts';
+import type { Entries } from './replica.ts';
+import { judgeRuns } from './run-judge.ts';
 
 /** The wall clock at virtual time 0. */
 const START_MS = Date.UTC(2026, 0, 1);
@@ -115,10 +118,11 @@ class PausedCluster {
 }
 
 /** Pauses schedules while leaders crash. The pause ends at the requested time, or earlier by another request. */
-export function stormOfPauses(seed: number): void {
+export function stormOfPauses(seed: number): Entries {
   const random = new Prng(seed);
   const cluster = new PausedCluster(seed);
   const { simulation } = cluster.fleet;
+  const entries = watchCommitted(cluster.fleet.servers);
   cluster.fleet.awaitLeader();
   simulation.runFor(2_000);
   cluster.createJobs(random);
@@ -154,4 +158,6 @@ export function stormOfPauses(seed: number): void {
   const pauses = cluster.ask('GET', '/v1/schedule-pauses');
   assert(Array.isArray(pauses) && pauses.length === 0, 'the pause no longer exists after all its jobs have resumed');
   cluster.judge({ ...pause, untilMs: Date.parse(String(ended.until)) });
+  judgeRuns(entries);
+  return entries;
 }

@@ -1,7 +1,10 @@
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { textOf } from '../../support/api/api-harness.ts';
+import { watchCommitted } from './committed-log.ts';
 import { Fleet } from './fleet.ts';
+import type { Entries } from './replica.ts';
+import { judgeRuns } from './run-judge.ts';
 
 interface ShownStep {
   readonly job: string;
@@ -51,12 +54,14 @@ const keyOfStep = ({ job, scheduled_at }: ShownStep): string => keyOf(job, Date.
  * die.
  */
 class BadNight {
+  readonly entries: Entries;
   readonly #fleet: Fleet;
   readonly #random: Prng;
   readonly #starts: Start[] = [];
 
   constructor(seed: number) {
     this.#fleet = new Fleet(seed, { servers: 3, agents: 2 });
+    this.entries = watchCommitted(this.#fleet.servers);
     this.#random = this.#fleet.simulation.random.fork('repair');
     for (const { machine } of this.#fleet.all) {
       machine.onBegin = ({ jobName: job, scheduledAtMs, executionId }) => {
@@ -197,8 +202,10 @@ class BadNight {
 }
 
 /** Jobs fail at night, and are repeated while leaders die. */
-export function stormOfReruns(seed: number): void {
+export function stormOfReruns(seed: number): Entries {
   const night = new BadNight(seed);
   night.pass();
   night.repair();
+  judgeRuns(night.entries);
+  return night.entries;
 }

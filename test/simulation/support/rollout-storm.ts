@@ -2,7 +2,10 @@ import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { watchCommitted } from './committed-log.ts';
 import { Fleet } from './fleet.ts';
+import type { Entries } from './replica.ts';
+import { judgeRuns } from './run-judge.ts';
 import type { OneNode } from './one-node.ts';
 
 const AGENTS = 5;
@@ -64,10 +67,11 @@ function judge(executions: readonly ExecutionRecord[], atOnce: number, fails: bo
 }
 
 /** Two rollouts, one of which fails on each node in all attempts, while leaders crash and an agent is offline at their due time. */
-export function stormOfRollouts(seed: number): void {
+export function stormOfRollouts(seed: number): Entries {
   const random = new Prng(seed);
   const fleet = new Fleet(seed, { servers: 3, agents: AGENTS });
   const { simulation } = fleet;
+  const entries = watchCommitted(fleet.servers);
   fleet.awaitLeader();
   simulation.runFor(2_000);
   const atOnce = random.between(1, 3);
@@ -87,4 +91,6 @@ export function stormOfRollouts(seed: number): void {
   assert(reader !== null, 'the state of the leader must be readable');
   judge(reader.executions(jobName('healthy')), atOnce, false);
   judge(reader.executions(jobName('broken')), atOnce, true);
+  judgeRuns(entries);
+  return entries;
 }

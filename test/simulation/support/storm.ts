@@ -6,6 +6,7 @@ import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { Simulation } from '../host/simulation.ts';
 import { CalmActs } from './calm-acts.ts';
 import { ClockFaults } from './clock-faults.ts';
+import { watchCommitted } from './committed-log.ts';
 import { Crashes, stoppedWithinMs } from './crashes.ts';
 import { brokenDisk, DiskFaults, flushExitCodes, ourFault } from './disk-faults.ts';
 import { DueTimes } from './due-times.ts';
@@ -20,8 +21,10 @@ import { fewExecutions } from './node-table.ts';
 import { OneNode } from './one-node.ts';
 import { Pace } from './pace-invariant.ts';
 import { PassingJob } from './passing-job.ts';
+import type { Entries } from './replica.ts';
 import { checkRetention, RetentionWatch } from './retention-invariants.ts';
 import { checkPauses } from './retry-invariants.ts';
+import { judgeRuns } from './run-judge.ts';
 import { Runs } from './runs.ts';
 import {
   checkHomeless,
@@ -38,6 +41,7 @@ import { checkSizes } from './size-invariant.ts';
 import { Starts } from './starts.ts';
 import { Stops } from './stops.ts';
 import { Tally } from './tally.ts';
+import { checkTimeline } from './timeline-invariant.ts';
 import { TouchedJobs } from './touched-jobs.ts';
 
 /** Durations in virtual time. */
@@ -67,6 +71,7 @@ const noticedWithinMs = 100;
 export class Storm {
   readonly simulation: Simulation;
   readonly tally = new Tally();
+  readonly entries: Entries;
   readonly #load: Load;
   readonly #listener: EventListener;
   readonly #runs: Runs;
@@ -130,6 +135,7 @@ export class Storm {
       stops: this.#stops,
       tally: this.tally,
     });
+    this.entries = watchCommitted([under]);
     this.simulation.afterEvent = this.#touched.judge;
   }
 
@@ -355,6 +361,9 @@ export class Storm {
     const compared = this.#under.node.metrics.readCounters().get('state_checks');
     this.tally.count('P6: hash of the state compared with the log', compared ?? 0);
     this.tally.count('commit kept although its flush had failed', this.#under.node.disk.failedAndKept);
+    this.tally.count('timeline compared with the stored runs', checkTimeline(reader));
+    const cases = judgeRuns(this.entries);
+    this.tally.count('run whose status, children, notification and report agree with its result', cases.get('run found in the report') ?? 0);
     this.#acts.damageState();
   }
 

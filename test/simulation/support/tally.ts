@@ -75,6 +75,8 @@ export const judged = [
   'stop refused because the execution had ended',
   'job checked right after the event that changed it',
   'result of a run compared with its executions',
+  'run whose status, children, notification and report agree with its result',
+  'timeline compared with the stored runs',
   'P1: due time launched',
   'P1: due time missed',
   'P1: due time skipped',

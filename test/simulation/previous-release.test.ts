@@ -1,0 +1,71 @@
+import { describe, expect, it, vi } from 'vitest';
+import { Prng } from '../../bench/support/prng.ts';
+import { oldestLevel } from '../../src/state/machine/command-levels.ts';
+import { MemoryStore } from '../support/fakes/memory-store.ts';
+import { compareDecisions, converted } from './support/decisions.ts';
+import { FleetStorm } from './support/fleet-storm.ts';
+import { stormOfPauses } from './support/pause-storm.ts';
+import { loadPreviousRelease, record, saveRecordings } from './support/previous-release.ts';
+import { randomLog } from './support/random-commands.ts';
+import { type Entries, Replica } from './support/replica.ts';
+import { stormOfReruns } from './support/rerun-storm.ts';
+import { stormOfRollouts } from './support/rollout-storm.ts';
+import { Storm } from './support/storm.ts';
+
+// The simulated servers announce the level of the previous release, so they never adopt the rules of this one.
+vi.mock('../../src/state/machine/command-levels.ts', async (load) => {
+  const levels = await load<{ readonly oldestLevel: number }>();
+  return { ...levels, commandLevel: levels.oldestLevel };
+});
+vi.setConfig({ testTimeout: 3_600_000 });
+
+/** The program of release 0.6, which `npm run upgrade` has built. */
+const program = process.env.UPGRADE_FROM ?? '';
+const first = Number(process.env.SIM_SEED ?? 1);
+const count = Number(process.env.SIM_SEEDS ?? 3);
+const RANDOM_LOGS_PER_SEED = 100;
+const RANDOM_ENTRIES = 250;
+
+/** The logs for `previous-rules.test.ts` and `upgrade.test.ts`. Each of them has shown a difference. */
+const recordedSeeds = [1, 3, 10, 37];
+
+function entriesOf(storm: Storm | FleetStorm): Entries {
+  storm.run();
+  return storm.entries;
+}
+
+const storms: Readonly<Record<string, (seed: number) => readonly Entries[]>> = {
+  'random commands': (seed) =>
+    Array.from({ length: RANDOM_LOGS_PER_SEED }, (_, at) =>
+      randomLog(seed * RANDOM_LOGS_PER_SEED + at, oldestLevel, RANDOM_ENTRIES),
+    ),
+  'one node': (seed) => [entriesOf(new Storm(seed))],
+  'a cluster': (seed) => [entriesOf(new FleetStorm(seed))],
+  pauses: (seed) => [stormOfPauses(seed)],
+  reruns: (seed) => [stormOfReruns(seed)],
+  rollouts: (seed) => [stormOfRollouts(seed)],
+};
+
+describe.runIf(program !== '')('until the rules of this release are adopted', () => {
+  const seeds = Array.from({ length: count }, (_, at) => first + at);
+
+  for (const [name, logsOf] of Object.entries(storms))
+    it.each(seeds)(`both releases make the same decisions with ${name} (seed %i)`, async (seed) => {
+      const release = await loadPreviousRelease(program);
+      const random = new Prng(seed);
+      for (const [at, entries] of logsOf(seed).entries()) {
+        const { decisions, stores } = record(release, entries, [0, 1].map(() => random.between(1, entries.length)));
+        for (const store of [new MemoryStore(), ...stores]) {
+          const current = converted(store);
+          compareDecisions(current, entries, decisions, `log ${at}`);
+          expect(new Replica(current).reader.single('ruleLevel')).toBe(oldestLevel);
+        }
+      }
+    });
+
+  it.runIf(process.env.RECORD_DECISIONS !== undefined)('records the decisions of release 0.6', async () => {
+    const release = await loadPreviousRelease(program);
+    const logs = recordedSeeds.map((seed) => randomLog(seed, oldestLevel, RANDOM_ENTRIES));
+    saveRecordings(logs.map((entries) => record(release, entries, [80, 150, 220])));
+  });
+});

@@ -1,0 +1,81 @@
+import { expect } from 'vitest';
+import { convertNext } from '../../../src/state/conversion/convert-state.ts';
+import { storedTextOf } from '../../../src/state/conversion/previous-reasons.ts';
+import { needsConversion } from '../../../src/state/machine/keys.ts';
+import type { Reason } from '../../../src/state/runs/reasons.ts';
+import type { MemoryStore } from '../../support/fakes/memory-store.ts';
+import { type Applied, type Entries, Replica } from './replica.ts';
+
+/** The names that fields have in the code of the previous release, and in this one. */
+const currentNames: Readonly<Record<string, string>> = {
+  group: 'runStamp',
+  openLaunches: 'openRuns',
+  launchesWaiting: 'runsWaiting',
+};
+
+/** The fields of results, changes, jobs and reruns that show what was decided. */
+const decided: ReadonlySet<string> = new Set(
+  [
+    'type code id job name to start work note how before isCorrection isRetried isMoved hasSurplus parent',
+    'stamp runStamp node epoch attempt cause scheduledAtMs dueAtMs reason waits for sinceMs stop outcome result',
+    'kind fromMs toMs count status successCount errorCount failuresInRow disabled quarantine highWaterMs',
+    'openRuns runsWaiting executionsKept executionsRunning executionsWaiting executionsWaitingForNode notesKept',
+    'parentEnds recordedAhead effectiveFromMs scheduleRevision dependentJobs params',
+    'total succeeded failed cancelled endedAtMs',
+  ].flatMap((line) => line.split(' ')),
+);
+
+/** Describing all jobs takes much longer than applying an entry. */
+const ENTRIES_PER_STATE = 5;
+
+const isReason = (value: object): value is Reason => 'code' in value && 'values' in value;
+
+function describe(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  if (Array.isArray(value)) return `[${value.map(describe).join(', ')}]`;
+  if (isReason(value)) return storedTextOf(value);
+  // Only this release has a result for runs that didn't start, and only release 0.6 has a stamp for some of them.
+  const ignored = 'fromMs' in value && 'kind' in value ? ['result', 'runStamp'] : [];
+  const fields = Object.entries(value).flatMap(([given, field]) => {
+    const name = currentNames[given] ?? given;
+    return decided.has(name) && field !== undefined && !ignored.includes(name) ? `${name}=${describe(field)}` : [];
+  });
+  return `{${fields.sort().join(' ')}}`;
+}
+
+/** Describes what a replica has decided for the entry that it has just applied, in the same words for both releases. */
+export function decisionsOf({ reader, index }: Replica, applied: Applied | null): readonly string[] {
+  if (applied === null) return [];
+  const { command, result, changes } = applied;
+  const jobs = index % ENTRIES_PER_STATE === 0 ? reader.jobsAfter('', Number.MAX_SAFE_INTEGER) : [];
+  const state = jobs.length === 0 ? [] : [...jobs, ...reader.list('reruns'), ...reader.list('work')];
+  const stamps = `${command.type}, last stamp ${reader.meta().lastStamp}`;
+  return [stamps, ...[result, ...changes, ...state].map(describe)];
+}
+
+/** Converts a copy of the store of the previous release. */
+export function converted(previous: MemoryStore): MemoryStore {
+  const store = previous.snapshot();
+  while (needsConversion(store)) store.publish(convertNext(store, 1).writes);
+  return store;
+}
+
+/** Applies the rest of the log to the store, and compares the decisions for each entry with the expected ones. */
+export function compareDecisions(
+  store: MemoryStore,
+  entries: Entries,
+  expected: readonly (readonly string[])[],
+  about: string,
+): void {
+  const replica = new Replica(store);
+  const first = replica.index;
+  for (const entry of entries.slice(first)) {
+    const found = decisionsOf(replica, replica.apply(entry));
+    const wanted = expected[replica.index - 1] ?? [];
+    if (found.join('\n') === wanted.join('\n')) continue;
+    const without = (all: readonly string[], others: readonly string[]): string =>
+      all.filter((line) => !others.includes(line)).join('\n  ');
+    const where = `${about}, entry ${replica.index} (${wanted[0]}), converted after entry ${first}`;
+    expect.fail(`${where}\nonly in 0.6:\n  ${without(wanted, found)}\nonly here:\n  ${without(found, wanted)}`);
+  }
+}

@@ -1,0 +1,101 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
+import type { LogIndex } from '../../../src/common/units.ts';
+import type { Store, StoreWrite } from '../../../src/store/port.ts';
+import { MemoryStore } from '../../support/fakes/memory-store.ts';
+import { decisionsOf } from './decisions.ts';
+import { type Entries, type Release, Replica } from './replica.ts';
+
+/** What the previous release has done with a log. */
+export interface Recording {
+  readonly entries: Entries;
+  /** For each entry: see `decisionsOf`. */
+  readonly decisions: readonly (readonly string[])[];
+  /** Its store after some of the entries, in their order. */
+  readonly stores: readonly MemoryStore[];
+}
+
+interface PreviousRelease extends Release {
+  readonly ConsistencyCheck: new (
+    store: Store,
+    index: number,
+  ) => {
+    stage(writes: readonly StoreWrite[], index: LogIndex, isMarked: boolean): { writes: readonly StoreWrite[] };
+    written(): void;
+  };
+}
+
+const previousModules = [
+  ...['apply', 'ledger', 'log-entries'].map((name) => `src/jobs/state-machine/${name}`),
+  ...['state-reader', 'state-writes'].map((name) => `src/jobs/storage/${name}`),
+  'actors/state/consistency-check',
+];
+
+/** Loads the state machine of release 0.6. `program`: the file `dist/bundle/actors/main.js` of its build. */
+export async function loadPreviousRelease(program: string): Promise<PreviousRelease> {
+  const urls = previousModules.map((name) => pathToFileURL(path.resolve(program, '../../..', `${name}.js`)).href);
+  return Object.assign({}, ...(await Promise.all(urls.map((url) => import(/* @vite-ignore */ url)))));
+}
+
+/** Applies a log with the code of the previous release. `copiedAfter`: the entries after which its store is copied. */
+export function record(release: PreviousRelease, entries: Entries, copiedAfter: readonly number[]): Recording {
+  const store = new MemoryStore();
+  const check = new release.ConsistencyCheck(store, 0);
+  const stateWrites: Release['stateWrites'] = (changes, index) => {
+    const writes = release.stateWrites(changes, index);
+    const hashes = check.stage(writes, index, false).writes;
+    check.written();
+    return [...writes, ...hashes];
+  };
+  const replica = new Replica(store, { ...release, stateWrites });
+  const stores: MemoryStore[] = [];
+  const decisions = entries.map((entry) => {
+    const decided = decisionsOf(replica, replica.apply(entry));
+    if (copiedAfter.includes(replica.index)) stores.push(store.snapshot());
+    return decided;
+  });
+  return { entries, decisions, stores };
+}
+
+/** Returns the writes that create this content. */
+export function recordsOf(store: Pick<Store, 'range'>): readonly { key: Uint8Array; value: Uint8Array }[] {
+  const records: { key: Uint8Array; value: Uint8Array }[] = [];
+  store.range({ from: null, to: null }, (key, value) => records.push({ key, value }) > 0);
+  return records;
+}
+
+interface SavedRecording extends Pick<Recording, 'decisions'> {
+  readonly entries: readonly string[];
+  readonly stores: readonly (readonly (readonly [key: string, value: string])[])[];
+}
+
+const file = 'test/fixtures/decisions-0.6.json.br';
+const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
+const root = path.resolve(import.meta.dirname, '../../..');
+
+export function saveRecordings(recordings: readonly Recording[]): void {
+  const saved = recordings.map(
+    ({ entries, decisions, stores }): SavedRecording => ({
+      entries: entries.map(toText),
+      decisions,
+      stores: stores.map((store) => recordsOf(store).map(({ key, value }) => [toText(key), toText(value)])),
+    }),
+  );
+  writeFileSync(path.join(root, file), brotliCompressSync(JSON.stringify(saved)));
+}
+
+export function readRecordings(): readonly Recording[] {
+  const saved: readonly SavedRecording[] = JSON.parse(String(brotliDecompressSync(readFileSync(path.join(root, file)))));
+  return saved.map(({ entries, decisions, stores }) => ({
+    entries: entries.map(toBytes),
+    decisions,
+    stores: stores.map((records) => {
+      const store = new MemoryStore();
+      store.publish(records.map(([key, value]) => ({ key: toBytes(key), value: toBytes(value) })));
+      return store;
+    }),
+  }));
+}

@@ -1,0 +1,67 @@
+import type { JobName, Stamp, WallMs } from '../../../src/common/units.ts';
+import type { Change } from '../../../src/state/machine/changes.ts';
+import type { Cause, RunResult, StopReason } from '../../../src/state/runs/records.ts';
+
+interface Attempt {
+  outcome: 'running' | 'success' | 'failed' | 'lost';
+  /** What its node has reported after it was recorded as lost. */
+  late: 'success' | 'failed' | null;
+  /** The stamp of the work that repeats it. Null if none was planned. */
+  next: Stamp | null;
+}
+
+/** What has happened in a run, as far as commands and changes show it. This doesn't use the records of the product. */
+export class RunModel {
+  job: JobName;
+  readonly scheduledAtMs: WallMs;
+  readonly cause: Cause;
+  readonly attempts = new Map<string, Attempt>();
+  /** The stamps of the attempts that were waiting, and haven't started. True for first attempts. */
+  readonly unstarted = new Map<Stamp, boolean>();
+  readonly stops = new Set<StopReason>();
+  /** Whether the run has another command than its job, or repeats a due time. */
+  isTrial = false;
+  isRepetition = false;
+  /** The result that was announced last. Undefined until the run has ended. */
+  result: RunResult | null | undefined;
+  /** Whether a late success may have changed the result, after children were told the first one. */
+  wasCorrected = false;
+  /** The attempt that has just ended, and whose repetition is the next change. */
+  #retried: Attempt | null = null;
+
+  constructor({ job, scheduledAtMs, cause }: Extract<Change, { type: 'launchBegan' }>) {
+    [this.job, this.scheduledAtMs, this.cause] = [job, scheduledAtMs, cause];
+  }
+
+  take(change: Change): void {
+    if (change.type === 'executionOpened') {
+      this.attempts.set(change.start.id, { outcome: 'running', late: null, next: null });
+      this.unstarted.delete(change.start.stamp);
+    } else if (change.type === 'workOpened') {
+      if (this.#retried !== null) this.#retried.next = change.work.stamp;
+      this.#retried = null;
+      this.unstarted.set(change.work.stamp, change.work.attempt === 1);
+    } else if (change.type === 'executionStopping') this.stops.add(change.reason);
+    else if (change.type === 'executionEnded') {
+      const attempt: Attempt = { outcome: change.outcome, late: null, next: null };
+      this.attempts.set(change.id, attempt);
+      this.#retried = change.isRetried ? attempt : null;
+    }
+  }
+
+  /** The attempts that no other one has repeated. */
+  get last(): readonly Attempt[] {
+    return [...this.attempts.values()].filter(({ next }) => next === null || this.unstarted.has(next));
+  }
+
+  /** The result according to docs/reference/guarantees.md. `leavesOutNodes`: whether a rollout has ended early. */
+  expectedResult(leavesOutNodes: boolean): RunResult | null {
+    const { last } = this;
+    if (last.length === 0) return null;
+    if (this.stops.size > 0) return this.stops.has('replaced') ? 'replaced' : 'stopped';
+    const bad = last.filter(({ outcome, late }) => outcome !== 'success' && late !== 'success');
+    if (bad.length === 0 && !leavesOutNodes) return 'succeeded';
+    if (bad.length < last.length) return 'partially_failed';
+    return bad.every(({ outcome }) => outcome === 'lost') && !leavesOutNodes ? 'lost' : 'failed';
+  }
+}
