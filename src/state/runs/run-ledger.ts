@@ -170,7 +170,8 @@ export class RunLedger {
   openRuns(job: JobName, most = Number.POSITIVE_INFINITY): readonly Run[] {
     const open: Run[] = [];
     if (most > 0) this.visit(job, (run) => run.result !== null || open.push(run) < most);
-    return open;
+    // `put` needs runs from `get`, because the timeline must know what they replace.
+    return open.map((run) => this.get(run) ?? run);
   }
 
   execution(job: JobName, at: Stamp, node: NodeName): ExecutionRecord | undefined {
