@@ -55,7 +55,8 @@ const openRun = record({
   cause: oneOf(...causes),
   pending: count(),
   succeeded: count(),
-  failed: count(),
+  /** Negative after some late successes. See `countLateSuccessAsBefore`. */
+  failed: amount(),
   input: later(runInput),
   origins: later(listOf(runRef)),
   ignoresPauses: later(flag),

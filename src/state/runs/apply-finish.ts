@@ -32,7 +32,13 @@ import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { defaultInput, findRunObstacle, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { droppedRetryAsBefore, isRepeatedAsBefore, statusAsBefore, stepAsBefore } from './previous-rules.ts';
+import {
+  countLateSuccessAsBefore,
+  droppedRetryAsBefore,
+  isRepeatedAsBefore,
+  statusAsBefore,
+  stepAsBefore,
+} from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
 import { isEarlier } from './run-ledger.ts';
@@ -309,7 +315,7 @@ function correctLostExecution(
   const before = ledger.runs.get(corrected);
   if (before === undefined || isRepeated(ledger, corrected)) return;
   if (before.result === null) {
-    ledger.runs.put(countLateSuccess(before));
+    ledger.runs.put(ledger.hasRules(release07Level) ? countLateSuccess(before) : countLateSuccessAsBefore(before));
     return;
   }
   const { result, runStamp } = endRun(ledger, countLateSuccess(before), before.endedAtMs);

@@ -6,7 +6,7 @@ import type { Begun } from './begin-launch.ts';
 import { hasJob, type PlannedRecord, withoutStart } from './plan-ledger.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord, endedStatuses, Run, UnplacedWork } from './records.ts';
-import { countNode, lastAttempts } from './run-results.ts';
+import { countLateSuccess, countNode, lastAttempts } from './run-results.ts';
 
 /*
  * The decisions in which release 0.6 differs from this one. Until the cluster adopts the rules of this release, all
@@ -76,6 +76,12 @@ export function stepAsBefore(run: Run): Run {
  */
 export const droppedRetryAsBefore = ({ outcome, stop }: Pick<ExecutionRecord, 'outcome' | 'stop'>) =>
   ({ outcome: outcome === 'lost' ? outcome : 'failed', late: null, stop }) as const;
+
+/**
+ * If a late success is mistaken for that of a last attempt, the number of failures can become negative. The status depends
+ * on it, and so do the children.
+ */
+export const countLateSuccessAsBefore = (run: Run): Run => ({ ...countLateSuccess(run), failed: run.failed - 1 });
 
 /** A lost attempt counts as repeated if any attempt with the next number waits, even if it repeats another one. */
 export const isRepeatedAsBefore = (

@@ -46,7 +46,7 @@ const executionTail = record({
   startedBy: later(startedBy),
   stoppedBy: later(text()),
   /** Only in the data of release 0.6: on how many nodes the run has succeeded and failed. */
-  nodeCounts: later(record({ succeeded: count(), failed: count() })),
+  nodeCounts: later(record({ succeeded: count(), failed: amount() })),
   startedAs: later(text<JobName>()),
   pod,
   progress: later(outsideProgress),
