@@ -32,7 +32,10 @@ export function storeConvertedRun(
   const isRepeating = cause === 'manual' && wallMsOf(wallNs(runStamp)) - scheduledAtMs > MAX_MANUAL_DELAY_MS;
   const startedBy = begun.startedBy ?? (isRepeating ? ({ how: 'backfill', who: '' } as const) : undefined);
   const details = { ...(input && { input }), ...(startedBy && { startedBy }) };
-  const attempts = guessRepetitions(executions.map(({ nodeCounts: _, ...attempt }) => ({ ...attempt, ...details })));
+  const attempts = guessRepetitions(
+    executions.map(({ nodeCounts: _, ...attempt }) => ({ ...attempt, ...details })),
+    true,
+  );
   const { plan: _, ...stored } = open ?? { plan: undefined };
   const counts = open ?? executions.find(({ nodeCounts }) => nodeCounts !== undefined)?.nodeCounts;
   const plain = {

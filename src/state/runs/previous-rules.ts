@@ -107,13 +107,19 @@ export function recountAsBefore(run: Run, attempts: readonly ExecutionRecord[]):
 
 /**
  * Attempts of release 0.6 don't name the one that they repeat. It is assumed to be the previous attempt on the same node
- * or, if there is none, a previous attempt on another node that didn't succeed.
+ * or, if there is none, a previous attempt on another node that didn't succeed. Unless `isOnlyEnded` is set, this can
+ * even be one that is still running, as that release assumes.
  */
-export function guessRepetitions(attempts: readonly ExecutionRecord[]): readonly ExecutionRecord[] {
+export function guessRepetitions(
+  attempts: readonly ExecutionRecord[],
+  isOnlyEnded = false,
+): readonly ExecutionRecord[] {
   const retries = attempts.filter(({ attempt }) => attempt > 1);
   if (retries.length === 0) return attempts;
   const repeated = new Map<ExecutionRecord, ExecutionRecord>();
-  const open = new Set(attempts.filter(({ outcome }) => outcome !== 'success'));
+  const open = new Set(
+    attempts.filter(({ outcome }) => outcome !== 'success' && !(isOnlyEnded && outcome === 'running')),
+  );
   const byNode = new Map(attempts.map((one) => [`${one.attempt} ${one.node}`, one]));
   for (const retry of retries) {
     const before = byNode.get(`${retry.attempt - 1} ${retry.node}`);
