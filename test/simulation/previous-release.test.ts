@@ -27,7 +27,7 @@ const RANDOM_LOGS_PER_SEED = 100;
 const RANDOM_ENTRIES = 250;
 
 /** The logs for `previous-rules.test.ts` and `upgrade.test.ts`. Each of them has shown a difference. */
-const recordedSeeds = [1, 3, 10, 37];
+const recordedSeeds = [3, 10, 17, 37, 53, 55];
 
 function entriesOf(storm: Storm | FleetStorm): Entries {
   storm.run();
@@ -66,6 +66,6 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
   it.runIf(process.env.RECORD_DECISIONS !== undefined)('records the decisions of release 0.6', async () => {
     const release = await loadPreviousRelease(program);
     const logs = recordedSeeds.map((seed) => randomLog(seed, oldestLevel, RANDOM_ENTRIES));
-    saveRecordings(logs.map((entries) => record(release, entries, [80, 150, 220])));
+    saveRecordings(logs.map((entries) => record(release, entries, [36, 120, 190])));
   });
 });

@@ -9,7 +9,7 @@ import { commandLevel, oldestLevel } from '../../src/state/machine/command-level
 import { needsConversion, singleKey, tableKey } from '../../src/state/machine/keys.ts';
 import { decodeEntry } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
-import { SINGLES_CODE, singles } from '../../src/state/machine/tables.ts';
+import { SINGLES_CODE, singles, tables } from '../../src/state/machine/tables.ts';
 import type { Store, StoreName } from '../../src/store/port.ts';
 import type { MemoryStore } from '../support/fakes/memory-store.ts';
 import { sampleOf } from '../support/sample.ts';
@@ -36,11 +36,16 @@ function recordingOf(seed: number): Recording & { readonly stores: readonly [Mem
 
 const readerOf = (server: OneNode): StateReader => new StateReader(storeOf(server));
 
-/** Returns the records of all tables. The single records tell the position and the origin of a state. */
-const tablesOf = (store: Store): readonly string[] =>
-  recordsOf(store).flatMap(({ key, value }) =>
-    key[0] === SINGLES_CODE ? [] : `${Buffer.from(key).toString('latin1')} ${Buffer.from(value).toString('hex')}`,
+/**
+ * Returns the records of the tables, and checks the timeline, whose bytes depend on the sizes of the batches. The single
+ * records are left out, because they tell the position and the origin of a state.
+ */
+function tablesOf(store: Store): readonly string[] {
+  checkTimeline(new StateReader(store));
+  return recordsOf(store).flatMap(({ key, value }) =>
+    key[0] === SINGLES_CODE || key[0] === tables.timeline.code ? [] : `${Buffer.from(key).toString('latin1')} ${Buffer.from(value).toString('hex')}`,
   );
+}
 
 /** Returns the tables that a server must have after it has converted a store, and applied the rest of the log. */
 function expectedTables(store: MemoryStore, { entries }: Recording): readonly string[] {
@@ -164,7 +169,6 @@ describe('servers that have converted their states at different entries', () => 
     for (const server of fleet.servers) {
       expect(storeOf(server, 'log').get(entryKey(logIndex(1))), 'the first entry of the log').toBeDefined();
       expect(server.node.disk.portFor(onlooker).has('snapshot'), 'whether a copy remains').toBe(false);
-      checkTimeline(readerOf(server));
     }
   });
 });
@@ -193,7 +197,11 @@ describe('entries that a release before the previous one has not applied', () =>
     const dueTimes = startTicking(cluster);
     const leader = readerOf(fleet.awaitLeader());
     const left = leader.jobNamesAfter('', 10).flatMap((job) => leader.executions(job).filter(({ stamp }) => isOfEntries(stamp)));
-    expect([...new Set(left.map(({ outcome }) => outcome))]).toEqual(left.length === 0 ? [] : ['lost']);
+    expect([...new Set(left.map(({ outcome }) => outcome))]).toEqual(['lost']);
+    // The other servers don't have the state of this leader yet.
+    cluster.runFor(2_000);
+    fleet.simulation.runFor(new Prng(seed).below(2_000));
+    crash(fleet.leader(), false);
     awaitOneState(cluster);
     const begun = fleet.servers.flatMap(({ machine }) => machine.begun.map(({ executionId }) => executionId));
     expect(begun.filter((id) => isOfEntries(BigInt(id.slice(0, id.indexOf('-')))))).toEqual([]);
@@ -201,6 +209,7 @@ describe('entries that a release before the previous one has not applied', () =>
     const starting = ['adoptRules', 'launch', 'assign', 'reassign', 'run', 'startPlannedRuns', 'resumeSchedules'];
     expect(added.find(({ type }) => starting.includes(type))).toEqual({ type: 'adoptRules', level: commandLevel });
     expect(dueTimes.length).toBeGreaterThan(3);
+    expect(dueTimes).toEqual([...new Set(dueTimes)]);
   });
 });
 

@@ -33,7 +33,7 @@ export interface FleetShape {
 function carry(envelope: Envelope, to: string, levelOf: FleetShape['levelOf']): Envelope | null {
   if (envelope.to !== 'membership') return messageCodec.carry(envelope, to);
   const copy = structuredClone(envelope);
-  const { member } = copy.message as { member?: { readonly name: string; commandLevel: number } };
+  const { member } = copy.body as { member?: { readonly name: string; commandLevel: number } };
   if (member !== undefined && levelOf !== undefined) member.commandLevel = levelOf(member.name);
   return copy;
 }

@@ -14,6 +14,7 @@ import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun, type Run, type RunResult } from '../../../src/state/runs/records.ts';
 import { reportRuns } from '../../../src/state/runs/report/report.ts';
+import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { isRepetition, isTrialRun } from '../../../src/state/runs/runs.ts';
 import { type Applied, type Entries, Replica } from './replica.ts';
 import { RunModel } from './run-model.ts';
@@ -158,8 +159,10 @@ class RunJudge {
 
   #takeChange(change: Change): void {
     if (change.type === 'launchBegan') this.#began(change);
-    else if (change.type === 'jobDeleted') this.#deleted.add(change.name);
-    else if (change.type === 'jobRenamed') {
+    else if (change.type === 'jobDeleted') {
+      this.#deleted.add(change.name);
+      for (const run of this.#runs.values()) if (run.job === change.name) run.hasLostJob = true;
+    } else if (change.type === 'jobRenamed') {
       if (this.#deleted.has(change.name)) this.#deleted.add(change.to);
       for (const run of this.#runs.values()) if (run.job === change.name) run.job = change.to;
     } else this.#runs.get(runStampOf(change) ?? (0n as Stamp))?.take(change);
@@ -189,7 +192,8 @@ class RunJudge {
   /** Returns the result that a run must have. */
   #expectedResult(model: RunModel, stored: Run | undefined, announced: RunResult | null): RunResult | null {
     // No change tells that a waiting attempt was dropped because a newer run replaces it, or a rollout has ended.
-    if (model.unstarted.size > 0 && stored === undefined) return announced;
+    // Neither do changes tell what remains of a run whose job was deleted, and then created again.
+    if (model.hasLostJob || (model.unstarted.size > 0 && stored === undefined)) return announced;
     if (model.unstarted.size > 0 && stored?.stop === 'replaced') model.stops.add('replaced');
     return model.expectedResult(leavesOutNodes(stored?.reason));
   }
@@ -219,11 +223,20 @@ class RunJudge {
     this.#expect(status, wantedStatus, `the status after ${about}`);
     this.#statuses.set(job, model.isTrial ? change.before : wantedStatus);
     const isSilent = model.isTrial || (isCorrection && result !== 'succeeded');
-    // Ephemeral jobs are notified by their own settings.
-    if (this.#reader.job(job) !== undefined)
+    if (this.#hasExecutionToReport(change, result))
       this.#expect(events.join(), isSilent ? '' : event, `the notification of ${about} (${result})`);
     this.#judgeChildren(change, result, following);
     this.#countCases(model, result);
+  }
+
+  /**
+   * A notification describes an execution. There is none if the job or the executions of the run were deleted, or if the
+   * run was stopped between two nodes.
+   */
+  #hasExecutionToReport(run: RunEnded, result: RunResult): boolean {
+    const executions = this.#reader.job(run.job) === undefined ? [] : this.#reader.executionsOfRun(run);
+    if (result === 'stopped' || result === 'replaced') return executions.some(({ stop }) => stop !== null);
+    return result === 'succeeded' ? executions.some(hasSucceeded) : executions.length > 0;
   }
 
   #judgeChildren({ job, runStamp, isCorrection }: RunEnded, result: RunResult, following: readonly Change[]): void {
@@ -248,12 +261,12 @@ class RunJudge {
     if (model === undefined) return;
     if (model.last.length > 1 && model.attempts.size > model.last.length)
       this.#count('late success in a run with retries on several nodes');
-    if (model.result == null || stored === undefined) return;
+    model.wasCorrected = model.result !== undefined;
+    if (model.result == null || stored === undefined || model.hasLostJob) return;
     const result = this.#expectedResult(model, stored, model.result);
     this.#expect(stored.result, result, `the result of run ${runStamp} of ${model.job} after a late success`);
     this.#count('result corrected');
     model.result = result;
-    model.wasCorrected = true;
   }
 
   #countCases(model: RunModel, result: RunResult): void {

@@ -22,6 +22,8 @@ export class RunModel {
   /** Whether the run has another command than its job, or repeats a due time. */
   isTrial = false;
   isRepetition = false;
+  /** Whether its job was deleted. */
+  hasLostJob = false;
   /** The result that was announced last. Undefined until the run has ended. */
   result: RunResult | null | undefined;
   /** Whether a late success may have changed the result, after children were told the first one. */

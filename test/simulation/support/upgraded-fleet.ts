@@ -135,9 +135,10 @@ export class UpgradedFleet {
     }
   }
 
-  /** Runs for this time. Servers that crash are started again within a second. */
+  /** Runs for this time, and until all servers are up. Those that crash are started again within a second. */
   runFor(durationMs: number): void {
-    for (let leftMs = durationMs; leftMs > 0; leftMs -= 1_000) {
+    const isUp = ({ node }: OneNode): boolean => node.running && node.disk.wasOpened('state');
+    for (let leftMs = durationMs; leftMs > 0 || !this.fleet.servers.every(isUp); leftMs -= 1_000) {
       this.start();
       this.fleet.simulation.runFor(1_000);
     }
