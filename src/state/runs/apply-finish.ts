@@ -36,6 +36,7 @@ import {
   countLateSuccessAsBefore,
   droppedRetryAsBefore,
   isRepeatedAsBefore,
+  mayRepeat,
   statusAsBefore,
   stepAsBefore,
 } from './previous-rules.ts';
@@ -183,7 +184,9 @@ function replaceOpen(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallN
     ledger.deleteWork(work);
     if (isFirstAttempt(work.reason)) recordDroppedWork(ledger, work, because('replaced'), nowNs, out);
     // Marks the previous attempt as replaced, to explain why it wasn't retried.
-    const before = repeatedBy(ledger, work);
+    const before = ledger.hasRules(release07Level)
+      ? repeatedBy(ledger, work)
+      : ledger.runs.executionsOf(work).find((attempt) => mayRepeat(work, attempt));
     if (before !== undefined) ledger.runs.putExecution({ ...before, stop: 'replaced' });
     ledger.runs.change(work, (run) => withStop(run, 'replaced'));
     dropUnplacedWork(ledger, work, nowNs, out);

@@ -3,8 +3,8 @@ import type { Change } from '../machine/changes.ts';
 import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { recordNotRepeated } from './absences.ts';
 import { findStepObstacle } from '../reruns/apply-rerun.ts';
+import { recordNotRepeated } from './absences.ts';
 import type { Begun } from './begin-launch.ts';
 import { runLimits } from './limits.ts';
 import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
@@ -60,7 +60,8 @@ function findDue({ runs }: Ledger, ref: PlannedRunRef): PlannedRecord | undefine
 export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef): CommandResult {
   const { plans } = ledger.runs;
   // The run may have been put off since the client read it. Release 0.6 only finds runs that are still planned.
-  const run = findDue(ledger, ref) ?? (ledger.hasRules(release07Level) ? findPlan(plans.reads, ref.job, ref.id) : undefined);
+  const run =
+    findDue(ledger, ref) ?? (ledger.hasRules(release07Level) ? findPlan(plans.reads, ref.job, ref.id) : undefined);
   if (run === undefined) return refused('planned_run_not_found', '');
   if (run.reason?.code === 'cancelled') return DONE;
   if (run.result !== null || run.runStamp !== 0n) return refused('planned_run_started', '');
