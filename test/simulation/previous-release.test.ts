@@ -27,7 +27,7 @@ const RANDOM_LOGS_PER_SEED = 100;
 const RANDOM_ENTRIES = 250;
 
 /** The logs for `previous-rules.test.ts` and `upgrade.test.ts`. Each of them has shown a difference. */
-const recordedSeeds = [3, 10, 17, 37, 53, 55];
+const recordedSeeds = [3, 10, 17, 37, 53, 55, 131];
 
 function entriesOf(storm: Storm | FleetStorm): Entries {
   storm.run();
@@ -53,8 +53,12 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
     it.each(seeds)(`both releases make the same decisions with ${name} (seed %i)`, async (seed) => {
       const release = await loadPreviousRelease(program);
       const random = new Prng(seed);
-      for (const [at, entries] of logsOf(seed).entries()) {
-        const { decisions, stores } = record(release, entries, [0, 1].map(() => random.between(1, entries.length)));
+      for (const [at, log] of logsOf(seed).entries()) {
+        const { entries, decisions, stores } = record(
+          release,
+          log,
+          [0, 1].map(() => random.between(1, log.length)),
+        );
         for (const store of [new MemoryStore(), ...stores]) {
           const current = converted(store);
           compareDecisions(current, entries, decisions, `log ${at}`);

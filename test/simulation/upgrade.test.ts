@@ -43,7 +43,9 @@ const readerOf = (server: OneNode): StateReader => new StateReader(storeOf(serve
 function tablesOf(store: Store): readonly string[] {
   checkTimeline(new StateReader(store));
   return recordsOf(store).flatMap(({ key, value }) =>
-    key[0] === SINGLES_CODE || key[0] === tables.timeline.code ? [] : `${Buffer.from(key).toString('latin1')} ${Buffer.from(value).toString('hex')}`,
+    key[0] === SINGLES_CODE || key[0] === tables.timeline.code
+      ? []
+      : `${Buffer.from(key).toString('latin1')} ${Buffer.from(value).toString('hex')}`,
   );
 }
 
@@ -55,7 +57,13 @@ function expectedTables(store: MemoryStore, { entries }: Recording): readonly st
 }
 
 /** Calls `act` up to `delayMs` after this number of writes to the stores of a server. */
-function afterWrites(server: OneNode, isCounted: (store: StoreName) => boolean, writes: number, delayMs: number, act: () => void): void {
+function afterWrites(
+  server: OneNode,
+  isCounted: (store: StoreName) => boolean,
+  writes: number,
+  delayMs: number,
+  act: () => void,
+): void {
   const { disk } = server.node;
   const { onWritten } = disk;
   let left = writes;
@@ -90,7 +98,10 @@ function startTicking({ fleet }: UpgradedFleet): readonly number[] {
 /** Returns running servers that have converted their states at different entries. */
 function convertedAtDifferentEntries(seed: number): UpgradedFleet {
   const { entries, stores } = recordingOf(seed);
-  const cluster = new UpgradedFleet(seed, stores.map((state) => ({ state, entries })));
+  const cluster = new UpgradedFleet(
+    seed,
+    stores.map((state) => ({ state, entries })),
+  );
   cluster.runFor(5_000);
   return cluster;
 }
@@ -101,7 +112,11 @@ function expectDetected({ fleet }: UpgradedFleet, message: RegExp): void {
   assert(follower !== undefined, 'there must be a follower');
   follower.crash();
   const keys = [tableKey('jobs', 'tick').slice(), tableKey('progress', 'tick').slice(), singleKey('check').slice()];
-  changeStore(follower, 'state', keys.map((key) => ({ key, value: null })));
+  changeStore(
+    follower,
+    'state',
+    keys.map((key) => ({ key, value: null })),
+  );
   follower.node.start();
   fleet.simulation.runUntil(() => !follower.node.running, 60_000);
   const stop = follower.node.events.findLast((event) => event.type === 'nodeStopping');
@@ -156,10 +171,16 @@ describe('servers that have converted their states at different entries', () => 
       const isCopying = (): boolean => server.node.disk.portFor(onlooker).has('snapshot');
       // A copy takes about five writes. Later crashes hit the next attempts.
       for (const writes of [random.between(1, 5), random.between(6, 12)])
-        afterWrites(server, (store) => store !== 'log' && isCopying(), writes, random.below(3), () => {
-          crashes += 1;
-          crash(random.below(3) === 0 ? fleet.leader() : server, random.below(2) === 0);
-        });
+        afterWrites(
+          server,
+          (store) => store !== 'log' && isCopying(),
+          writes,
+          random.below(3),
+          () => {
+            crashes += 1;
+            crash(random.below(3) === 0 ? fleet.leader() : server, random.below(2) === 0);
+          },
+        );
     }
     cluster.upgradeLastServer();
     awaitOneState(cluster);
@@ -186,7 +207,10 @@ describe('entries that a release before the previous one has not applied', () =>
     const { entries, stores } = recordingOf(seed);
     const [early, middle] = stores;
     const states = [middle, seed % 2 === 0 ? early : middle, middle].map(asOfRelease05);
-    const cluster = new UpgradedFleet(seed, states.map((state) => ({ state, entries })));
+    const cluster = new UpgradedFleet(
+      seed,
+      states.map((state) => ({ state, entries })),
+    );
     const { fleet } = cluster;
     const committed = watchCommitted(fleet.servers);
     const appliedUntil = new StateReader(middle).meta().lastStamp;
@@ -196,7 +220,9 @@ describe('entries that a release before the previous one has not applied', () =>
     cluster.runFor(5_000);
     const dueTimes = startTicking(cluster);
     const leader = readerOf(fleet.awaitLeader());
-    const left = leader.jobNamesAfter('', 10).flatMap((job) => leader.executions(job).filter(({ stamp }) => isOfEntries(stamp)));
+    const left = leader
+      .jobNamesAfter('', 10)
+      .flatMap((job) => leader.executions(job).filter(({ stamp }) => isOfEntries(stamp)));
     expect([...new Set(left.map(({ outcome }) => outcome))]).toEqual(['lost']);
     // The other servers don't have the state of this leader yet.
     cluster.runFor(2_000);
@@ -205,7 +231,9 @@ describe('entries that a release before the previous one has not applied', () =>
     awaitOneState(cluster);
     const begun = fleet.servers.flatMap(({ machine }) => machine.begun.map(({ executionId }) => executionId));
     expect(begun.filter((id) => isOfEntries(BigInt(id.slice(0, id.indexOf('-')))))).toEqual([]);
-    const added = committed.slice(entries.length).flatMap((entry) => (entry.length === 0 ? [] : decodeEntry(entry).command));
+    const added = committed
+      .slice(entries.length)
+      .flatMap((entry) => (entry.length === 0 ? [] : decodeEntry(entry).command));
     const starting = ['adoptRules', 'launch', 'assign', 'reassign', 'run', 'startPlannedRuns', 'resumeSchedules'];
     expect(added.find(({ type }) => starting.includes(type))).toEqual({ type: 'adoptRules', level: commandLevel });
     expect(dueTimes.length).toBeGreaterThan(3);
@@ -230,10 +258,16 @@ describe('a conversion', () => {
       for (const delayMs of [0, 3]) {
         const cluster = new UpgradedFleet(steps + delayMs, [{ state, entries: recording.entries }], true);
         const server = cluster.fleet.node('s1');
-        afterWrites(server, (store) => store === 'state', steps, delayMs, () => {
-          isInterrupted ||= needsConversion(storeOf(server));
-          crash(server, isPowerFailure);
-        });
+        afterWrites(
+          server,
+          (store) => store === 'state',
+          steps,
+          delayMs,
+          () => {
+            isInterrupted ||= needsConversion(storeOf(server));
+            crash(server, isPowerFailure);
+          },
+        );
         cluster.runFor(3_000);
         expect(tablesOf(storeOf(server)), `the state after a crash in step ${steps}`).toEqual(expected);
       }
@@ -273,7 +307,8 @@ describe('a server of the previous release', () => {
     (writes) => {
       const cluster = withStraggler(writes, ['s1', 's2']);
       const server = cluster.fleet.node('s3');
-      const isCopying = (store: StoreName): boolean => store !== 'log' && server.node.disk.portFor(onlooker).has('snapshot');
+      const isCopying = (store: StoreName): boolean =>
+        store !== 'log' && server.node.disk.portFor(onlooker).has('snapshot');
       afterWrites(server, isCopying, writes, 0, () => crash(server, writes % 2 === 0));
       cluster.runFor(15_000);
       const recording = recordingOf(writes);

@@ -51,12 +51,17 @@ export function record(release: PreviousRelease, entries: Entries, copiedAfter: 
   };
   const replica = new Replica(store, { ...release, stateWrites });
   const stores: MemoryStore[] = [];
-  const decisions = entries.map((entry) => {
-    const decided = decisionsOf(replica, replica.apply(entry));
-    if (copiedAfter.includes(replica.index)) stores.push(store.snapshot());
-    return decided;
-  });
-  return { entries, decisions, stores };
+  const decisions: (readonly string[])[] = [];
+  try {
+    for (const entry of entries) {
+      decisions.push(decisionsOf(replica, replica.apply(entry)));
+      if (copiedAfter.includes(replica.index)) stores.push(store.snapshot());
+    }
+  } catch (error) {
+    // That release can store a negative number of failed nodes, and stops when it reads it. Its log ends there.
+    if (!String(error).includes('expected a count')) throw error;
+  }
+  return { entries: entries.slice(0, decisions.length), decisions, stores };
 }
 
 /** Returns the writes that create this content. */
@@ -88,7 +93,9 @@ export function saveRecordings(recordings: readonly Recording[]): void {
 }
 
 export function readRecordings(): readonly Recording[] {
-  const saved: readonly SavedRecording[] = JSON.parse(String(brotliDecompressSync(readFileSync(path.join(root, file)))));
+  const saved: readonly SavedRecording[] = JSON.parse(
+    String(brotliDecompressSync(readFileSync(path.join(root, file)))),
+  );
   return saved.map(({ entries, decisions, stores }) => ({
     entries: entries.map(toBytes),
     decisions,

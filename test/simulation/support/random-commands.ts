@@ -15,8 +15,8 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
-import type { ExecutionRecord, PlannedRunRef, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import type { ExecutionRecord, PlannedRunRef, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { submitted } from '../../support/state/state-harness.ts';
 import { type Entries, Replica } from './replica.ts';
@@ -52,7 +52,10 @@ class RandomCommands {
     const name = this.#any(names.slice(0, this.#pick(2, 4, 5))) ?? jobName('a');
     const job = this.#replica.reader.job(name);
     if (job === undefined) return name === 'e' ? [] : [this.#setJob(name)];
-    const choices = [...this.#usualChoices(job), ...(this.#isCalm && this.#pick(true, true, false) ? [] : this.#rareChoices(job))];
+    const choices = [
+      ...this.#usualChoices(job),
+      ...(this.#isCalm && this.#pick(true, true, false) ? [] : this.#rareChoices(job)),
+    ];
     const make = this.#any(choices.flatMap(([weight, each]) => Array<typeof each>(weight).fill(each)));
     return [make?.() ?? []].flat();
   }
@@ -64,7 +67,14 @@ class RandomCommands {
     const item = { name, scheduleRevision, scheduledAtMs: this.#nowMs, next: null };
     return [
       [8, () => ({ type: 'launch', nowNs, items: [{ ...item, targets: this.#targets() }] })],
-      [1, () => ({ type: 'launch', nowNs, items: [{ ...item, targets: this.#targets(), absentNodes: [nodeName('a1')] }] })],
+      [
+        1,
+        () => ({
+          type: 'launch',
+          nowNs,
+          items: [{ ...item, targets: this.#targets(), absentNodes: [nodeName('a1')] }],
+        }),
+      ],
       [2, run],
       [1, () => [run(), run(), run()]],
       [30, () => this.#finish()],
@@ -92,15 +102,29 @@ class RandomCommands {
       [1, () => this.#pick<Command>({ type: 'deleteExecutions', name }, { type: 'resumeJob', name })],
       [1, () => ({ type: 'setPool', name: 'p', size: this.#pick(1, 2, null) })],
       [1, () => ({ type: 'backfill', nowNs, name, dueTimes: past, atOnce: this.#pick(1, 2) })],
-      [1, () => this.#pick<Command>({ type: 'stopBackfill', name }, { type: 'stopRerun', nowNs, id: this.#random.between(1, 8) })],
+      [
+        1,
+        () =>
+          this.#pick<Command>(
+            { type: 'stopBackfill', name },
+            { type: 'stopRerun', nowNs, id: this.#random.between(1, 8) },
+          ),
+      ],
       [2, () => ({ type: 'setDisabled', nowMs, name, disabled: this.#pick(true, false, false), next: null })],
       [1, () => ({ type: 'deleteJob', name, running: this.#pick('kept', 'stopped') })],
-      [1, () => this.#pick<Command>({ type: 'renameJob', name, to: this.#any(names) ?? name, nowMs }, { type: 'releaseName', name: this.#any(names) ?? name })],
+      [
+        1,
+        () =>
+          this.#pick<Command>(
+            { type: 'renameJob', name, to: this.#any(names) ?? name, nowMs },
+            { type: 'releaseName', name: this.#any(names) ?? name },
+          ),
+      ],
       [1, () => this.#pause()],
       [3, () => ({ type: 'resumeSchedules', id: `p${this.#pauses - this.#pick(0, 0, 1)}`, nowNs, jobs: 5 })],
       [1, () => this.#plan(name)],
       [1, () => ({ type: 'startPlannedRuns', nowNs, runs: this.#planned.filter(({ atMs }) => atMs <= nowMs) })],
-      [1, () => this.#pick(true, false) ? this.#rerun(past.slice(-2)) : this.#cancelPlan()],
+      [1, () => (this.#pick(true, false) ? this.#rerun(past.slice(-2)) : this.#cancelPlan())],
       [1, () => (this.#pick(true, false, false) ? this.#rewind() : [])],
     ];
   }
@@ -163,7 +187,11 @@ class RandomCommands {
   }
 
   #end({ job, stamp, node, startedAtNs }: ExecutionRecord, outcome: FinishItem['outcome']): Command {
-    const times = { startedAtNs, finishedAtNs: wallNs(startedAtNs + 5_000_000n), retryAtMs: wallMs(this.#nowMs + 1_000) };
+    const times = {
+      startedAtNs,
+      finishedAtNs: wallNs(startedAtNs + 5_000_000n),
+      retryAtMs: wallMs(this.#nowMs + 1_000),
+    };
     const output = new Uint8Array(this.#pick(0, 0, 2, 300));
     const items = [{ job, stamp, node, ...times, outcome, output, droppedBytes: 0 }];
     return { type: 'finish', nowNs: wallNsOf(this.#nowMs), items };

@@ -4,9 +4,9 @@ import { jobName } from '../../../src/common/units.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { watchCommitted } from './committed-log.ts';
 import { Fleet } from './fleet.ts';
+import type { OneNode } from './one-node.ts';
 import type { Entries } from './replica.ts';
 import { judgeRuns } from './run-judge.ts';
-import type { OneNode } from './one-node.ts';
 
 const AGENTS = 5;
 const STOP_AFTER = 2;

@@ -2,7 +2,6 @@ import { expect } from 'vitest';
 import { localRules } from '../../../actors/local-rules.ts';
 import { NotifierCore } from '../../../actors/notifier/core/notifier.ts';
 import { executionId, type JobName, nodeName, type Stamp, wallMs } from '../../../src/common/units.ts';
-import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
@@ -11,11 +10,12 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
-import { keyOfRun, type Run, type RunResult } from '../../../src/state/runs/records.ts';
+import { leavesOutNodes, type ReasonCode } from '../../../src/state/runs/reasons.ts';
+import { keyOfRun, type Run, type RunNote, type RunResult } from '../../../src/state/runs/records.ts';
 import { reportRuns } from '../../../src/state/runs/report/report.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { isRepetition, isTrialRun } from '../../../src/state/runs/runs.ts';
+import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
 import { type Applied, type Entries, Replica } from './replica.ts';
 import { RunModel } from './run-model.ts';
 import { checkTimeline } from './timeline-invariant.ts';
@@ -28,6 +28,8 @@ export const judgedCases = [
   'lost',
   'stopped',
   'replaced',
+  'missed',
+  'skipped',
   'result corrected',
   'child started',
   'child not started',
@@ -50,6 +52,19 @@ const effects: Readonly<Record<RunResult, readonly [status: string, event: strin
   lost: ['failed', 'failure', ['failure', 'end']],
   stopped: ['failed', 'stopped', ['end']],
   replaced: ['failed', 'stopped', ['end']],
+};
+
+/** The results of runs that didn't start, for the reasons that occur in simulations. */
+const absenceResults: Readonly<Partial<Record<ReasonCode, RunNote['result']>>> = {
+  not_in_time: 'missed',
+  no_targets: 'missed',
+  rolled_back: 'missed',
+  disabled: 'skipped',
+  overlap: 'skipped',
+  paused: 'skipped',
+  queue_limit: 'skipped',
+  replaced: 'skipped',
+  run_stopped: 'skipped',
 };
 
 const ENTRIES_PER_REPORT = 250;
@@ -139,6 +154,7 @@ class RunJudge {
         .changed(change, wallMs(0))
         .flatMap((effect) => (effect.type === 'notifyProgram' ? effect.notification.event : []));
       if (change.type === 'launchEnded') this.#judgeEnd(change, events, changes.slice(at + 1));
+      else if (change.type === 'launchNoted') this.#judgeAbsence(change.note);
     }
     for (const { runStamp, outcome } of late) if (outcome === 'success') this.#judgeLateSuccess(runStamp);
     for (const [name, status] of this.#statuses) {
@@ -185,7 +201,8 @@ class RunJudge {
       const { result, wasCorrected = false } = this.#runs.get(parent.runStamp) ?? {};
       if (result == null || wasCorrected || child === undefined) continue;
       this.#expect(parent.status, effects[result][0], `the status of ${parent.job} that ${child.name} has received`);
-      if (parentsOf(child).length === 1) this.#expect(true, isMatching(child, result), `the start of ${child.name} after ${result}`);
+      if (parentsOf(child).length === 1)
+        this.#expect(true, isMatching(child, result), `the start of ${child.name} after ${result}`);
     }
   }
 
@@ -269,6 +286,20 @@ class RunJudge {
     model.result = result;
   }
 
+  #judgeAbsence({ job, reason, result }: RunNote): void {
+    this.#expect(result, absenceResults[reason.code] ?? result, `the result of a run of ${job} (${reason.code})`);
+    this.#count(result);
+  }
+
+  /** A run that has no running or waiting attempt must have ended. */
+  #checkUnfinished(): void {
+    for (const run of this.#reader.latestEntries('open', { limit: Number.POSITIVE_INFINITY })) {
+      const running = this.#reader.executionsOfRun(run).filter(({ outcome }) => outcome === 'running');
+      const waiting = this.#reader.waitingWork(run.job).filter(({ runStamp }) => runStamp === run.runStamp);
+      this.#expect(running.length + waiting.length > 0, true, `whether the unfinished run ${run.runStamp} has work`);
+    }
+  }
+
   #countCases(model: RunModel, result: RunResult): void {
     this.#count(result);
     if (result === 'stopped' && model.last.every(({ outcome }) => outcome === 'success'))
@@ -283,12 +314,16 @@ class RunJudge {
   /** The report must list each run that has ended, with its result, even if retention has deleted its record. */
   checkViews(): void {
     this.#count('entry of the timeline', checkTimeline(this.#reader));
+    this.#checkUnfinished();
     const runs = [...this.#runs.values()];
     if (runs.length === 0) return;
     // A repetition can take the place of the first result of its due time.
     const repeated = new Set(runs.filter((run) => run.isRepetition).map((run) => `${run.job} ${run.scheduledAtMs}`));
     const describe = (job: JobName, atMs: number, result: string | null | undefined): readonly string[] =>
-      result == null || ['missed', 'skipped'].includes(result) || this.#deleted.has(job) || repeated.has(`${job} ${atMs}`)
+      result == null ||
+      ['missed', 'skipped'].includes(result) ||
+      this.#deleted.has(job) ||
+      repeated.has(`${job} ${atMs}`)
         ? []
         : [`${job} ${atMs} ${result === 'replaced' ? 'stopped' : result}`];
     const times = runs.map(({ scheduledAtMs }) => scheduledAtMs);
@@ -301,7 +336,9 @@ class RunJudge {
     let step = report.next();
     while (step.done !== true) step = report.next();
     const listed = [...step.value.runs.values()].flat().flatMap((run) => describe(run.job, run.atMs, run.result));
-    const ended = runs.flatMap((run) => (run.scheduledAtMs < fromMs ? [] : describe(run.job, run.scheduledAtMs, run.result)));
+    const ended = runs.flatMap((run) =>
+      run.scheduledAtMs < fromMs ? [] : describe(run.job, run.scheduledAtMs, run.result),
+    );
     if (listed.sort().join() !== ended.sort().join())
       expect(listed, `entry ${this.#replica.index}: the runs in the report`).toEqual(ended);
     this.#count('run found in the report', listed.length);

@@ -363,7 +363,10 @@ export class Storm {
     this.tally.count('commit kept although its flush had failed', this.#under.node.disk.failedAndKept);
     this.tally.count('timeline compared with the stored runs', checkTimeline(reader));
     const cases = judgeRuns(this.entries);
-    this.tally.count('run whose status, children, notification and report agree with its result', cases.get('run found in the report') ?? 0);
+    this.tally.count(
+      'run whose status, children, notification and report agree with its result',
+      cases.get('run found in the report') ?? 0,
+    );
     this.#acts.damageState();
   }
 

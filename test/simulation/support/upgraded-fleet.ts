@@ -1,12 +1,6 @@
 import { expect } from 'vitest';
 import type { LogCommand, SnapshotOpening, SnapshotQuestion } from '../../../actors/log/protocol.ts';
-import {
-  encodeCompacted,
-  encodeHardState,
-  encodeLogEntry,
-  entryKey,
-  logKeys,
-} from '../../../actors/log/records.ts';
+import { encodeCompacted, encodeHardState, encodeLogEntry, entryKey, logKeys } from '../../../actors/log/records.ts';
 import { definition as stateDefinition } from '../../../actors/state/actor.ts';
 import type { StateCommand } from '../../../actors/state/protocol.ts';
 import { SnapshotSender } from '../../../actors/state/snapshots.ts';
@@ -65,7 +59,8 @@ function logOf({ state, entries, isCompacted = false }: LeftData): readonly Stor
 function previousState(context: Context<StateCommand>, store: Store, replies: string[]): Actor<StateCommand> {
   const sender = new SnapshotSender(context, store);
   const after = new StateReader(store).appliedIndex();
-  const follow = (): void => context.send(localRef<LogCommand>('log'), { type: 'follow', after, follower: context.self });
+  const follow = (): void =>
+    context.send(localRef<LogCommand>('log'), { type: 'follow', after, follower: context.self });
   context.ready();
   return {
     peerStarted: (actor) => (actor === 'log' ? follow() : undefined),
@@ -117,7 +112,10 @@ export class UpgradedFleet {
       assert(left !== undefined && identity !== undefined, 'each server must belong to the cluster');
       server.crash();
       const stores = new Map<StoreName, SortedBytes>(server.node.disk.copy().stores);
-      server.node.disk.putBack({ ...server.node.disk.copy(), stores: stores.set('log', new SortedBytes()).set('state', new SortedBytes()) });
+      server.node.disk.putBack({
+        ...server.node.disk.copy(),
+        stores: stores.set('log', new SortedBytes()).set('state', new SortedBytes()),
+      });
       changeStore(server, 'log', [{ key: logKeys.identity, value: identity }, ...logOf(left)]);
       changeStore(server, 'state', recordsOf(left.state));
     }
