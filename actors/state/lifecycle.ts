@@ -124,6 +124,7 @@ export class StateLifecycle implements Actor<StateCommand> {
 
   #compared(isReplaced: boolean): void {
     if (isReplaced && !this.#awaitsTurn) this.#context.arm(TURN_TIMER, this.#context.monoNow());
+    if (!isReplaced) this.#receiver.forgetSharing();
     this.#awaitsTurn = isReplaced;
   }
 

@@ -228,6 +228,13 @@ export class SnapshotReceiver {
     this.#ports.holdAt(null);
   }
 
+  /** Deletes what remains of an interrupted copy, because the own state has become the one that counts. */
+  forgetSharing(): void {
+    if (this.#store === null || this.#isBusy || this.isWhole || this.#manifest?.keepsLog === false) return;
+    this.#isBusy = true;
+    this.discard(() => undefined);
+  }
+
   /** Asks the `log` actor to continue after the snapshot, and repeats that until it responds. */
   adopt(): void {
     const note = this.#manifest;
