@@ -8,7 +8,7 @@ vi.setConfig({ testTimeout: 600_000 });
 const seeds = sampleOf([1, 3, 4, 5, 16]);
 
 describe('schedule pauses while leaders crash', () => {
-  it.each(seeds)('skip due times, and start each job once when the pause ends (seed %i)', (seed) =>
-    stormOfPauses(seed),
-  );
+  it.each(seeds)('skip due times, and start each job once when the pause ends (seed %i)', (seed) => {
+    stormOfPauses(seed);
+  });
 });

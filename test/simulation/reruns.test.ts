@@ -8,5 +8,7 @@ vi.setConfig({ testTimeout: 180_000 });
 const seeds = sampleOf([1, 2, 3, 4, 15]);
 
 describe('a rerun while leaders die', () => {
-  it.each(seeds)('repeats each run exactly once, in order (seed %i)', (seed) => stormOfReruns(seed));
+  it.each(seeds)('repeats each run exactly once, in order (seed %i)', (seed) => {
+    stormOfReruns(seed);
+  });
 });

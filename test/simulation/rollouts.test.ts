@@ -10,7 +10,7 @@ vi.setConfig({ testTimeout: 600_000 });
 const seeds = Array.from({ length: Number(process.env.ROLLOUT_SEEDS ?? 1) }, (_, index) => index + 1);
 
 describe('rollouts while leaders crash', () => {
-  it.each(seeds)('include each node once, a few at a time, and stop after failures, with seed %i', (seed) =>
-    stormOfRollouts(seed),
-  );
+  it.each(seeds)('include each node once, a few at a time, and stop after failures, with seed %i', (seed) => {
+    stormOfRollouts(seed);
+  });
 });
