@@ -46,7 +46,9 @@ function describe(value: unknown): string {
 /** Describes what a replica has decided for the entry that it has just applied, in the same words for both releases. */
 export function decisionsOf({ reader, index }: Replica, applied: Applied | null): readonly string[] {
   if (applied === null) return [];
-  const { command, result, changes } = applied;
+  const { command, result } = applied;
+  // A late success for a deleted job only causes a notification, which this release bases on the whole run.
+  const changes = applied.changes.filter((change) => !('dropped' in change));
   const jobs = index % ENTRIES_PER_STATE === 0 ? reader.jobsAfter('', Number.MAX_SAFE_INTEGER) : [];
   const state = jobs.length === 0 ? [] : [...jobs, ...reader.list('reruns'), ...reader.list('work')];
   const stamps = `${command.type}, last stamp ${reader.meta().lastStamp}`;
