@@ -5,6 +5,7 @@ import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ReasonCode } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../../../src/state/runs/records.ts';
 import type { JobHistory } from './mirror.ts';
+import { isSuccessStopped } from './result-invariants.ts';
 import type { Tally } from './tally.ts';
 
 type HistoryOf = (name: string) => JobHistory | undefined;
@@ -221,7 +222,7 @@ const outcomesOf = ({ executions }: JobHistory, runStamp: bigint): readonly Exec
 };
 
 function isMatching({ after }: JobRecord, last: readonly ExecutionRecord[]): boolean {
-  const hasSucceeded = last.every(({ outcome }) => outcome === 'success');
+  const hasSucceeded = last.every(({ outcome }) => outcome === 'success') && !last.some(isSuccessStopped);
   // A run that was stopped or replaced has neither succeeded nor failed.
   if (after?.on === 'failure') return !hasSucceeded && last.every(({ stop }) => stop === null);
   return after?.on === 'end' || hasSucceeded;

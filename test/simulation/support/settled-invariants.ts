@@ -6,6 +6,7 @@ import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import { lasting } from './jobs.ts';
 import { workOf } from './launch-invariants.ts';
 import { promised } from './promised.ts';
+import { isSuccessStopped } from './result-invariants.ts';
 import type { Begun, SimulatedMachine } from './simulated-executor.ts';
 import type { Tally } from './tally.ts';
 
@@ -128,7 +129,8 @@ export function checkSettled(reader: StateReader, begun: readonly Begun[]): void
     const records = reader.executions(job.name);
     const skipped = reader.notes(job.name).reduce((sum, note) => sum + note.count, 0);
     const launches = new Set(records.map((execution) => execution.runStamp)).size;
-    expect(launches + skipped, `runs of ${job.name}`).toBe(parent.successCount);
+    const stopped = reader.executions(parent.name).filter(isSuccessStopped).length;
+    expect(launches + skipped, `runs of ${job.name}`).toBe(parent.successCount - stopped);
   });
 }
 
