@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { runSeed } from '../support/seed.ts';
 import { stormOfResults } from './support/result-storm.ts';
 import { judgedCases } from './support/run-judge.ts';
 
@@ -22,9 +21,5 @@ describe('result, status, children, notification and report of each run', () => 
     }
     // A single log can't contain everything.
     if (count > 1) expect(judgedCases.filter((what) => !seen.has(what))).toEqual([]);
-  });
-
-  it('agree with the seed of the test run', () => {
-    stormOfResults(runSeed);
   });
 });

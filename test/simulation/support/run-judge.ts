@@ -282,6 +282,8 @@ class RunJudge {
     if (model.result == null || stored === undefined || model.hasLostJob) return;
     const result = this.#expectedResult(model, stored, model.result);
     this.#expect(stored.result, result, `the result of run ${runStamp} of ${model.job} after a late success`);
+    const lost = model.last.filter(({ outcome, late }) => outcome === 'lost' && late !== 'success');
+    this.#expect(stored.lost, lost.length, `the number of lost nodes of run ${runStamp} after a late success`);
     this.#count('result corrected');
     model.result = result;
   }
