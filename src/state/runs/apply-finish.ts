@@ -46,6 +46,7 @@ import { isEarlier } from './run-ledger.ts';
 import {
   countLateSuccess,
   countNode,
+  hadNothingToDo,
   isFailedResult,
   isRunResult,
   isStoppedResult,
@@ -75,7 +76,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   ledger.reruns.runEnded(ledger.hasRules(release07Level) ? run : stepAsBefore(open), job.openRuns === 0, atNs);
   ledger.stats.add(statsOfRun(run));
   ledger.putJob(countFailure(job, result, isTrial));
-  const isReported = status === 'success' && hasNotificationFor(job.notify, 'success');
+  const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
   out.push({
     type: 'launchEnded',
     job: name,
@@ -85,7 +86,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
     result,
     ...(isReported ? { isReported } : {}),
   });
-  if (status === null) return;
+  if (status === null || hadNothingToDo(run)) return;
   if (job.dependentJobs !== null) {
     const end: ParentEnd = { job: name, runStamp, status, endedAtMs: wallMsOf(atNs), origins: originsOf(run) };
     const start = { atNs, ...pauseRuleAfter(ledger, run) };
