@@ -33,7 +33,14 @@ import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { defaultInput, findRunObstacle, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { isRepeatedAsBefore, statusAsBefore } from './previous-rules.ts';
+import {
+  countLateSuccessAsBefore,
+  droppedRetryAsBefore,
+  isRepeatedAsBefore,
+  mayRepeat,
+  statusAsBefore,
+  stepAsBefore,
+} from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
 import { isEarlier } from './run-ledger.ts';
@@ -67,7 +74,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   const isTrial = isTrialRun(run);
   const keepsStatus = status === null || isTrial;
   const job = changedJob(stored, { openRuns: stored.openRuns - 1, status: keepsStatus ? stored.status : status });
-  ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
+  ledger.reruns.runEnded(ledger.hasRules(release07Level) ? run : stepAsBefore(open), job.openRuns === 0, atNs);
   ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, ledger.putJob(countFailure(job, result, isTrial)), wallMsOf(atNs), out);
   const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
@@ -179,7 +186,9 @@ function replaceOpen(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallN
     ledger.deleteWork(work);
     if (isFirstAttempt(work.reason)) recordDroppedWork(ledger, work, because('replaced'), nowNs, out);
     // Marks the previous attempt as replaced, to explain why it wasn't retried.
-    const before = repeatedBy(ledger, work);
+    const before = ledger.hasRules(release07Level)
+      ? repeatedBy(ledger, work)
+      : ledger.runs.executionsOf(work).find((attempt) => mayRepeat(work, attempt));
     if (before !== undefined) ledger.runs.putExecution({ ...before, stop: 'replaced' });
     ledger.runs.change(work, (run) => withStop(run, 'replaced'));
     dropUnplacedWork(ledger, work, nowNs, out);
@@ -204,8 +213,7 @@ export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallN
       late: null,
       stop: null,
     };
-    // Release 0.6 counts a lost attempt as failed here, even if its node has reported a success in the meantime.
-    nodeEnded(ledger, run, ledger.hasRules(release07Level) ? last : { ...last, late: null }, out);
+    nodeEnded(ledger, run, ledger.hasRules(release07Level) ? last : droppedRetryAsBefore(last), out);
   }
   settleRun(ledger, work, atNs, out);
 }
@@ -312,7 +320,7 @@ function correctLostExecution(
   const before = ledger.runs.get(corrected);
   if (before === undefined || isRepeated(ledger, corrected)) return;
   if (before.result === null) {
-    ledger.runs.put(countLateSuccess(before));
+    ledger.runs.put(ledger.hasRules(release07Level) ? countLateSuccess(before) : countLateSuccessAsBefore(before));
     return;
   }
   const { result, runStamp } = endRun(ledger, countLateSuccess(before), before.endedAtMs);

@@ -59,8 +59,9 @@ function findDue({ runs }: Ledger, ref: PlannedRunRef): PlannedRecord | undefine
 
 export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef): CommandResult {
   const { plans } = ledger.runs;
-  // The run may have been put off since the client read it.
-  const run = findDue(ledger, ref) ?? findPlan(plans.reads, ref.job, ref.id);
+  // The run may have been put off since the client read it. Release 0.6 only finds runs that are still planned.
+  const run =
+    findDue(ledger, ref) ?? (ledger.hasRules(release07Level) ? findPlan(plans.reads, ref.job, ref.id) : undefined);
   if (run === undefined) return refused('planned_run_not_found', '');
   if (run.reason?.code === 'cancelled') return DONE;
   if (run.result !== null || run.runStamp !== 0n) return refused('planned_run_started', '');
@@ -98,8 +99,10 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
   }
   const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
   const obstacle = isCurrent ? findStepObstacle(ledger, job, input) : null;
-  const reason = isCurrent ? obstacle && because('refused', obstacle) : because('job_deleted');
-  const begun: Begun = reason ? { type: 'refused', reason } : startRequestedRun(ledger, request, nowNs, out);
+  const begun: Begun =
+    isCurrent && obstacle === null
+      ? startRequestedRun(ledger, request, nowNs, out)
+      : { type: 'refused', reason: obstacle === null ? because('job_deleted') : because('refused', obstacle) };
   if (!hasRules) listPlanAsBefore(ledger, run, begun, nowNs);
   if (begun.type !== 'refused') return;
   plans.addEnded(withoutStart(run, begun.reason, nowMs));

@@ -6,7 +6,7 @@ import type { Begun } from './begin-launch.ts';
 import { hasJob, type PlannedRecord, withoutStart } from './plan-ledger.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord, endedStatuses, Run, UnplacedWork } from './records.ts';
-import { countNode, lastAttempts } from './run-results.ts';
+import { countLateSuccess, countNode, lastAttempts } from './run-results.ts';
 
 /*
  * The decisions in which release 0.6 differs from this one. Until the cluster adopts the rules of this release, all
@@ -64,6 +64,25 @@ export function statusAsBefore({ succeeded, failed }: Run): (typeof endedStatuse
   return succeeded === 0 ? 'failed' : 'partially_failed';
 }
 
+/** Returns the run as its rerun counts it: by the counters alone, like the status. */
+export function stepAsBefore(run: Run): Run {
+  const status = statusAsBefore(run);
+  return { ...run, result: status === 'success' ? 'succeeded' : status };
+}
+
+/**
+ * A dropped retry always counts as a failure, even if the attempt before it has succeeded late, or if an attempt that has
+ * succeeded on another node is mistaken for that one.
+ */
+export const droppedRetryAsBefore = ({ outcome, stop }: Pick<ExecutionRecord, 'outcome' | 'stop'>) =>
+  ({ outcome: outcome === 'lost' ? outcome : 'failed', late: null, stop }) as const;
+
+/**
+ * If a late success is mistaken for that of a last attempt, the number of failures can become negative. The status depends
+ * on it, and so do the children.
+ */
+export const countLateSuccessAsBefore = (run: Run): Run => ({ ...countLateSuccess(run), failed: run.failed - 1 });
+
 /** A lost attempt counts as repeated if any attempt with the next number waits, even if it repeats another one. */
 export const isRepeatedAsBefore = (
   lost: ExecutionRecord,
@@ -88,13 +107,19 @@ export function recountAsBefore(run: Run, attempts: readonly ExecutionRecord[]):
 
 /**
  * Attempts of release 0.6 don't name the one that they repeat. It is assumed to be the previous attempt on the same node
- * or, if there is none, a previous attempt on another node that didn't succeed.
+ * or, if there is none, a previous attempt on another node that didn't succeed. Unless `isOnlyEnded` is set, this can
+ * even be one that is still running, as that release assumes.
  */
-export function guessRepetitions(attempts: readonly ExecutionRecord[]): readonly ExecutionRecord[] {
+export function guessRepetitions(
+  attempts: readonly ExecutionRecord[],
+  isOnlyEnded = false,
+): readonly ExecutionRecord[] {
   const retries = attempts.filter(({ attempt }) => attempt > 1);
   if (retries.length === 0) return attempts;
   const repeated = new Map<ExecutionRecord, ExecutionRecord>();
-  const open = new Set(attempts.filter(({ outcome }) => outcome !== 'success'));
+  const open = new Set(
+    attempts.filter(({ outcome }) => outcome !== 'success' && !(isOnlyEnded && outcome === 'running')),
+  );
   const byNode = new Map(attempts.map((one) => [`${one.attempt} ${one.node}`, one]));
   for (const retry of retries) {
     const before = byNode.get(`${retry.attempt - 1} ${retry.node}`);

@@ -170,7 +170,7 @@ export class RunLedger {
   openRuns(job: JobName, most = Number.POSITIVE_INFINITY): readonly Run[] {
     const open: Run[] = [];
     if (most > 0) this.visit(job, (run) => run.result !== null || open.push(run) < most);
-    // The timeline only learns what a change has replaced if the record was read by its key.
+    // `put` needs runs from `get`, because the timeline must know what they replace.
     return open.map((run) => this.get(run) ?? run);
   }
 

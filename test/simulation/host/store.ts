@@ -162,6 +162,10 @@ export class SimulatedDisk {
     };
   }
 
+  /** Whether the store can be opened for reading. */
+  wasOpened(name: StoreName): boolean {
+    return this.#files.get(name)?.writerWasOpen === true;
+  }
   /** Returns the journal for one incarnation of an actor. */
   openJournal(world: StoreWorld): JournalFile {
     return this.journal.open(this, world);

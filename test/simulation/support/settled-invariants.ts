@@ -6,6 +6,7 @@ import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import { lasting } from './jobs.ts';
 import { workOf } from './launch-invariants.ts';
 import { promised } from './promised.ts';
+import { isSuccessStopped } from './result-invariants.ts';
 import type { Begun, SimulatedMachine } from './simulated-executor.ts';
 import type { Tally } from './tally.ts';
 
@@ -93,7 +94,7 @@ export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): 
   for (const { name, retries, onLost } of lasting) {
     const executions = reader.executions(name);
     // There was no node for these runs for a long time.
-    const withoutNode = reader.notes(name).filter(({ reason }) => reason.startsWith('no target nodes'));
+    const withoutNode = reader.notes(name).filter(({ reason }) => reason.code === 'no_targets');
     for (const { runStamp, attempt, outcome, finishedAtNs, stop, scheduledAtMs } of executions) {
       const isDue = outcome === 'lost' ? onLost === 'rerun' : outcome === 'failed' && attempt <= retries;
       if (!isDue || stop !== null) continue;
@@ -128,7 +129,8 @@ export function checkSettled(reader: StateReader, begun: readonly Begun[]): void
     const records = reader.executions(job.name);
     const skipped = reader.notes(job.name).reduce((sum, note) => sum + note.count, 0);
     const launches = new Set(records.map((execution) => execution.runStamp)).size;
-    expect(launches + skipped, `runs of ${job.name}`).toBe(parent.successCount);
+    const stopped = reader.executions(parent.name).filter(isSuccessStopped).length;
+    expect(launches + skipped, `runs of ${job.name}`).toBe(parent.successCount - stopped);
   });
 }
 
