@@ -622,7 +622,8 @@ function forgetOldest(recent: Set<string> | Map<string, unknown>): void {
 
 /** Returns the execution that explains the result of a run. Undefined if it is no longer stored. */
 function decisiveExecution(executions: readonly ExecutionRecord[], result: RunResult): ExecutionRecord | undefined {
-  if (isStoppedResult(result)) return executions.findLast(wasStopped);
+  // A rollout can be stopped between two nodes.
+  if (isStoppedResult(result)) return executions.findLast(wasStopped) ?? executions.at(-1);
   if (isFailedResult(result))
     return lastAttempts(executions).find((record) => !hasSucceeded(record)) ?? executions.at(-1);
   return executions.findLast(({ outcome }) => outcome === 'success') ?? executions.findLast(hasSucceeded);

@@ -246,13 +246,9 @@ class RunJudge {
     this.#countCases(model, result);
   }
 
-  /**
-   * A notification describes an execution. There is none if the job or the executions of the run were deleted, or if the
-   * run was stopped between two nodes.
-   */
+  /** A notification describes an execution. There is none if the job or the executions of the run were deleted. */
   #hasExecutionToReport(run: RunEnded, result: RunResult): boolean {
     const executions = this.#reader.job(run.job) === undefined ? [] : this.#reader.executionsOfRun(run);
-    if (result === 'stopped' || result === 'replaced') return executions.some(({ stop }) => stop !== null);
     return result === 'succeeded' ? executions.some(hasSucceeded) : executions.length > 0;
   }
 
