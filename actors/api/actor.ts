@@ -42,7 +42,7 @@ import { KnownCluster, LeaderClient, SecretKeyWatch } from './nodes/cluster-view
 import { OutputSubscription } from './outputs/followers.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
-import { FailureReader } from './problems/failures.ts';
+import { ProblemWatch } from './problems/problem-watch.ts';
 import type { ApiCommand } from './protocol.ts';
 import { RunReports } from './runs/report/reports.ts';
 import { ActiveWork } from './runs/running.ts';
@@ -269,6 +269,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #state: StateReads;
   readonly #proposer: Proposer;
   readonly #listing: JobListing;
+  readonly #problemWatch: ProblemWatch;
   readonly #jobLoads: JobLoads;
   readonly #jobTexts = new JobJsonCache();
   readonly #waits = new RunWaiters(
@@ -356,6 +357,7 @@ class ApiActor implements Actor<ApiCommand> {
     });
     const services = this.#services(ports);
     this.#api = new Api(services);
+    this.#problemWatch = new ProblemWatch(services);
     this.#crontabs = services.crontabs;
     const { certificate: look } = ports;
     const renewed = (): void => this.#server.renewCertificate();
@@ -468,6 +470,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#context.gauge('event_bytes_kept', others);
     this.#context.gauge('event_output_bytes_kept', output);
     this.#context.gauge('event_bytes_buffered', this.#events.bufferedBytes);
+    if (this.#whenStopped === null) this.#problemWatch.check();
     this.#context.gauge('api_writes_waiting', this.#writes.waiting);
     this.#context.gauge('leader_lost_timestamp_seconds', Math.floor((this.#cluster.leaderlessSince() ?? 0) / 1_000));
     this.#context.arm(GAUGES_TIMER, monoMs(this.#context.monoNow() + GAUGES_MS));
@@ -593,16 +596,7 @@ class ApiActor implements Actor<ApiCommand> {
       jobPage: (query, done) => this.#listing.page(query, done),
       jobIndex: (done) => this.#listing.index(done),
       runReports: new RunReports({ ...clock, state: this.#state, rules, jobs: this.#listing }),
-      failures: new FailureReader({ ...clock, state: this.#state, jobs: this.#listing }),
-      problems: new PacedReads({
-        ...clock,
-        version: () =>
-          [
-            this.#appliedIndex,
-            this.#crontabs.version,
-            ...this.#cluster.members().map((one) => one.name + one.status),
-          ].join(),
-      }),
+      problems: new PacedReads({ ...clock, version: () => String(this.#appliedIndex) }),
       jobLoads: this.#jobLoads,
       forecast: new DueForecast({ ...clock, rules, jobs: this.#listing }),
       activeWork: new ActiveWork({ ...clock, state: this.#state, rules, cluster: this.#cluster }),

@@ -33,6 +33,7 @@ import { schedulePauseRoutes } from './pauses/schedule-pauses.ts';
 import { submissionPauseRoutes } from './pauses/submission-pause.ts';
 import { poolRoutes } from './pools/pools.ts';
 import { acknowledgementRoutes } from './problems/acknowledgements.ts';
+import { problemAccountRoutes } from './problems/problem-account.ts';
 import { problemRoutes } from './problems/routes.ts';
 import { backfillRoutes } from './reruns/backfill.ts';
 import { rerunRoutes } from './reruns/reruns.ts';
@@ -124,6 +125,7 @@ export const routes: readonly Route[] = [
   ...statsRoutes,
   ...launchRoutes,
   ...problemRoutes,
+  ...problemAccountRoutes,
   ...acknowledgementRoutes,
   ...previewRoutes,
   ...forecastRoutes,

@@ -1,9 +1,8 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { runInSlices } from '../../src/common/time-slices.ts';
-import { type JobName, monoMs, type NodeName, type WallMs, wallMs, wallMsOf } from '../../src/common/units.ts';
+import { type JobName, monoMs, type NodeName, type WallMs, wallMsOf } from '../../src/common/units.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import { compareTitles, type JobLabel, titleOf } from '../../src/notifications/message-texts.ts';
-import type { Notification } from '../../src/notifications/notification.ts';
 import { Outbox, SendRefused } from '../../src/notifications/outbox.ts';
 import type { WebhookSource } from '../../src/notifications/outgoing-messages.ts';
 import type { Senders } from '../../src/notifications/senders.ts';
@@ -16,28 +15,25 @@ import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { readVersion } from '../../src/state/jobs/job-changes.ts';
-import type { JobRecord, SubmittedJob } from '../../src/state/jobs/records.ts';
+import type { SubmittedJob } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
-import { matchesTags, neededTags, parseTags, tagsWithName } from '../../src/state/nodes/targets.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
+import { raisedAlarms } from '../../src/state/problems/problem-reads.ts';
 import { StoredOutcomes } from '../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../src/state/runs/limits.ts';
 import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
-import { hasSucceeded } from '../../src/state/runs/run-results.ts';
-import { isTrialRun } from '../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
-import type { Member, MembershipCommand } from '../membership/protocol.ts';
+import type { MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';
-import { findAcknowledgements } from './core/acknowledgements.ts';
-import { Alarms } from './core/alarms.ts';
+import { Alarms, type RaisedAlarm } from './core/alarms.ts';
+import type { DueMessage } from './core/combined-messages.ts';
 import { type GeneralChannel, generalChannels } from './core/handed-messages.ts';
-import { Handover } from './core/handover.ts';
 import { KnownCluster } from './core/known-cluster.ts';
 import { NotifierCore } from './core/notifier.ts';
 import { SettledClock } from './core/settled-clock.ts';
@@ -78,8 +74,8 @@ const SEND_MS = 4 * notificationLimits.sendMs;
  */
 const LAST_CHANGES_MS = 2 * runtimeLimits.sendSoonMs;
 
-/** Changes that are older than this have reached this actor, unless the node is overloaded. */
-const COMMITTED_MS = 500;
+/** Maximum number of delivered messages that one log entry records. */
+const TOLD_PER_ENTRY = 1_000;
 
 /** Maximum number of missed runs that wait until the clock can be trusted. They need about 15 MB. */
 const MAX_UNCONFIRMED = 65_536;
@@ -101,16 +97,16 @@ class NotifierActor implements Actor<NotifierCommand> {
   readonly #clock: SettledClock;
   readonly #others: OtherServers;
   readonly #proposer: Proposer;
-  readonly #handover: Handover;
   readonly #timers: CallbackTimers;
   readonly #rules: JobRules;
   readonly #cluster: KnownCluster;
   readonly #summaries: SummarySchedule;
   /** Missed runs that are only reported if they are still in the past when the clock can be trusted. */
-  readonly #unconfirmed: RunNote[] = [];
+  readonly #unconfirmed: Extract<Change, { type: 'launchNoted' }>[] = [];
   #settings: NotificationSettings;
   #isLeader = false;
-  #offline: readonly Member[] = [];
+  /** Whether a proposal is on its way that records delivered messages. */
+  #isRecording = false;
   /** The changes that `state` sends to this actor. */
   #watched: 'runs' | 'troubles' | null = null;
   /** When this node stopped leading. */
@@ -140,6 +136,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#cluster = new KnownCluster(nodeName, () => this.#reader.list('cordons'), context.wallNow());
     this.#summaries = new SummarySchedule(rules);
     const reads = {
+      tables: this.#reader,
       job: (name: Parameters<StateReader['job']>[0]) => this.#reader.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
       latestRuns: (name: JobName) => this.#reader.runs(name, runLimits.executionsPerJob),
@@ -150,17 +147,6 @@ class NotifierActor implements Actor<NotifierCommand> {
       webhook: (name: string) => this.#reader.get('webhooks', name),
       hasChannelElsewhere: (channel: GeneralChannel) => this.#others.has(channel),
       waitOf: (name: JobName, dueMs: WallMs) => new StoredOutcomes(this.#reader, name, rules, dueMs).waitOf(dueMs),
-      offlineNode: (job: JobRecord) => {
-        const needed = parseTags(neededTags(job));
-        return this.#offline.find(({ name, tags }) => matchesTags(needed, tagsWithName(name, tags)))?.name ?? null;
-      },
-      awaitsPool: (name: JobName) => this.#reader.waitingWork(name).some(({ waits }) => waits?.for === 'pool'),
-      acknowledgements: (nowMs: WallMs) =>
-        findAcknowledgements(this.#reader.single('acknowledged') ?? [], nowMs, (name, sinceMs) =>
-          this.#reader
-            .latestExecutions(name, runLimits.executionsPerJob)
-            .some((one) => hasSucceeded(one) && !isTrialRun(one) && wallMsOf(one.finishedAtNs) > sinceMs),
-        ),
     };
     const post = (delivery: Parameters<Outbox['post']>[0]): void => this.#outbox.post(delivery);
     const webhooks: WebhookSource = {
@@ -177,20 +163,13 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#others = others;
     const sending = { senders: others.assist(ports.senders), ownSenders: ports.senders, others };
     this.#core = new NotifierCore({ nodeName, reads, labelOf, compareTitles }, settings);
-    const settled = (notification: Notification): void => this.#core.settled(notification);
+    const settled = (message: DueMessage): void => this.#core.problems.settled(message);
     this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, post, settled }, settings);
-    this.#handover = new Handover({
-      jobsAfter: (name, limit) => this.#reader.jobsAfter(name, limit),
-      notes: (name) => this.#reader.notes(name),
-      latestRuns: reads.latestRuns,
-      mark: () => this.#reader.single('notified'),
-    });
     this.#alarms = new Alarms({
       rules,
       job: reads.job,
       jobsAfter: (name, limit) => this.#reader.jobsAfter(name, limit),
-      jobCount: () => this.#reader.jobCount(),
-      mark: () => this.#reader.single('notified'),
+      raisedAlarms: (name) => raisedAlarms(this.#reader, name),
       pauses: () => this.#reader.list('schedulePauses'),
       notes: (name) => this.#reader.notes(name),
       waitingWork: (name) => this.#reader.waitingWork(name),
@@ -244,7 +223,7 @@ class NotifierActor implements Actor<NotifierCommand> {
         if (message.isLeader && !this.#isLeader) {
           this.#alarms.begin();
           this.#summaries.begin();
-          this.#handover.begin(this.#context.monoNow());
+          this.#core.problems.begin(this.#nowMs);
         }
         if (this.#isLeader && !message.isLeader) {
           this.#ledUntilMs = this.#context.monoNow();
@@ -254,6 +233,7 @@ class NotifierActor implements Actor<NotifierCommand> {
         this.#defaultUntagged = message.untagged ?? 'all';
         return;
       case 'following':
+        if (this.#isLeader) this.#core.problems.begin(this.#nowMs);
         return;
       case 'changed':
         // The next leader ignores changes that it applied before it was elected. A few changes may be reported by both
@@ -275,7 +255,6 @@ class NotifierActor implements Actor<NotifierCommand> {
       case 'members':
         this.#others.update(message.members);
         this.#cluster.setMembers(message.members);
-        this.#offline = message.members.filter(({ status }) => status !== 'alive');
         if (this.#wantedChanges !== this.#watched) this.#watchState();
         return;
       case 'reportRun':
@@ -322,7 +301,7 @@ class NotifierActor implements Actor<NotifierCommand> {
   #drain(): void {
     this.#reportMissed();
     this.#deliveries.perform(this.#core.flush(this.#nowMs));
-    this.#outbox.whenIdle(() => this.#context.enter(() => this.#recordMark(() => this.#stopped())));
+    this.#outbox.whenIdle(() => this.#context.enter(() => this.#recordTold(() => this.#stopped())));
   }
 
   #stopped(): void {
@@ -337,21 +316,28 @@ class NotifierActor implements Actor<NotifierCommand> {
 
   #eachSecond(): void {
     this.#failureLog.nextSecond();
-    if (this.#isClockSettled()) {
+    const isClockSettled = this.#isClockSettled();
+    if (isClockSettled) {
       this.#reportMissed();
-      const alarms = this.#isLeader ? this.#alarms.check(this.#context.wallNow()) : [];
-      for (const notification of alarms) this.#deliveries.perform(this.#core.notify(notification, this.#nowMs));
-    }
-    if (this.#isLeader && this.#isClockSettled())
-      this.#deliveries.perform(
-        this.#core.catchUp(this.#handover.check(this.#context.monoNow(), this.#context.wallNow()), this.#nowMs),
-      );
-    this.#deliveries.perform(this.#core.check(this.#nowMs));
+      if (this.#isLeader) this.#raise(this.#alarms.check(this.#context.wallNow()));
+    } else this.#core.problems.clockChanged(this.#nowMs);
+    this.#deliveries.perform(this.#core.check(this.#nowMs, { isLeader: this.#isLeader, isClockSettled }));
     if (this.#isLeader && this.#whenStopped === null) this.#sendDueSummaries();
-    this.#recordMark(() => undefined);
-    if (this.#watched !== null && this.#wantedChanges !== this.#watched) this.#watchState();
+    if (!this.#isRecording) this.#recordTold(() => undefined);
     this.#context.gauge('notifications_waiting', this.#outbox.held);
     this.#context.arm(SECOND_TIMER, monoMs(this.#context.monoNow() + 1_000));
+  }
+
+  #raise(raised: readonly RaisedAlarm[]): void {
+    if (raised.length === 0) return;
+    for (const one of raised) this.#deliveries.perform(this.#core.notifyPrograms(one, this.#nowMs));
+    this.#proposer.propose(
+      { type: 'raiseAlarms', alarms: raised.map(({ job, alarm }) => ({ job, alarm })) },
+      ({ type }) => {
+        for (const one of type === 'applied' ? [] : raised)
+          this.#deliveries.perform(this.#core.notifyPeople(one, this.#nowMs));
+      },
+    );
   }
 
   #sendDueSummaries(): void {
@@ -385,19 +371,23 @@ class NotifierActor implements Actor<NotifierCommand> {
     );
   }
 
-  /** Stores which news people have received, if this has changed. Then calls `done`. */
-  #recordMark(done: () => void): void {
-    // A former leader doesn't know what has happened since then.
-    const pastMs = this.#isLeader ? COMMITTED_MS : this.#context.monoNow() - this.#ledUntilMs;
-    const mark = this.#handover.isDone
-      ? this.#core.takeMark(wallMs(Math.max(0, this.#context.wallNow() - pastMs)), this.#handover.isMarkMissing)
-      : null;
-    if (mark === null) {
+  /** Stores what people have been told about problems, if this has changed. Then calls `done`. */
+  #recordTold(done: () => void): void {
+    const recipients = this.#core.problems.unsaved(TOLD_PER_ENTRY);
+    if (recipients.length === 0) {
       done();
       return;
     }
-    this.#handover.isMarkMissing = false;
-    this.#proposer.propose({ type: 'recordNotified', mark }, done);
+    this.#isRecording = true;
+    // If the command is refused, for example during an upgrade, the records stay in memory and are proposed again.
+    this.#proposer.propose({ type: 'recordTold', recipients }, ({ type }) => {
+      this.#isRecording = false;
+      if (type === 'applied') {
+        this.#reader.refresh();
+        this.#core.problems.saved(recipients);
+      }
+      done();
+    });
   }
 
   /**
@@ -406,8 +396,8 @@ class NotifierActor implements Actor<NotifierCommand> {
    */
   #reportMissed(): void {
     const nowMs = this.#context.wallNow();
-    for (const note of this.#unconfirmed.splice(0)) {
-      if (note.toMs <= nowMs) this.#deliveries.perform(this.#core.changed({ type: 'launchNoted', note }, this.#nowMs));
+    for (const change of this.#unconfirmed.splice(0)) {
+      if (change.note.toMs <= nowMs) this.#deliveries.perform(this.#core.changed(change, this.#nowMs));
     }
   }
 
@@ -424,11 +414,10 @@ class NotifierActor implements Actor<NotifierCommand> {
   get #wantedChanges(): 'runs' | 'troubles' {
     const channels = Object.keys(generalChannels) as GeneralChannel[];
     const reportsRuns = reportsEveryRun(this.#settings) || channels.some((channel) => this.#others.has(channel));
-    return reportsRuns || this.#core.awaitsSuccess ? 'runs' : 'troubles';
+    return reportsRuns ? 'runs' : 'troubles';
   }
 
   #changed(change: Change): void {
-    this.#handover.changed(change);
     if (change.type === 'executionEnded') {
       const { job, runStamp, id } = change;
       this.#failureLog.ended(change, () => this.#core.run(job, runStamp, id));
@@ -439,7 +428,7 @@ class NotifierActor implements Actor<NotifierCommand> {
         this.#failureLog.ended({ ...run, id: change.id, outcome: run.outcome, isRetried: false }, () => run);
     } else if (change.type === 'launchNoted') this.#failureLog.noted(change.note);
     else if (change.type === 'jobSet' && change.schedule.hasAlarm === true) this.#alarms.add(change.schedule.name);
-    if (change.type === 'launchNoted' && this.#isUncertain(change.note)) this.#unconfirmed.push(change.note);
+    if (change.type === 'launchNoted' && this.#isUncertain(change.note)) this.#unconfirmed.push(change);
     else this.#deliveries.perform(this.#core.changed(change, this.#nowMs));
   }
 

@@ -1,7 +1,7 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { jobName, stamp, type WallMs, wallNs } from '../../src/common/units.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
-import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { NotifiedExecution } from '../../src/notifications/notification.ts';
 import { runNotification } from '../../src/notifications/notifications.ts';
 import { type Delivery, type Message, refuse } from '../../src/notifications/outbox.ts';
 import { createMails, createMessages, type WebhookSource } from '../../src/notifications/outgoing-messages.ts';
@@ -9,6 +9,7 @@ import { type RunSummaryMessage, summaryNotification } from '../../src/notificat
 import { originOf, type Senders } from '../../src/notifications/senders.ts';
 import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import { type Recipient, readRecipient } from '../../src/state/notifications/recipients.ts';
+import type { DueMessage } from './core/combined-messages.ts';
 import type { Effect } from './core/effects.ts';
 import { generalChannels, type HandedMessage } from './core/handed-messages.ts';
 import {
@@ -29,7 +30,7 @@ type DeliveriesOptions = DeliveryContext & {
   readonly ownSenders: Senders;
   readonly post: (delivery: Delivery) => void;
   /** Called when a message to people was delivered or dropped. */
-  readonly settled: (notification: Notification) => void;
+  readonly settled: (message: DueMessage) => void;
 };
 
 /** Turns the decisions of `NotifierCore`, and the requests of users and other servers, into messages for the outbox. */
@@ -56,7 +57,7 @@ export class Deliveries {
       case 'notifyProgram': {
         const { recipient, notification } = effect;
         const settled = (): void => {
-          if (effect.type === 'notifyPeople') this.#options.settled(notification);
+          if (effect.type === 'notifyPeople') this.#options.settled(effect);
         };
         const about = { bytes: sizeOf(notification.output), job: notification.job, settled };
         const messages = createMessages(recipient, notification, this.#settings, this.#options);

@@ -16,6 +16,8 @@ interface OtherServersOptions {
   readonly isEncrypted: boolean;
 }
 
+const handedMail = ({ thread, ...mail }: Mail): HandedMessage => ({ type: 'mail', ...mail, ...(thread && { thread }) });
+
 /** How long another server may take for one attempt. */
 const answerMs = {
   mail: 2 * notificationLimits.mailGreetingMs,
@@ -56,7 +58,7 @@ export class OtherServers {
 
   /** Returns a function that sends emails through a server with a mail server. Null if there is none. */
   mailElsewhere(): ((mail: Mail) => Promise<void>) | null {
-    return this.has('mail-host') ? ({ to, subject, text }) => this.send({ type: 'mail', to, subject, text }) : null;
+    return this.has('mail-host') ? (mail) => this.send(handedMail(mail)) : null;
   }
 
   /** Asks one server after the other. Throws if none of them has sent the message. */
@@ -121,7 +123,7 @@ export class OtherServers {
       mail: (account, mail) =>
         withHelp(
           () => own.mail(account, mail),
-          { type: 'mail', to: mail.to, subject: mail.subject, text: mail.text },
+          handedMail(mail),
           (error) => error instanceof SendLater,
         ),
       slack: (team, message) => {

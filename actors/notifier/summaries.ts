@@ -1,17 +1,20 @@
 import type { TimeSliced } from '../../src/common/time-slices.ts';
 import { type JobName, type WallMs, wallMs } from '../../src/common/units.ts';
 import { groupJobs } from '../../src/notifications/job-groups.ts';
+import { titleOfProblem } from '../../src/notifications/problem-titles.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { isPausedByFailures } from '../../src/state/jobs/records.ts';
 import type { StateReads } from '../../src/state/machine/reads.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
+import { jobsOf, openProblems, validAcknowledgement } from '../../src/state/problems/problem-reads.ts';
 import { readRunning, readWaiting } from '../../src/state/runs/active-runs.ts';
 import { type ClusterSituation, readHeldRuns, unstartedRuns } from '../../src/state/runs/held-runs.ts';
 import { type JobOwners, reportRuns } from '../../src/state/runs/report/report.ts';
 import { LocalTimes, readLocalTime } from '../../src/state/schedules/local-time.ts';
 import { zoneOfSummary } from './core/summary-schedule.ts';
-import { writeSummary } from './summary-message.ts';
+import { type OpenProblem, writeSummary } from './summary-message.ts';
 
 export interface SummarySources {
   readonly state: StateReads & Pick<StateReader, 'jobsAfter'>;
@@ -40,7 +43,38 @@ export function* readSummary(
   const running = (yield* readRunning(state)).executions.filter(isOwned).toReversed();
   const held = unstartedRuns(yield* readHeldRuns(sources, null), yield* readWaiting(state), nowMs()).filter(isOwned);
   const times = new LocalTimes(zone, toMs, 'minute');
-  return writeSummary({ fromMs, toMs, owner, report, running, held, nowMs: nowMs(), times });
+  const problems = yield* readProblems(state, owner, times, nowMs());
+  return writeSummary({ fromMs, toMs, owner, problems, report, running, held, nowMs: nowMs(), times });
+}
+
+/** Returns the open problems of the owner's jobs, oldest first. Acknowledged ones are included. */
+function* readProblems(
+  state: SummarySources['state'],
+  owner: string,
+  times: LocalTimes,
+  nowMs: WallMs,
+): TimeSliced<readonly OpenProblem[]> {
+  const found: OpenProblem[] = [];
+  for (const problem of openProblems(state).toSorted((a, b) => a.openedMs - b.openedMs)) {
+    const affected = jobsOf(state, problem.id).flatMap(({ job, end }) => (end === null ? job : []));
+    const jobs = owner === '' ? affected : affected.filter((job) => state.listedJob(job)?.owner === owner);
+    yield;
+    if (owner !== '' && jobs.length === 0) continue;
+    const paused = jobs
+      .slice(0, JOBS_PER_SLICE)
+      .flatMap((name) => state.job(name) ?? [])
+      .filter(isPausedByFailures).length;
+    const acknowledgedBy = validAcknowledgement(problem, jobs, nowMs)?.who ?? null;
+    found.push({
+      id: problem.id,
+      title: titleOfProblem(problem, times),
+      sinceMs: problem.openedMs,
+      jobs,
+      paused,
+      acknowledgedBy,
+    });
+  }
+  return found;
 }
 
 function* readOwners(state: SummarySources['state']): TimeSliced<JobOwners> {

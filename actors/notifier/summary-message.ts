@@ -1,5 +1,6 @@
 import { executionId, type JobName, type WallMs, wallMsOf } from '../../src/common/units.ts';
 import type { GroupedJob, JobGroup } from '../../src/notifications/job-groups.ts';
+import { pageOfProblem } from '../../src/notifications/problem-titles.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { HeldRun } from '../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord } from '../../src/state/runs/records.ts';
@@ -7,8 +8,19 @@ import type { Period } from '../../src/state/runs/report/due-times.ts';
 import type { RunReport, StepTotals } from '../../src/state/runs/report/report.ts';
 import { formatDuration, type LocalTimes } from '../../src/state/schedules/local-time.ts';
 
+export interface OpenProblem {
+  readonly id: string;
+  readonly title: string;
+  readonly sinceMs: WallMs;
+  readonly jobs: readonly JobName[];
+  /** Number of these jobs that `pause_after_failures` has paused. */
+  readonly paused: number;
+  readonly acknowledgedBy: string | null;
+}
+
 export interface SummaryFacts extends Period {
   readonly owner: string;
+  readonly problems: readonly OpenProblem[];
   readonly report: Pick<RunReport, 'jobs' | 'steps'> & { readonly groups: readonly JobGroup[] };
   /** The runs that are running now, longest first. */
   readonly running: readonly ExecutionRecord[];
@@ -22,6 +34,8 @@ type Line = RunSummaryMessage['lines'][number];
 
 /** Maximum number of jobs in each part of the message. */
 const LISTED_JOBS = 50;
+/** The jobs of a problem are only counted if there are more. */
+const NAMED_JOBS = 3;
 
 const counted = (count: number, one: string, many = `${one}s`): string =>
   `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
@@ -29,14 +43,29 @@ const counted = (count: number, one: string, many = `${one}s`): string =>
 const pageOf = (job: JobName, execution: string | null): string =>
   `ui/jobs/${encodeURIComponent(job)}${execution === null ? '' : `/runs/${execution}`}`;
 
+function problemLine({ id, title, sinceMs, jobs, paused, acknowledgedBy }: OpenProblem, times: LocalTimes): Line {
+  const details = [
+    ...(jobs.length === 0 ? [] : [jobs.length > NAMED_JOBS ? counted(jobs.length, 'job') : jobs.join(', ')]),
+    `since ${times.at(sinceMs)}`,
+    ...(paused === 0
+      ? []
+      : [
+          `${jobs.length === 1 ? 'its schedule is' : counted(paused, 'schedule is', 'schedules are')} paused after failures`,
+        ]),
+    ...(acknowledgedBy === null ? [] : [`acknowledged by ${acknowledgedBy}`]),
+  ];
+  return { text: `- ${title} (${details.join('; ')})`, page: pageOfProblem(id) };
+}
+
 /** Writes the message. What needs attention comes first, because chats only show the beginning. */
 export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
-  const { fromMs, toMs, owner, report, running, held, nowMs, times } = facts;
+  const { fromMs, toMs, owner, problems: open, report, running, held, nowMs, times } = facts;
   const sum = (kind: keyof StepTotals): number => report.steps.reduce((total, step) => total + step[kind], 0);
   const countJobs = (status: JobGroup['status']): number => report.jobs.filter((job) => job.status === status).length;
   const [failed, missed, succeeded] = [countJobs('failed'), countJobs('missed'), sum('succeeded')];
-  const hasProblems = failed + missed + held.length > 0;
+  const hasProblems = open.length + failed + missed + held.length > 0;
   const problems = [
+    ...(open.length === 0 ? [] : [counted(open.length, 'open problem')]),
     ...(failed === 0 ? [] : [`${counted(failed, 'job')} failed`]),
     ...(missed === 0 ? [] : [`${counted(missed, 'job')} did not run`]),
     ...(held.length === 0 ? [] : [`${counted(held.length, 'run')} late`]),
@@ -63,6 +92,10 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
       .filter((group) => group.status === status)
       .flatMap(({ error, jobs }) => jobs.map((job) => jobLine(error, job)));
   const parts = [
+    part(
+      'Open problems',
+      open.map((one) => problemLine(one, times)),
+    ),
     part('Failed', jobsWith('failed'), failed),
     part('Did not run', jobsWith('missed'), missed),
     part(
@@ -83,7 +116,7 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
   ];
   const skipped = sum('skipped');
   const period = `Runs from ${times.at(fromMs)} to ${times.at(toMs)} (${times.zone.name})${owner === '' ? '' : ` of ${owner}`}`;
-  const others = skipped === 0 ? '' : `. ${counted(skipped, 'run was', 'runs were')} skipped on purpose`;
+  const others = skipped === 0 ? '' : `. ${counted(skipped, 'run was', 'runs were')} skipped`;
   const range = [fromMs, toMs].map((atMs) => new Date(atMs).toISOString()).join('/');
   return {
     title: `${owner === '' ? 'Carillon' : owner}:`,

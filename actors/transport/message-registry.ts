@@ -28,7 +28,7 @@ import {
   requestedJobs,
   schedulers,
 } from '../../src/importers/crontab/reported-lines.ts';
-import type { NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
 import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import { measurements, resultDetails } from '../../src/state/runs/execution-result.ts';
@@ -166,7 +166,15 @@ const runState = {
   outcome: oneOf('running', 'success', 'failed', 'lost'),
 };
 const handedMessage = variants<HandedMessage>({
-  mail: [1, struct({ to: text(), subject: text(), text: text() })],
+  mail: [
+    1,
+    struct({
+      to: text(),
+      subject: text(),
+      text: text(),
+      thread: optional(struct<MailThread>({ id: text(), references: listOf(text()) })),
+    }),
+  ],
   http: [
     2,
     struct({

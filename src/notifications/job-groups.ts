@@ -1,13 +1,14 @@
 import type { TimeSliced } from '../common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
 import type { StateReads } from '../state/machine/reads.ts';
+import { causeOfFailure } from '../state/problems/causes.ts';
 import { readFailure } from '../state/problems/stored-failure.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import { minuteOf } from '../state/runs/history/minute-stats.ts';
 import { findExecution } from '../state/runs/history/stored-outcomes.ts';
 import { reportLimits } from '../state/runs/report/limits.ts';
 import type { TroubledJob } from '../state/runs/report/report.ts';
-import { capital, causeOfFailure } from './problem-causes.ts';
+import { capital, titleOfCause } from './problem-titles.ts';
 
 /** A job in a group. */
 export interface GroupedJob extends TroubledJob {
@@ -77,10 +78,11 @@ function causeOf(state: Sources, { job, lastMs, result }: TroubledJob): Cause {
   const execution = executionId(record.stamp, record.node);
   const { error, lastLine } = readFailure(state, record) ?? { error: '', lastLine: '' };
   const isLost = result === 'lost';
-  const { key, title } = causeOfFailure({ job, isLost, node: record.node, error, lastLine, values: record.values });
+  const cause = causeOfFailure({ job, isLost, node: record.node, error, lastLine, values: record.values });
+  const { key } = cause;
   // Without an error message, jobs may have failed for different reasons, so each job gets a separate group.
   if (key === '') return { key: `${job}\0`, error: 'Failed', execution };
-  return { key, error: title.slice(0, MAX_ERROR_CHARACTERS), execution };
+  return { key, error: titleOfCause(cause).slice(0, MAX_ERROR_CHARACTERS), execution };
 }
 
 /** Groups missed runs by outage. If something was launched between two of them, they belong to different outages. */

@@ -2,6 +2,7 @@ import { createTransport } from 'nodemailer';
 import { fullHostName } from '../platform/full-host-name.ts';
 import { isLoopback } from '../platform/loopback.ts';
 import { notificationLimits } from './limits.ts';
+import type { MailThread } from './notification.ts';
 import { SendLater, SendRefused, SendTimeout } from './outbox.ts';
 import type { MailAccount } from './settings.ts';
 
@@ -11,6 +12,8 @@ const limits = {
    * twice.
    */
   mailAnswerMs: 600_000,
+  /** Maximum number of threads that an email about several problems refers to. Mail servers limit the size of headers. */
+  references: 20,
 } as const;
 
 export interface Mail {
@@ -18,6 +21,7 @@ export interface Mail {
   readonly to: string;
   readonly subject: string;
   readonly text: string;
+  readonly thread?: MailThread | undefined;
 }
 
 /** Pause after a mail server reports that it is busy. */
@@ -52,6 +56,9 @@ export async function sendMail(account: MailAccount, mail: Mail): Promise<void> 
       to: mail.to,
       subject: mail.subject,
       text: mail.text,
+      messageId: mail.thread?.id,
+      inReplyTo: mail.thread?.references[0],
+      references: mail.thread?.references.slice(0, limits.references),
     });
   } catch (error) {
     if (isBusy(error)) {

@@ -4,6 +4,7 @@ import { formatDuration, type LocalTimes } from '../state/schedules/local-time.t
 import { maskPasswords } from '../state/secrets/masked-command.ts';
 import { ownOutputOf } from './failure-reason.ts';
 import type { JobList, Notification, NotifiedExecution } from './notification.ts';
+import { pageOfProblem } from './problem-titles.ts';
 import { dkronSubjectPrefix } from './settings.ts';
 
 /** How a message refers to a job and its times. */
@@ -49,11 +50,16 @@ export function headlineOf(notification: Notification, { title: jobTitle, times 
 }
 
 /**
- * Returns the URL of the run, of the job if there is no run, or of the problems if the message is about several jobs.
- * Empty if the public URL isn't configured.
+ * Returns the URL of the problem. Without one, returns that of the run, of the job if there is no run, or of all problems
+ * if the message is about several jobs. Empty if the public URL isn't configured.
  */
-export function linkOf({ job, run, list }: Pick<Notification, 'job' | 'run' | 'list'>, publicUrl: string): string {
+export function linkOf(
+  { job, run, list, problems = [] }: Pick<Notification, 'job' | 'run' | 'list' | 'problems'>,
+  publicUrl: string,
+): string {
   if (publicUrl === '') return '';
+  const [problem] = problems;
+  if (problem !== undefined && problems.length === 1) return `${publicUrl}${pageOfProblem(problem)}`;
   if (list !== undefined) return `${publicUrl}${list.page ?? 'ui/problems'}`;
   const page = `${publicUrl}ui/jobs/${encodeURIComponent(job)}`;
   return run === null ? page : `${page}/runs/${run.id}`;
@@ -85,6 +91,7 @@ export function mailTexts(
   const link = linkOf(notification, publicUrl);
   const begin = isCut ? `[The first ${(output.length - whole).toLocaleString('en')} characters are not shown]\n` : '';
   const isTooLong = (run?.droppedBytes ?? 0) > 0 && output !== '';
+  const isOpenProblem = notification.problems?.length === 1 && event !== 'recovery';
   const parts = [
     event === 'output' && output.trim() !== '' ? '' : headlineOf(notification, label),
     `${isTooLong ? '[The beginning was not stored, because the output exceeded --output-limit]\n' : begin}${output.slice(-whole).trimEnd()}`,
@@ -93,7 +100,7 @@ export function mailTexts(
       ...(run === null || label.times === null ? [] : [describeRun(run, label.times)]),
       ...(label.title === job || list !== undefined ? [] : [`Job: ${job}`]),
       ...(isCut && link === '' ? [`To print the whole output: carillon executions logs ${job} ${run?.id}`] : []),
-      ...(link === '' ? [] : [link]),
+      ...(link === '' ? [] : [isOpenProblem ? `To see the problem, acknowledge it or rerun its jobs: ${link}` : link]),
     ].join('\n'),
   ];
   return {

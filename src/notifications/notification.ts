@@ -2,7 +2,6 @@ import type { JobName, Stamp } from '../common/units.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import type { ExecutionRecord } from '../state/runs/records.ts';
 import type { LocalTimes } from '../state/schedules/local-time.ts';
-import type { CauseIdentity } from './problem-causes.ts';
 
 /** An execution with its output. */
 export interface NotifiedExecution
@@ -40,12 +39,19 @@ export interface Notification {
   readonly output: string;
   /** The execution that the event is about, or null if there is none. */
   readonly run: NotifiedExecution | null;
-  /** Messages to people about the same cause are combined. Absent if the event itself is the cause. */
-  readonly cause?: CauseIdentity;
-  /** Messages to a recipient with the same value are delivered in order. Defaults to `job`. */
-  readonly orderedWith?: JobName;
+  /** If the event belongs to no problem, messages to people with the same key are combined. */
+  readonly cause?: { readonly key: string; readonly title: string };
+  /** The IDs of the problems that the message is about. */
+  readonly problems?: readonly string[];
+  readonly thread?: MailThread;
   /** The jobs that a combined message is about. */
   readonly list?: JobList;
+}
+
+/** The `Message-ID` of an email, and those of the emails that it replies to. */
+export interface MailThread {
+  readonly id: string;
+  readonly references: readonly string[];
 }
 
 export interface JobList {

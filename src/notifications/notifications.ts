@@ -1,5 +1,7 @@
 import type { JobName, NodeName, WallMs } from '../common/units.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
+import { causeOfFailure } from '../state/problems/causes.ts';
+import type { JobAlarm } from '../state/problems/records.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../state/runs/records.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
@@ -7,7 +9,7 @@ import { formatDuration, type LocalTimes } from '../state/schedules/local-time.t
 import { failureReasonOf } from './failure-reason.ts';
 import { GoTime } from './go-time.ts';
 import type { Notification, NotifiedExecution } from './notification.ts';
-import { type CauseIdentity, causeOfFailure, causeOfMissedRun } from './problem-causes.ts';
+import { titleOfCause } from './problem-titles.ts';
 import type { TemplateData } from './template.ts';
 
 /** Converts a time for templates. As in Dkron, an unfinished execution has Go's zero time, which is in year 1. */
@@ -57,7 +59,8 @@ const atTimeOf =
     return `${triggerOf(run, times)}at ${times.at(atMs)}`;
   };
 
-export function failureNotification(run: NotifiedExecution): Notification {
+/** `isAgain`: whether the recipient was last told that the job works. */
+export function failureNotification(run: NotifiedExecution, isAgain = false): Notification {
   // If the run has only failed because it didn't start on all nodes, it has no failed execution.
   const isIncomplete = run.outcome === 'success';
   const { error, lastLine } = isIncomplete ? { error: '', lastLine: '' } : failureReasonOf(run);
@@ -67,12 +70,15 @@ export function failureNotification(run: NotifiedExecution): Notification {
     : error === '' || lastLine === ''
       ? error + lastLine
       : `${error} (${lastLine})`;
-  const what = isIncomplete ? 'did not succeed on all nodes' : `${isLost ? 'was lost' : 'failed'} on ${run.node}`;
+  const what = isIncomplete
+    ? 'did not succeed on all nodes'
+    : `${isLost ? 'was lost' : 'failed'}${isAgain ? ' again' : ''} on ${run.node}`;
   const { job, node } = run;
+  const cause = causeOfFailure({ job, isLost, node, error, lastLine, values: undefined });
   return {
     event: 'failure',
     job,
-    ...(reason === '' ? {} : { cause: causeOfFailure({ job, isLost, node, error, lastLine, values: undefined }) }),
+    ...(reason === '' ? {} : { cause: { key: cause.key, title: titleOfCause(cause) } }),
     summary: withReason(what, reason),
     headline: (tell) => withReason(`${what}${tell(atTimeOf(run))}`, reason),
     output: run.output,
@@ -187,30 +193,39 @@ export function overdueNotification(job: JobName, sinceMs: number, after: string
 export const deadlineNotification = (job: JobName, doneBy: string, reason: string): Notification =>
   notice('deadline', job, withReason(`was not done by ${doneBy}`, reason));
 
-export function missedNotification(
-  { job, result, count, reason, fromMs, toMs }: RunNote,
-  cause: CauseIdentity = causeOfMissedRun(reason),
+/** `run`: the execution of a slow run. */
+export function alarmNotification(
+  job: JobName,
+  { event, sinceMs, limit, explanation }: JobAlarm,
+  run: NotifiedExecution | null,
 ): Notification {
+  if (run !== null) return slowNotification(run, limit);
+  if (event === 'deadline') return deadlineNotification(job, limit, explanation);
+  return overdueNotification(job, sinceMs, limit, explanation);
+}
+
+export function missedNotification({ job, result, count, reason, fromMs, toMs }: Omit<RunNote, 'kind'>): Notification {
+  const { text } = explainSkip(reason);
   const isOne = count === 1;
   const what = isOne ? 'did not run' : `${result} ${count} runs`;
   const dueAt = (times: LocalTimes): string =>
     fromMs === toMs ? `at ${times.at(fromMs)}` : `from ${times.at(fromMs)} to ${times.at(toMs)}`;
   const summary = `${result} ${isOne ? 'a run' : `${count} runs`}: ${reasonText(reason)}`;
-  const headline: Notification['headline'] = (tell) => withReason(`${what}${tell(dueAt)}`, explainSkip(reason).text);
-  return { ...notice('missed', job, summary, headline), cause };
+  const headline: Notification['headline'] = (tell) => withReason(`${what}${tell(dueAt)}`, text);
+  return { ...notice('missed', job, summary, headline), cause: { key: text, title: text } };
 }
 
 export const lateNotification = (
   job: JobName,
   node: NodeName,
   { dueAtMs, startedAtMs }: { readonly dueAtMs: WallMs; readonly startedAtMs: WallMs },
-  cause: CauseIdentity,
+  why: string,
 ): Notification => {
   const summary = `started ${formatDuration(startedAtMs - dueAtMs)} late on ${node}`;
-  const reason = cause.title === '' ? '' : `: ${cause.title}`;
+  const reason = why === '' ? '' : `: ${why}`;
   const headline: Notification['headline'] = (tell) =>
     `${summary}${tell((times) => `at ${times.at(startedAtMs)}`)}${reason}`;
-  return { ...notice('late', job, `${summary}${reason}`, headline), cause };
+  return { ...notice('late', job, `${summary}${reason}`, headline), cause: { key: why, title: why } };
 };
 
 /** Returns the request body for webhooks without a template. */

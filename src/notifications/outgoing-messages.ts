@@ -159,10 +159,8 @@ const inOrder: readonly ReportedEvent[] = ['start', 'success', 'failure', 'recov
  * on-call service would get the failure last, and show a problem that no longer exists. The order of other events
  * doesn't matter.
  */
-const orderOf = ({ event, job, orderedWith }: Notification, address: string): Pick<Message, 'sequence'> =>
-  orderedWith !== undefined || inOrder.includes(event)
-    ? { sequence: JSON.stringify([address, orderedWith ?? job]) }
-    : {};
+const orderOf = ({ event, job }: Notification, address: string): Pick<Message, 'sequence'> =>
+  inOrder.includes(event) ? { sequence: JSON.stringify([address, job]) } : {};
 
 /**
  * Returns the name of the queue for a webhook. Each URL has its own, because one server often handles the webhooks of
@@ -249,7 +247,7 @@ function createNotificationMails(
   const to = isLocal ? `${recipient}@localhost` : recipient;
   const texts = mailTexts(notification, labelOf(notification.job), { prefix: account.subjectPrefix, publicUrl });
   const sender = sendElsewhere === null ? senders : { mail: (_: MailAccount, one: Mail) => sendElsewhere(one) };
-  return createMails(to, texts, account, sender).map((message) => ({
+  return createMails(to, { ...texts, thread: notification.thread }, account, sender).map((message) => ({
     ...message,
     ...orderOf(notification, message.address),
   }));

@@ -20,16 +20,10 @@ export class HostCrontabs {
   readonly #context: Pick<Context<never>, 'ask'>;
   readonly #nowMs: Clock['nowMs'];
   readonly #watched = new Map<NodeName, WatchedHost>();
-  #version = 0;
 
   constructor(context: Pick<Context<never>, 'ask'>, nowMs: Clock['nowMs']) {
     this.#context = context;
     this.#nowMs = nowMs;
-  }
-
-  /** Changes whenever a crontab has changed. */
-  get version(): number {
-    return this.#version;
   }
 
   /** The lines of the crontabs, by the name of the node. They are up to a minute old. */
@@ -38,7 +32,6 @@ export class HostCrontabs {
   }
 
   hostRead({ node, host }: HostEvent): void {
-    if (host?.version !== this.#watched.get(node)?.version) this.#version += 1;
     if (host === null) this.#watched.delete(node);
     else this.#watched.set(node, host);
   }
@@ -46,7 +39,6 @@ export class HostCrontabs {
   /** Must be called when `fleet` has restarted, because it reads all hosts again. */
   forgetHosts(): void {
     this.#watched.clear();
-    this.#version += 1;
   }
 
   listAllLines(node: NodeName, done: Done<readonly KnownLine[]>): void {

@@ -3,6 +3,8 @@ import { listOf, objectOf, oneOf, optional, text, time, type ValueOf } from '../
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
 import type { RunResult } from '../../../src/state/runs/records.ts';
 import { isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
@@ -45,12 +47,7 @@ const listActions = route('GET /v1/jobs/:job/actions', {
     const job = findJob(services, path.job);
     const sinceMs = since === undefined ? 0 : Date.parse(since);
     const times = new LocalTimes(zoneOfTexts(services.rules, timezone, job), services.nowMs(), 'minute');
-    return [
-      ...runActions(services, job, times),
-      ...changeActions(services, job),
-      ...acknowledgementsOf(services, job, times),
-      ...pausesOf(services, job, times),
-    ]
+    return actionsOnJob(services.state, job, times)
       .filter(({ atMs }) => atMs >= sinceMs)
       .sort((a, b) => b.atMs - a.atMs)
       .slice(0, limits.listedJobActions)
@@ -59,6 +56,14 @@ const listActions = route('GET /v1/jobs/:job/actions', {
 });
 
 export const jobActionRoutes = [listActions];
+
+/** Returns what users have done with a job, in no particular order. */
+export const actionsOnJob = (state: StateReads, job: JobRecord, times: LocalTimes): readonly Action[] => [
+  ...runActions(state, job, times),
+  ...changeActions(state, job),
+  ...acknowledgementsOf(state, job, times),
+  ...pausesOf(state, job, times),
+];
 
 const results: Readonly<Record<RunResult, string>> = {
   succeeded: 'succeeded',
@@ -70,7 +75,7 @@ const results: Readonly<Record<RunResult, string>> = {
 };
 
 /** The runs that users have started, and those that they have stopped. */
-function runActions({ state }: Reads, { name }: JobRecord, times: LocalTimes): readonly Action[] {
+function runActions(state: StateReads, { name }: JobRecord, times: LocalTimes): readonly Action[] {
   return state.runs(name, limits.listedJobActions).flatMap((run) => {
     const { executions, runStamp, startedBy, result } = run;
     const kind = kindOf(run, times);
@@ -119,7 +124,7 @@ function kindOf({ startedBy, scheduledAtMs: dueMs }: StoredRun, times: LocalTime
 
 const namedSettings = 3;
 
-const changeActions = ({ state }: Reads, { name }: JobRecord): readonly Action[] =>
+const changeActions = (state: StateReads, { name }: JobRecord): readonly Action[] =>
   (changesOf(state, name) ?? []).flatMap((change) => {
     const { by, type, before, after } = change;
     if (by === null || type === 'not_kept') return [];
@@ -134,15 +139,16 @@ const changeActions = ({ state }: Reads, { name }: JobRecord): readonly Action[]
     }
   });
 
-const acknowledgementsOf = ({ state }: Reads, { name }: JobRecord, times: LocalTimes): readonly Action[] =>
-  (state.single('acknowledged') ?? [])
-    .filter(({ names, jobs }) => jobs > 0 && names?.includes(name) === true)
+const acknowledgementsOf = (state: StateReads, { name }: JobRecord, times: LocalTimes): readonly Action[] =>
+  problemsOfJob(state, name)
+    .flatMap(({ problem }) => problem.events)
+    .filter(({ type, prefix }) => type === 'acknowledged' && name.startsWith(prefix))
     .map(({ atMs, who, note, untilMs }) => {
       const until = untilMs === null ? '' : ` until ${times.at(untilMs)}`;
       return { atMs, by: nameOf(who), type: 'acknowledged', text: `Acknowledged the problem${until}${withNote(note)}` };
     });
 
-const pausesOf = ({ state }: Reads, job: JobRecord, times: LocalTimes): readonly Action[] =>
+const pausesOf = (state: StateReads, job: JobRecord, times: LocalTimes): readonly Action[] =>
   state
     .list('schedulePauses')
     .filter(({ selector }) => selectsJob(selector, job))

@@ -1,32 +1,28 @@
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { lenient, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
-import { readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
+import { latestAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import type { Acknowledgement } from '../../../src/state/problems/records.ts';
+import { LocalTimes, readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { local, visibleJobs } from '../access/authentication.ts';
 import { readActivity } from '../runs/activity.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Input, propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { causeJson, findAcknowledgement, type ProblemCause } from './causes.ts';
-import { causeSchema } from './problem-schemas.ts';
-import { findProblems } from './problems.ts';
+import { type ProblemWithJobs, readOpenProblems } from './open-problems.ts';
+import { acknowledgedSchema, causeSchema } from './problem-schemas.ts';
+import { acknowledgementJson, causeJson, leadingJob, stateOf } from './problem-views.ts';
+import { hasId } from './problems-json.ts';
 import type { ProblemServices } from './routes.ts';
 
 export const limits = {
   /** Maximum length of the note of an acknowledgement. */
   acknowledgementCharacters: 500,
-  /**
-   * Maximum number of job names in an acknowledgement. All acknowledgements are stored in one record, which should stay
-   * small.
-   */
-  acknowledgedJobs: 1_000,
 } as const;
 
-const acknowledge = route('PUT /v1/causes/:cause/acknowledgement', {
-  id: 'acknowledgeCause',
-  summary:
-    'Acknowledge a problem. No emails and chat messages about it are sent until the given time, or until it gets worse.',
+const acknowledging = {
   access: 'operator of their jobs',
   isBodyOptional: true,
   body: {
@@ -57,40 +53,79 @@ const acknowledge = route('PUT /v1/causes/:cause/acknowledgement', {
     example: '{"note":"db-4 restarts","until":null}',
   },
   invalid: 'acknowledgement_invalid',
-  answers: { 200: ['The cause of the problem.', causeSchema] },
   errors: ['cause_not_found', ...writeCodes],
-  handle({ path, body, caller, call }, services: ProblemServices & Pick<Services, 'writes'>) {
-    const { nowMs, rules, writes } = services;
-    const { note, name, until = null } = body;
-    const untilMs = until === null ? null : endTimeIn(until, nowMs(), zoneOfJob(rules));
-    return findCause(services, { path, caller, call }, (found, prefix) => {
-      const cause = found ?? refuse('cause_not_found');
-      // If the caller is identified by a token, the name in the request is ignored.
-      const who = caller !== null && caller.name !== local.name ? caller.name : name.trim() || local.name;
-      const value = { cause: cause.id, who, note, atMs: nowMs(), untilMs, jobs: cause.problems.length, prefix };
-      const names = cause.problems.length > limits.acknowledgedJobs ? [] : cause.problems.map(({ job }) => job);
-      return ({ whenDone }) => {
-        const acknowledged = whenDone(() => ({ answer }) => {
+} as const;
+
+type AcknowledgingServices = ProblemServices & Pick<Services, 'writes'>;
+type Request = Pick<Input<never>, 'caller' | 'call'>;
+
+const acknowledgeCause = route('PUT /v1/causes/:cause/acknowledgement', {
+  id: 'acknowledgeCause',
+  summary:
+    'Acknowledge a problem of jobs. No emails and chat messages about it are sent until the given time, or until it gets worse. The acknowledgement ends with the problem.',
+  ...acknowledging,
+  answers: { 200: ['The cause of the problem.', causeSchema] },
+  handle(input, services: AcknowledgingServices) {
+    const { state, rules, nowMs } = services;
+    return acknowledge(
+      services,
+      input.path.cause,
+      input,
+      true,
+      (found, value) =>
+        ({ reply }) =>
           readActivity(
             services,
             () => false,
             ({ jobs }) => {
-              const isRunning = (job: JobName): boolean => jobs.has(job);
-              answer(causeJson(cause, { acknowledged: value, isRunning, emails: null }));
+              const times = new LocalTimes(zoneOfJob(rules), nowMs(), 'minute');
+              const situation = { state, times, nowMs: nowMs(), isRunning: (job: JobName) => jobs.has(job) };
+              reply(() => causeJson(found, value, situation) ?? refuse('cause_not_found'));
             },
-          );
-        });
-        const command = { type: 'acknowledge', cause: cause.id } as const;
-        writes.propose({ ...command, value: { ...value, state: cause.state, names } }, (outcome) => {
-          // During an upgrade, servers of earlier releases can't store the names of the jobs.
-          if (!outcome.ok && outcome.failure.code === 'servers_too_old')
-            writes.propose({ ...command, value }, acknowledged);
-          else acknowledged(outcome);
-        });
-      };
-    });
+          ),
+    );
   },
 });
+
+const acknowledgeProblem = route('PUT /v1/problems/:problem/acknowledgement', {
+  id: 'acknowledgeProblem',
+  summary: 'Like `PUT /v1/causes/{cause}/acknowledgement`, but also for a node that is down and affects no job.',
+  ...acknowledging,
+  answers: { 200: ['The acknowledgement.', objectOf({ acknowledged: acknowledgedSchema })] },
+  handle: (input, services: AcknowledgingServices) =>
+    acknowledge(services, input.path.problem, input, false, (_, value) => ({
+      acknowledged: acknowledgementJson(value),
+    })),
+});
+
+function acknowledge<Body>(
+  services: AcknowledgingServices,
+  id: string,
+  {
+    body,
+    ...request
+  }: Request & {
+    readonly body: { readonly note: string; readonly name: string; readonly until?: string | null | undefined };
+  },
+  needsJobs: boolean,
+  respond: (found: ProblemWithJobs, value: Acknowledgement) => Reply<Body>,
+): Reply<Body> {
+  const { nowMs, rules, writes } = services;
+  const { note, name, until = null } = body;
+  const { caller } = request;
+  const untilMs = until === null ? null : endTimeIn(until, nowMs(), zoneOfJob(rules));
+  return findOpenProblem(services, id, request, (found, prefix) => {
+    const { problem, jobs } = found;
+    if (needsJobs && jobs.length === 0) refuse('cause_not_found');
+    // If the caller is identified by a token, the name in the request is ignored.
+    const who = caller !== null && caller.name !== local.name ? caller.name : name.trim() || local.name;
+    const lead = leadingJob(jobs);
+    const names = jobs.length > problemLimits.acknowledgedJobs ? [] : jobs.map(({ job }) => job);
+    const about = { jobs: Math.max(1, jobs.length), prefix, state: lead === undefined ? 'lost' : stateOf(lead), names };
+    const value = { cause: problem.id, who, note, atMs: nowMs(), untilMs, ...about };
+    return propose(writes, { type: 'acknowledge', cause: problem.id, value }, () => respond(found, value));
+  });
+}
 
 const removeAcknowledgement = route('DELETE /v1/causes/:cause/acknowledgement', {
   id: 'unacknowledgeCause',
@@ -98,47 +133,49 @@ const removeAcknowledgement = route('DELETE /v1/causes/:cause/acknowledgement', 
   access: 'operator of their jobs',
   answers: { 200: ['The acknowledgement was removed.', objectOf({})] },
   errors: ['cause_not_found', 'servers_too_old', ...writeCodes],
-  handle(input, services: ProblemServices & Pick<Services, 'writes'>) {
-    return findCause(services, input, (cause, prefix) => {
-      const acknowledgements = services.state.single('acknowledged') ?? [];
-      const wanted = cause ?? { id: input.path.cause, state: 'failed', problems: [] };
-      const known = findAcknowledgement(acknowledgements, wanted) ?? refuse('cause_not_found');
-      // If the problem no longer exists, or affects none of the caller's jobs, it is unknown which jobs are affected.
-      // Only operators of all jobs may then remove the acknowledgement.
-      if (cause === undefined && !hasRoleFor(input.caller, 'operator', '')) refuse('cause_not_found');
+  handle(input, services: AcknowledgingServices) {
+    return findOpenProblem(services, input.path.cause, input, ({ problem, jobs }, prefix) => {
+      const names = jobs.map(({ job }) => job);
+      const known = latestAcknowledgement(problem, names) ?? refuse('cause_not_found');
       // `jobs: 0` means that the acknowledgement was removed for jobs with this prefix. It remains valid for jobs of
       // other teams.
       const value = prefix === '' ? null : { ...known, prefix, jobs: 0 };
-      return propose(services.writes, { type: 'acknowledge', cause: known.cause, value }, () => ({}));
+      // The acknowledgement may have another ID than its problem, if a server of the previous release has received it.
+      const command = { type: 'acknowledge', cause: known.cause, value, nowMs: services.nowMs() } as const;
+      return propose(services.writes, command, () => ({}));
     });
   },
 });
 
 /**
- * Finds the problem whose ID is in the URL, if GET /v1/problems would show it to the caller. Refuses the request unless
- * the caller is an operator of all affected jobs that they can see. `make` also receives a prefix of job names. The
- * acknowledgement only applies to jobs with this prefix, so that other teams still see the problem.
+ * Finds an open problem, with the jobs that the caller can see. Refuses the request unless the caller is an operator of
+ * all of them. `make` also receives a prefix of job names. The acknowledgement only applies to jobs with this prefix, so
+ * that other teams still see the problem.
  */
-const findCause =
+const findOpenProblem =
   <Body>(
     services: ProblemServices,
-    { path, caller, call }: Pick<Input<'cause'>, 'path' | 'caller' | 'call'>,
-    make: (cause: ProblemCause | undefined, prefix: string) => Reply<Body>,
+    id: string,
+    { caller, call }: Request,
+    make: (found: ProblemWithJobs, prefix: string) => Reply<Body>,
   ): Reply<Body> =>
   ({ reply }) => {
     const visible = visibleJobs(caller, call.request.headers);
-    findProblems(services, visible, ({ causes }) =>
+    readOpenProblems(services, (open) =>
       reply(() => {
-        const cause = causes.find(({ id }) => id === path.cause);
-        const jobs = cause?.problems.map(({ job }) => job) ?? [];
-        const other = jobs.find((job) => !hasRoleFor(caller, 'operator', job));
+        const { problem, jobs: all } = open.find((one) => hasId(one.problem, id)) ?? refuse('cause_not_found');
+        const jobs = all.filter(({ job }) => job.startsWith(visible));
+        // A node that affects none of the caller's jobs concerns the whole cluster.
+        if (jobs.length === 0 && (problem.downTags === null || !hasRoleFor(caller, 'operator', '')))
+          refuse('cause_not_found');
+        const other = jobs.find(({ job }) => !hasRoleFor(caller, 'operator', job));
         if (other !== undefined)
           refuse(
             'not_allowed',
-            `requires the role operator for all jobs with this problem, but you don't have it for ${other}`,
+            `requires the role operator for all jobs with this problem, but you don't have it for ${other.job}`,
           );
-        const own = prefixesFor(caller, 'operator').find((prefix) => jobs.every((job) => job.startsWith(prefix)));
-        return make(cause, own ?? visible);
+        const own = prefixesFor(caller, 'operator').find((prefix) => jobs.every(({ job }) => job.startsWith(prefix)));
+        return make({ problem, jobs }, jobs.length === 0 ? '' : (own ?? visible));
       }),
     );
   };
@@ -154,4 +191,4 @@ function endTimeIn(text: string, nowMs: WallMs, zone: Zone): WallMs {
       );
 }
 
-export const acknowledgementRoutes = [acknowledge, removeAcknowledgement];
+export const acknowledgementRoutes = [acknowledgeCause, acknowledgeProblem, removeAcknowledgement];

@@ -12,7 +12,9 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
+import { problemKinds } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
+import { runTroubles } from '../../../src/state/problems/records.ts';
 import { problemListLimits } from './limits.ts';
 
 /** The possible problems of a job. The worst one comes first. */
@@ -45,7 +47,7 @@ const problem = objectOf({
   attempt: optional(integer(1)),
   failures: optional({
     ...integer(1),
-    description: 'Number of consecutive failed runs. Omitted if there are too many to count.',
+    description: 'Number of consecutive failed runs.',
   }),
   count: optional({ ...integer(1), description: 'Number of missed runs.' }),
   duration_ms: optional(count),
@@ -56,6 +58,7 @@ const problem = objectOf({
   }),
   next: optional({ ...time, description: 'Next due time.' }),
   error: optional({ ...text, description: 'Why the job has this problem.' }),
+  alarm: optional({ ...text, description: 'Set if the job is past its `overdue_after` or `done_by`.' }),
   last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
   scheduled_at: optional({ ...time, description: 'Scheduled time of the latest failed, lost or missed run.' }),
   changed_at: optional({ ...time, description: 'When the job was changed, if that was after its last success.' }),
@@ -64,8 +67,27 @@ const problem = objectOf({
 
 export type ShownProblem = ValueOf<typeof problem>;
 
+export const acknowledgedSchema = nullable(
+  objectOf({
+    who: text,
+    note: text,
+    at: time,
+    until: {
+      ...nullable(time),
+      description: 'Null if the problem is silenced until it is resolved or gets worse.',
+    },
+  }),
+);
+
+const kind = {
+  ...oneOf(problemKinds),
+  description:
+    'What the problem is about: an error, a node, an outage of the servers, jobs that cannot run, late starts, a slow run, an overdue job, or a crontab line.',
+};
+
 const cause = objectOf({
-  id: text,
+  id: { ...text, description: 'The ID of the problem, for `GET /v1/problems/{problem}`.' },
+  kind,
   state: oneOf(problemStates),
   title: { ...text, description: 'The problem, such as an error that all these jobs have in common.' },
   since: nullable(time),
@@ -81,19 +103,12 @@ const cause = objectOf({
   context: { ...listOf(text), description: 'Lines of the output that follow the error.' },
   latest: { ...problem, description: 'The job in which the problem last occurred.' },
   late_ms: optional({ ...count, description: 'Longest delay among the late runs.' }),
-  started_late: optional({ ...count, description: 'Number of other jobs that started late because of this outage.' }),
+  started_late: optional({
+    ...count,
+    description: 'Number of these jobs that only started late because of this outage.',
+  }),
   next: optional({ ...time, description: "The next due time of jobs that can't run." }),
-  acknowledged: nullable(
-    objectOf({
-      who: text,
-      note: text,
-      at: time,
-      until: {
-        ...nullable(time),
-        description: 'Null if the problem is silenced until it is resolved or gets worse.',
-      },
-    }),
-  ),
+  acknowledged: acknowledgedSchema,
 });
 
 export const problemsSchema = named(
@@ -114,6 +129,10 @@ export const problemsSchema = named(
       ...listOf(cause),
       description: `The causes of the problems, each listed once. At most ${problemListLimits.listedCauses} causes whose problems are not acknowledged are included.`,
     },
+    nodes: {
+      ...listOf(objectOf({ id: text, node: text, title: text, since: time, acknowledged: acknowledgedSchema })),
+      description: 'Problems of nodes that are down, but affect no job. Those that affect jobs are in `causes`.',
+    },
     open: objectOf({
       causes: { ...count, description: 'Number of causes whose problems are not acknowledged.' },
       jobs: { ...count, description: 'Number of affected jobs.' },
@@ -127,3 +146,60 @@ export const problemsSchema = named(
 );
 
 export const causeSchema = named('Cause', cause);
+
+const head = {
+  id: text,
+  kind,
+  title: text,
+  opened_at: time,
+  resolved_at: { ...nullable(time), description: 'Null while the problem is open.' },
+  job_count: { ...count, description: 'Number of jobs that were affected, including those that have recovered.' },
+  job: optional({ ...text, description: 'The job, if there is only one.' }),
+};
+
+export const problemHeadSchema = named('ResolvedProblem', objectOf(head));
+
+export const accountSchema = named(
+  'ProblemAccount',
+  objectOf({
+    ...head,
+    timezone: { ...text, description: 'The time zone of the times in the texts.' },
+    node: optional({ ...text, description: 'The node that the problem is about.' }),
+    acknowledged: acknowledgedSchema,
+    cause: { ...nullable(cause), description: 'The jobs that are still affected. Null if there are none.' },
+    runs: {
+      ...objectOf({ failed: count, missed: count, late: count }),
+      description: 'Number of runs that belong to the problem. `failed` includes those that were lost or interrupted.',
+    },
+    log: {
+      ...nullable(objectOf({ job: text, execution: text, lines: listOf(text) })),
+      description: 'The lines that explain the latest failure. They remain when its execution is deleted.',
+    },
+    jobs: {
+      ...listOf(
+        objectOf({
+          problem,
+          owner: text,
+          end: {
+            ...nullable(objectOf({ how: oneOf(['succeeded', 'cleared', 'disabled', 'deleted']), at: time })),
+            description: 'Null while the job is affected.',
+          },
+          runs: {
+            ...listOf(objectOf({ state: oneOf(runTroubles), scheduled_at: time, count, execution: optional(text) })),
+            description: 'The latest runs, oldest first.',
+          },
+        }),
+      ),
+      description: 'Some of the jobs. Those that are still affected come first.',
+    },
+    blocked: {
+      ...listOf(objectOf({ job: text, after: text })),
+      description: 'Jobs that will not start, because they wait for a success of the job in `after`.',
+    },
+    runbooks: { ...listOf(text), description: 'The values of `runbook` in the `metadata` of the jobs.' },
+    actions: {
+      ...listOf(objectOf({ at: time, by: text, text, job: optional(text) })),
+      description: 'What has happened and what users have done, oldest first.',
+    },
+  }),
+);

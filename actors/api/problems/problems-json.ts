@@ -1,105 +1,114 @@
-import type { JobName, WallMs } from '../../../src/common/units.ts';
+import type { JobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
-import type { Acknowledgement } from '../../../src/state/problems/records.ts';
-import type { Activity } from '../runs/activity.ts';
-import {
-  causeJson,
-  causeOfTeam,
-  findAcknowledgement,
-  isAcknowledgementValid,
-  type JobProblem,
-  type ProblemCause,
-  problemJson,
-} from './causes.ts';
+import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { hadId } from '../../../src/state/problems/causes.ts';
+import { validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import type { Problem } from '../../../src/state/problems/records.ts';
+import { timeOf } from '../server/answers.ts';
 import { problemListLimits } from './limits.ts';
+import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
 import { type ProblemState, problemStates, type problemsSchema } from './problem-schemas.ts';
-import { noProblems, type Problems } from './problems.ts';
+import {
+  acknowledgementJson,
+  causeJson,
+  jobProblemJson,
+  leadingJob,
+  rankOf,
+  type Situation,
+  stateOf,
+} from './problem-views.ts';
 
 /** The part of the problems that a client requests. */
 export interface ProblemView {
+  /** Only jobs whose names begin with this text. */
+  readonly prefix: string;
   /** Only jobs of this team. Empty for all jobs. */
   readonly owner: string;
   /** Only the problem with this ID. Empty for all problems. */
   readonly cause: string;
-  /** Only the problem of this job. Empty for all problems. */
+  /** Only the problems of this job. Empty for all problems. */
   readonly job: string;
   /** The range of jobs to list for each kind of problem. If `end` is 0, the response only contains counters. */
   readonly start: number;
   readonly end: number;
 }
 
-interface Situation {
-  readonly acknowledgements: readonly Acknowledgement[];
-  readonly activity: Activity;
-  readonly nowMs: WallMs;
-  /** Returns the email address of a job's owner. Empty if there is none. */
-  readonly emailOf: (job: JobName) => string;
-}
+/** Programs may have stored the ID that an earlier release has derived from the cause. */
+export const hasId = ({ id, cause }: Problem, wanted: string): boolean => id === wanted || hadId(cause, wanted);
+
+/** Counters for each kind of problem. */
+export const noProblems = (): Record<ProblemState, number> => ({
+  failed: 0,
+  partially_failed: 0,
+  lost: 0,
+  missed: 0,
+  runs_twice: 0,
+  late: 0,
+  slow: 0,
+  never_runs: 0,
+});
 
 export function problemsJson(
-  found: Problems,
-  view: ProblemView,
+  all: readonly ProblemWithJobs[],
+  { prefix, owner, cause: id, job, start, end }: ProblemView,
   situation: Situation,
-): Omit<ValueOf<typeof problemsSchema>, 'no_leader_since' | 'settings'> {
-  const { owner, cause: id, job, start, end } = view;
-  const { acknowledgements, activity, nowMs, emailOf } = situation;
-  const isRunning = (job: JobName): boolean => activity.jobs.has(job);
-  const isWanted = (cause: ProblemCause): boolean =>
-    (id === '' || cause.id === id) && (job === '' || cause.problems.some((problem) => problem.job === job));
-  const shown = found.causes.flatMap((cause) => {
-    const own = isWanted(cause) ? causeOfTeam(cause, owner) : null;
-    const one = findAcknowledgement(acknowledgements, cause);
-    // An acknowledgement ends if more jobs have the problem, even if they belong to other teams. So this checks the
-    // jobs of all teams.
-    const acknowledged = one !== undefined && isAcknowledgementValid(one, cause, nowMs) ? one : undefined;
-    return own === null ? [] : [{ cause: own, acknowledged }];
+): Omit<ValueOf<typeof problemsSchema>, 'no_leader_since' | 'settings' | 'active'> {
+  const wanted = all.flatMap(({ problem, jobs: every }) => {
+    const visible = every.filter((one) => one.job.startsWith(prefix));
+    const asked = job === '' ? undefined : visible.find((one) => one.job === job);
+    if ((id !== '' && !hasId(problem, id)) || (job !== '' && asked === undefined)) return [];
+    const jobs = owner === '' ? visible : visible.filter((one) => one.owner === owner);
+    // The acknowledgement must include the jobs of all teams that the caller can see.
+    const names = visible.length === 0 ? ['' as JobName] : visible.map((one) => one.job);
+    const lead = asked ?? leadingJob(jobs);
+    const acknowledged = validAcknowledgement(problem, names, situation.nowMs);
+    return { problem, jobs, acknowledged, rank: lead === undefined ? 0 : rankOf(lead) };
   });
+  const nameOf = ({ jobs }: ProblemWithJobs): string => jobs[0]?.job ?? '';
+  wanted.sort((a, b) => a.rank - b.rank || b.problem.lastMs - a.problem.lastMs || (nameOf(a) < nameOf(b) ? -1 : 1));
+  const shown = wanted.filter(({ jobs }) => jobs.length > 0);
   const open = shown.filter(({ acknowledged }) => acknowledged === undefined);
   const listed = [
     ...open.slice(0, problemListLimits.listedCauses),
     ...shown.filter(({ acknowledged }) => acknowledged),
   ];
-  const causes = (end === 0 ? [] : listed).map(({ cause, acknowledged }) =>
-    causeJson(cause, { acknowledged, isRunning, emails: id === '' ? null : emailsOf(cause.problems, emailOf) }),
-  );
-  const isWhole = owner === '' && id === '' && job === '';
-  const problems = isWhole ? found.problems : shown.flatMap(({ cause }) => cause.problems);
-  const counts = isWhole ? found.counts : countStates(problems);
-  // Number of jobs with problems that are only counted, because there are too many to read them.
-  const uncheckedJobs = Object.values(counts).reduce((sum, count) => sum + count, 0) - problems.length;
-  const openJobs = open.reduce((sum, { cause }) => sum + cause.problems.length, uncheckedJobs);
-  const part = partOfEach(problems, start, end);
-  // If many jobs have the same problem, the one that the client has asked for must be among the listed ones.
-  const asked = problems.find((problem) => problem.job === job);
-  const listedProblems = asked === undefined || end === 0 || part.includes(asked) ? part : [...part, asked];
+  // Clients expect the worst problem of a job first, even if it is acknowledged.
+  const ordered = end === 0 ? [] : job === '' ? listed : shown;
+  const worst = worstOfEach(shown);
+  const counts = noProblems();
+  const part = worst.filter((one) => {
+    const place = counts[stateOf(one)];
+    counts[stateOf(one)] += 1;
+    // If many jobs have the same problem, the one that the client has asked for must be among the listed ones.
+    return (start <= place && place < end) || (one.job === job && end > 0);
+  });
+  part.sort((a, b) => problemStates.indexOf(stateOf(a)) - problemStates.indexOf(stateOf(b)));
+  const nodes =
+    owner === '' ? wanted.filter(({ problem, jobs }) => problem.downTags !== null && jobs.length === 0) : [];
   return {
     counts,
-    problems: listedProblems.map((one) => ({ ...problemJson(one), running: isRunning(one.job) || undefined })),
-    causes,
-    open: { causes: open.length, jobs: openJobs },
-    active: activity.counts,
+    problems: part.map((one) => ({
+      ...jobProblemJson(one, situation),
+      running: situation.isRunning(one.job) || undefined,
+    })),
+    causes: ordered.flatMap((one) => causeJson(one, one.acknowledged, situation, id !== '') ?? []),
+    nodes: nodes.slice(0, problemListLimits.listedProblemJobs).map(({ problem, acknowledged }) => ({
+      id: problem.id,
+      node: problem.cause.key,
+      title: titleOfProblem(problem, null),
+      since: timeOf(problem.openedMs),
+      acknowledged: acknowledgementJson(acknowledged),
+    })),
+    open: { causes: open.length, jobs: worstOfEach(open).length },
   };
 }
 
-function countStates(problems: readonly JobProblem[]): Problems['counts'] {
-  const counts = noProblems();
-  for (const { state } of problems) counts[state] += 1;
-  return counts;
-}
-
-/** Reads the email address of each owner from one of the jobs. */
-function emailsOf(problems: readonly JobProblem[], emailOf: Situation['emailOf']): readonly string[] {
-  const jobs = new Map(problems.map(({ owner, job }) => [owner, job]));
-  return [...new Set([...jobs.values()].map(emailOf))].filter((email) => email !== '').sort();
-}
-
-/** For each kind of problem, returns the jobs from position `start` to `end`. The worst kind comes first. */
-function partOfEach(problems: readonly JobProblem[], start: number, end: number): readonly JobProblem[] {
-  const counts = new Map<ProblemState, number>();
-  const listed = problems.filter(({ state }) => {
-    const place = counts.get(state) ?? 0;
-    counts.set(state, place + 1);
-    return start <= place && place < end;
-  });
-  return listed.sort((a, b) => problemStates.indexOf(a.state) - problemStates.indexOf(b.state));
+/** Returns each job once, with its worst problem. */
+function worstOfEach(problems: readonly ProblemWithJobs[]): readonly OwnedJob[] {
+  const worst = new Map<JobName, OwnedJob>();
+  for (const one of problems.flatMap(({ jobs }) => jobs)) {
+    const known = worst.get(one.job);
+    if (known === undefined || rankOf(one) < rankOf(known)) worst.set(one.job, one);
+  }
+  return [...worst.values()];
 }

@@ -1,6 +1,7 @@
 import type { JobName } from '../../../src/common/units.ts';
 import { text } from '../../../src/encoding/json-schema.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
+import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { readActivity } from '../runs/activity.ts';
 import { timeOrNull } from '../server/answers.ts';
@@ -9,8 +10,8 @@ import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { settingsDifferences } from '../settings/settings-differences.ts';
 import { problemListLimits } from './limits.ts';
+import { readOpenProblems } from './open-problems.ts';
 import { problemsSchema } from './problem-schemas.ts';
-import { findProblems } from './problems.ts';
 import { problemsJson } from './problems-json.ts';
 
 const listProblems = route('GET /v1/problems', {
@@ -20,8 +21,8 @@ const listProblems = route('GET /v1/problems', {
   query: {
     owner: { ...text, default: '', description: 'Only list jobs of this owner.' },
     cause: { ...text, default: '', description: 'Only list jobs whose problem has the cause with this `id`.' },
-    job: { ...text, default: '', description: 'Only list the problem of this job, with all jobs that have it.' },
-    ...pageWithin(problemListLimits.groupedFailures),
+    job: { ...text, default: '', description: 'Only list the problems of this job, with all jobs that have them.' },
+    ...pageWithin(problemListLimits.pagedJobs),
   },
   answers: {
     200: [
@@ -31,21 +32,22 @@ const listProblems = route('GET /v1/problems', {
   },
   errors: ['query_invalid'],
   handle({ query, caller }, services: ProblemServices) {
-    const { state, cluster, nowMs } = services;
+    const { state, cluster, rules, nowMs } = services;
     const { owner, cause, job, _start: start = 0 } = query;
     const last = start + (cause === '' ? problemLimits.listedProblems : problemListLimits.listedProblemJobs);
-    const view = { owner, cause, job, start, end: Math.min(query._end ?? last, last) };
-    const emailOf = (job: JobName): string => state.job(job)?.ownerEmail ?? '';
+    const view = { prefix: caller?.jobs ?? '', owner, cause, job, start, end: Math.min(query._end ?? last, last) };
     const isCounted = (job: JobName): boolean =>
       isListed(caller, job) && (owner === '' || state.listedJob(job)?.owner === owner);
     return ({ answer }) =>
-      findProblems(services, caller?.jobs ?? '', (found) =>
+      readOpenProblems(services, (open) =>
         readActivity(services, isCounted, (activity) => {
-          const acknowledgements = state.single('acknowledged') ?? [];
+          const times = new LocalTimes(zoneOfJob(rules), nowMs(), 'minute');
+          const isRunning = (job: JobName): boolean => activity.jobs.has(job);
           answer({
             no_leader_since: timeOrNull(cluster.leaderlessSince()),
             settings: settingsDifferences(cluster.regionMembers()),
-            ...problemsJson(found, view, { acknowledgements, activity, emailOf, nowMs: nowMs() }),
+            ...problemsJson(open, view, { state, times, isRunning, nowMs: nowMs() }),
+            active: activity.counts,
           });
         }),
       );
@@ -54,7 +56,7 @@ const listProblems = route('GET /v1/problems', {
 
 export type ProblemServices = Pick<
   Services,
-  'state' | 'failures' | 'problems' | 'jobIndex' | 'activeWork' | 'crontabs' | 'cluster' | 'rules' | 'nowMs' | 'after'
+  'state' | 'problems' | 'activeWork' | 'cluster' | 'rules' | 'nowMs' | 'after'
 >;
 
 export const problemRoutes = [listProblems];

@@ -2,9 +2,9 @@ import { executionId, instantOfNs, type JobName } from '../../../src/common/unit
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { httpStatus } from '../../../src/notifications/problem-causes.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
+import { refusedStatus } from '../../../src/state/problems/causes.ts';
 import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
@@ -26,7 +26,7 @@ export function failureText(state: Pick<StateReads, 'outputPart'>, execution: Ex
   const failure = readFailure(state, execution);
   if (failure === null) return { error: '', lastLine: '', context: [], shown: {} };
   const { errorBytes, error, lastLine, context } = failure;
-  const lines = httpStatus(execution.values) === undefined ? context : [lastLine, ...context];
+  const lines = refusedStatus(execution.values) === undefined ? context : [lastLine, ...context];
   return {
     error,
     lastLine,
@@ -34,14 +34,6 @@ export function failureText(state: Pick<StateReads, 'outputPart'>, execution: Ex
     shown: { error: textIn(errorBytes), last_line: textIn(encodeText(lastLine).subarray(0, LINE_BYTES)) },
   };
 }
-
-/** Returns this error instead of one from an output. */
-export const errorText = (error: string): FailureText => ({
-  error,
-  lastLine: '',
-  context: [],
-  shown: { error: error || undefined },
-});
 
 const textIn = (line: Uint8Array): string | undefined => (line.length === 0 ? undefined : decodeUtf8(line));
 

@@ -23,11 +23,13 @@ import {
 } from '../../../src/state/runs/history/minute-stats.ts';
 import type { MinuteStats, Spread } from '../../../src/state/runs/history/stats-records.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { problemListLimits } from '../problems/limits.ts';
 import { timeOf } from '../server/answers.ts';
 import { reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
+
+/** Maximum number of jobs whose statistics are added up for a caller who may only see some jobs. */
+const JOBS_OF_PREFIX = 1_000;
 
 export const limits = {
   /** Maximum number of data points in a response with statistics. Screens can't show more. */
@@ -142,9 +144,7 @@ function minutesOf(
 ): readonly MinuteStats[] {
   if (job !== null || prefix === '') return state.minutesBetween(job, from, to);
   const names = state.job(jobName(prefix)) === undefined ? [] : [jobName(prefix)];
-  const others = state
-    .jobNamesAfter(prefix, problemListLimits.groupedLaunches)
-    .filter((name) => name.startsWith(prefix));
+  const others = state.jobNamesAfter(prefix, JOBS_OF_PREFIX).filter((name) => name.startsWith(prefix));
   return [...names, ...others].flatMap((name) => state.minutesBetween(name, from, to));
 }
 

@@ -3,13 +3,14 @@ import type { WallMs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { kindOf, problemKinds } from '../../../src/state/problems/causes.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';
-import { countSkippedJobs } from '../problems/unwanted-skips.ts';
+import { type ProblemWithJobs, readOpenProblems } from '../problems/open-problems.ts';
 import { plainAnswer } from './answers.ts';
 import { answered, jsonOf, textContent } from './documentation.ts';
 import { route } from './route.ts';
@@ -18,6 +19,8 @@ import type { Services } from './services.ts';
 export const limits = {
   /** Maximum number of jobs with separate metrics in `/metrics`. Those with the most failures are chosen. */
   jobsInMetrics: 1_000,
+  /** Maximum number of jobs whose last success is in `/metrics`. Those whose success is longest ago are chosen. */
+  lastSuccessesInMetrics: 10_000,
 } as const;
 
 /** Metrics of the process, with the usual names of Prometheus clients. */
@@ -46,19 +49,22 @@ interface Family {
 interface JobFacts {
   /** Null if the number is unknown, so that the metric is missing instead of claiming that all jobs start. */
   readonly heldRuns: number | null;
+  /** The open problems. Null if they are unknown, or if another server reports them. */
+  readonly problems: readonly ProblemWithJobs[] | null;
   readonly counts: readonly EndCounts[];
+  readonly succeeded: readonly EndedJob[];
   /** Jobs that have failed, with the most recent failure first. */
   readonly failed: readonly EndedJob[];
   /** The CPU time and memory that the latest execution of each job has used. */
   readonly usage: readonly (readonly [job: string, measured: Measurements])[];
 }
 
-const noJobFacts: JobFacts = { heldRuns: null, counts: [], failed: [], usage: [] };
+const noJobFacts: JobFacts = { heldRuns: null, problems: null, counts: [], succeeded: [], failed: [], usage: [] };
 
 /** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
 function metricsPage(
   source: MetricsSource,
-  { heldRuns, counts: jobs, failed, usage }: JobFacts,
+  { heldRuns, problems, counts: jobs, succeeded, failed, usage }: JobFacts,
   facts: ProcessFacts,
 ): string {
   const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
@@ -84,6 +90,19 @@ function metricsPage(
       name: 'carillon_job_last_failure_timestamp_seconds',
       type: 'gauge',
       samples: failed.map(({ name, at }) => [`{job_name="${name}"}`, at]),
+    },
+    {
+      name: 'carillon_job_last_success_timestamp_seconds',
+      type: 'gauge',
+      samples: succeeded.map(({ name, at }) => [`{job_name="${name}"}`, at]),
+    },
+    {
+      name: 'carillon_problems_open',
+      type: 'gauge',
+      samples: (problems === null ? [] : problemKinds).map((kind) => [
+        `{kind="${kind}"}`,
+        problems?.filter(({ problem }) => kindOf(problem.cause) === kind).length ?? 0,
+      ]),
     },
     {
       name: 'carillon_job_last_cpu_seconds',
@@ -184,6 +203,16 @@ function* readJobFacts(
   return { usage: yield* latestUsage(state, counts), failed: yield* lastFailures(state, failed, nowMs) };
 }
 
+/** Returns the number of jobs that are currently skipped although they should run. */
+function countSkippedJobs(problems: readonly ProblemWithJobs[]): number {
+  const skipped = problems
+    .filter(({ problem }) => kindOf(problem.cause) !== 'outage')
+    .flatMap(({ jobs }) =>
+      jobs.filter(({ misses, awaits, condition }) => (misses > 0 && awaits !== null) || condition?.state === 'missed'),
+    );
+  return new Set(skipped.map(({ job }) => job)).size;
+}
+
 const JOBS_WAIT_MS = 1_000;
 
 /** GET /metrics, for Prometheus. */
@@ -206,7 +235,8 @@ const getMetrics = route('GET /metrics', {
         after,
         nowMs,
         state,
-      }: Pick<Services, 'metrics' | 'cluster' | 'jobIndex' | 'activeWork' | 'after' | 'nowMs' | 'state'>,
+        problems: shared,
+      }: Pick<Services, 'problems' | 'metrics' | 'cluster' | 'jobIndex' | 'activeWork' | 'after' | 'nowMs' | 'state'>,
     ) =>
     () => {
       let isAnswered = false;
@@ -219,22 +249,28 @@ const getMetrics = route('GET /metrics', {
       // If the node has not finished reading its jobs after this time, the response only contains the other metrics.
       const cancel = after(JOBS_WAIT_MS, () => answer(noJobFacts));
       // Only the leader reports the counters of jobs. Otherwise, a sum over all nodes would count them several times.
-      activeWork.unstarted(null, ({ length: unstarted }) => {
-        const heldRuns = unstarted + countSkippedJobs(state, nowMs());
-        if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
-        else {
-          jobIndex((jobs) => {
-            const counts = jobs.endCounts(limits.jobsInMetrics);
-            const ended = jobs.latestEnded('last_error', limits.jobsInMetrics);
-            // If a server's clock was ahead, a failure may have a time in the future. It is left out, because an alert
-            // based on it would not end until then.
-            const failed = ended.filter(({ at }) => at * 1_000 <= nowMs());
-            runInSlices(readJobFacts(state, counts, failed, nowMs()), after, (facts) =>
-              answer({ heldRuns, counts, ...facts }),
-            );
-          });
-        }
-      });
+      activeWork.unstarted(null, ({ length: unstarted }) =>
+        readOpenProblems({ state, problems: shared, after, nowMs }, (problems) => {
+          const heldRuns = unstarted + countSkippedJobs(problems);
+          if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
+          else {
+            jobIndex((jobs) => {
+              const counts = jobs.endCounts(limits.jobsInMetrics);
+              const ended = jobs.latestEnded('last_error', limits.jobsInMetrics);
+              // If a server's clock was ahead, a failure may have a time in the future. It is left out, because an alert
+              // based on it would not end until then.
+              const failed = ended.filter(({ at }) => at * 1_000 <= nowMs());
+              // If there are too many jobs, those whose last success is longest ago matter most for an alert.
+              const succeeded = jobs
+                .latestEnded('last_success', Number.POSITIVE_INFINITY)
+                .slice(-limits.lastSuccessesInMetrics);
+              runInSlices(readJobFacts(state, counts, failed, nowMs()), after, (facts) =>
+                answer({ heldRuns, problems, counts, succeeded, ...facts }),
+              );
+            });
+          }
+        }),
+      );
     },
 });
 

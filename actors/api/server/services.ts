@@ -20,8 +20,7 @@ import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { FollowOptions } from '../outputs/followers.ts';
 import type { OpenOutputs } from '../outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from '../outputs/output-finder.ts';
-import type { FailureReader } from '../problems/failures.ts';
-import type { Problems } from '../problems/problems.ts';
+import type { ProblemWithJobs } from '../problems/open-problems.ts';
 import type { RunReports } from '../runs/report/reports.ts';
 import type { ActiveWork } from '../runs/running.ts';
 import type { DueForecast } from '../schedules/due-forecast.ts';
@@ -85,9 +84,8 @@ export interface Services extends Clock {
   /** Passes the index of all jobs, which is kept in memory, to `done`, immediately or later. */
   readonly jobIndex: JobListing['index'];
   readonly runReports: RunReports;
-  readonly failures: FailureReader;
   /** Jobs that need attention, cached by the prefix of job names to which they are limited. */
-  readonly problems: PacedReads<Problems>;
+  readonly problems: PacedReads<readonly ProblemWithJobs[]>;
   readonly forecast: DueForecast;
   readonly jobLoads: JobLoads;
   readonly activeWork: ActiveWork;

@@ -81,8 +81,7 @@ interface Known<Result> {
 }
 
 /**
- * Limits the time that is spent on finding problems, whose results many clients request after each event. For 10,000
- * jobs, of which 1,000 have failed and 5,000 are running, this takes 0.4 s of processor time on an AMD EPYC. Requests
+ * Limits the time that is spent on reading the open problems, which many clients request after each event. Requests
  * that arrive during a computation, or soon after its end, wait for the next computation and share its result. So each
  * result includes all changes that were made before the request. If nothing has changed, the latest result is returned
  * immediately.

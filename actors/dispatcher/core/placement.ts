@@ -9,6 +9,7 @@ import {
   type Stamp,
   type WallMs,
   wallMs,
+  wallMsOf,
 } from '../../../src/common/units.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
@@ -197,7 +198,7 @@ export class Placement {
 
   due(now: Now, launches: readonly DueLaunch[], missed: readonly MissedItem[], out: Effect[]): void {
     for (const items of splitIntoChunks(missed, missedBytes)) {
-      this.#proposals.propose({ type: 'missed', items }, { type: 'due' }, out);
+      this.#proposals.propose({ type: 'missed', items, nowMs: wallMsOf(now.wallNs) }, { type: 'due' }, out);
     }
     const isLate = ({ scheduledAtMs }: DueLaunch): boolean => msUntil(scheduledAtMs, now.wallNs) < -limits.outageMs;
     if (!this.#registration.isOver && launches.some(isLate)) this.#registration.awaitAll();

@@ -8,16 +8,12 @@ import {
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
 import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
-import {
-  deadlineNotification,
-  overdueNotification,
-  slowNotification,
-} from '../../../src/notifications/notifications.ts';
+import { alarmNotification } from '../../../src/notifications/notifications.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import type { NotifiedMark } from '../../../src/state/notifications/records.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import type { JobAlarm } from '../../../src/state/problems/records.ts';
 import { awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type DelayReads, findDelayReason } from '../../../src/state/runs/explanations/delay-reason.ts';
 import { isPause } from '../../../src/state/runs/reasons.ts';
@@ -38,8 +34,8 @@ const DEADLINES_MS = 3 * 24 * 3_600_000;
 
 interface AlarmReads extends DelayReads {
   jobsAfter(name: string, limit: number): readonly JobRecord[];
-  jobCount(): number;
-  mark(): NotifiedMark | undefined;
+  /** Returns the alarms of a job that its problems contain, and that are not over. */
+  raisedAlarms(name: JobName): readonly JobAlarm[];
   openExecutions(name: JobName): readonly ExecutionRecord[];
   /** Returns the latest executions of a job, newest first. */
   latestExecutions(name: JobName): readonly ExecutionRecord[];
@@ -47,6 +43,8 @@ interface AlarmReads extends DelayReads {
   pauses(): readonly SchedulePause[];
   readonly rules: Pick<JobRules, 'next' | 'defaultTimezone' | 'offsetSeconds'>;
 }
+
+export type RaisedAlarm = Notification & { readonly alarm: JobAlarm };
 
 /** The first due time after `afterMs` that lies between `starts_at` and `expires_at`. Null if there is none. */
 function findFirstDue({ rules }: Pick<AlarmReads, 'rules'>, job: JobRecord, afterMs: WallMs): WallMs | null {
@@ -57,8 +55,8 @@ function findFirstDue({ rules }: Pick<AlarmReads, 'rules'>, job: JobRecord, afte
 }
 
 /**
- * Finds runs that take too long, and jobs that have not succeeded for too long or by a deadline. The times of the
- * reports are not stored. A new leader derives them from the time until which the former one has delivered all news.
+ * Finds runs that take too long, and jobs that have not succeeded for too long or by a deadline. A new leader finds
+ * the alarms of the former one in the records of problems.
  *
  * Pauses: a deadline during a pause doesn't count, and neither does a run that a pause has skipped for good. If the job
  * runs once after the pause (`run-once`), this run has to meet the next deadline. Pauses are deleted when they end, so a
@@ -107,7 +105,7 @@ export class Alarms {
    * Checks the next jobs, and returns a notification for each problem that has to be reported. Must be called every
    * second.
    */
-  check(nowMs: WallMs): readonly Notification[] {
+  check(nowMs: WallMs): readonly RaisedAlarm[] {
     this.#search();
     if (this.#round.length === 0) this.#round = [...this.#jobs.keys()];
     const pauses = this.#reads.pauses().filter(({ fromMs }) => fromMs <= nowMs);
@@ -136,7 +134,7 @@ export class Alarms {
     this.#searchedTo = jobs.at(-1)?.name ?? null;
   }
 
-  #checkJob(name: JobName, job: JobRecord | undefined, nowMs: WallMs): readonly Notification[] {
+  #checkJob(name: JobName, job: JobRecord | undefined, nowMs: WallMs): readonly RaisedAlarm[] {
     const alarms = job === undefined ? null : alarmsOf(job);
     if (job === undefined || alarms === null) {
       this.#jobs.delete(name);
@@ -145,53 +143,50 @@ export class Alarms {
     }
     const reported = this.#jobs.get(name);
     const found = new Map<string, WallMs>();
-    const notifications: Notification[] = [];
-    /** `sinceMs`: when the problem began. */
-    const report = (key: string, sinceMs: number, notification: () => Notification): void => {
-      const lastMs = reported === null ? this.#formerReport(name, sinceMs, alarms.repeatMs) : reported?.get(key);
+    const raised: RaisedAlarm[] = [];
+    const report = (
+      given: Omit<JobAlarm, 'raisedMs' | 'explanation'>,
+      explain: () => string,
+      execution?: ExecutionRecord,
+    ): void => {
+      const key = keyOf(given);
+      const lastMs =
+        reported === null
+          ? this.#reads.raisedAlarms(name).find((one) => keyOf(one) === key)?.raisedMs
+          : reported?.get(key);
       const isDue = lastMs === undefined || nowMs - lastMs >= alarms.repeatMs;
       found.set(key, isDue ? nowMs : lastMs);
-      if (isDue) notifications.push(notification());
+      if (!isDue) return;
+      const alarm = { ...given, raisedMs: nowMs, explanation: explain() };
+      raised.push({
+        ...alarmNotification(name, alarm, execution === undefined ? null : this.#reads.run(execution)),
+        alarm,
+      });
     };
     if (alarms.slowMs !== null && job.executionsRunning > 0) {
-      for (const execution of this.#reads.openExecutions(name)) {
-        const slowFromMs = wallMsOf(execution.startedAtNs) + alarms.slowMs;
-        if (nowMs <= slowFromMs) continue;
-        const run = (): NotifiedExecution => this.#reads.run(execution);
-        const notification = (): Notification => slowNotification(run(), job.notify?.slowAfter ?? '');
-        report(`${execution.stamp}-${execution.node}`, slowFromMs, notification);
+      for (const record of this.#reads.openExecutions(name)) {
+        const [sinceMs, execution] = [wallMsOf(record.startedAtNs), `${record.stamp}-${record.node}`];
+        if (nowMs > sinceMs + alarms.slowMs)
+          report({ event: 'slow', sinceMs, limit: job.notify?.slowAfter ?? '', execution }, () => '', record);
       }
     }
-    if (alarms.doneBy !== null && !job.disabled) {
-      const missed = this.#missedDeadline(job, alarms.doneBy, nowMs);
-      if (missed !== null) {
-        const { deadlineMs, dueMs } = missed;
-        const reason = (): string => this.#delayReason(job, dueMs, nowMs);
-        report(`deadline ${deadlineMs}`, deadlineMs, () => deadlineNotification(name, alarms.doneBy ?? '', reason()));
-      }
+    const missed = alarms.doneBy === null || job.disabled ? null : this.#missedDeadline(job, alarms.doneBy, nowMs);
+    if (missed !== null) {
+      const deadline = {
+        event: 'deadline',
+        sinceMs: missed.deadlineMs,
+        limit: alarms.doneBy ?? '',
+        execution: '',
+      } as const;
+      report(deadline, () => this.#delayReason(job, missed.dueMs, nowMs));
     }
     const sinceMs = alarms.overdueMs === null ? null : this.#overdueSince(job, alarms.overdueMs, nowMs);
     if (sinceMs !== null) {
-      const reason = (): string => this.#delayReason(job, sinceMs, nowMs);
-      const overdueFromMs = sinceMs + (alarms.overdueMs ?? 0);
-      const overdueAfter = job.notify?.overdueAfter ?? '';
-      report('overdue', overdueFromMs, () => overdueNotification(name, sinceMs, overdueAfter, reason()));
+      const overdue = { event: 'overdue', sinceMs, limit: job.notify?.overdueAfter ?? '', execution: '' } as const;
+      report(overdue, () => this.#delayReason(job, sinceMs, nowMs));
     }
     this.#jobs.set(name, found);
-    return notifications;
-  }
-
-  /**
-   * Returns when the former leader has last reported a problem that began at `sinceMs`. Undefined if it may not have
-   * reported it.
-   */
-  #formerReport(name: JobName, sinceMs: number, repeatMs: number): WallMs | undefined {
-    const mark = this.#reads.mark();
-    // Checking all jobs once takes this long. After that, the former leader has certainly found the problem.
-    const roundMs = 1_000 * (1 + Math.ceil(this.#reads.jobCount() / JOBS_CHECKED));
-    if (mark === undefined || mark.waiting.includes(name) || sinceMs + roundMs > mark.untilMs) return undefined;
-    const reminders = Math.floor((mark.untilMs - sinceMs) / repeatMs);
-    return wallMs(sinceMs + (reminders === 0 ? 0 : reminders * repeatMs));
+    return raised;
   }
 
   #delayReason(job: JobRecord, sinceMs: WallMs, nowMs: WallMs): string {
@@ -333,3 +328,7 @@ function alarmsOf({ notify }: JobRecord) {
   // Each problem is reported once, unless the job requests reminders with `notify.repeat`.
   return { slowMs: slowMs ?? null, overdueMs: overdueMs ?? null, doneBy, repeatMs: repeatMsOf(notify?.repeat) };
 }
+
+/** Returns a text that is the same each time the same alarm is raised. */
+const keyOf = ({ event, sinceMs, limit, execution }: Omit<JobAlarm, 'raisedMs' | 'explanation'>): string =>
+  `${event} ${limit} ${event === 'deadline' ? sinceMs : execution}`;

@@ -5,7 +5,7 @@ import type { GeneralChannel } from './handed-messages.ts';
 
 /** What the shell has to send. */
 export type Effect =
-  /** When the message was delivered or dropped, the shell must call `NotifierCore.settled`. */
+  /** When the message was delivered or dropped, the shell must call `ProblemMessages.settled`. */
   | { readonly type: 'notifyPeople'; readonly recipient: Recipient; readonly notification: Notification }
   | { readonly type: 'notifyProgram'; readonly recipient: Recipient; readonly notification: Notification }
   /** An email can't be sent, because its address is invalid. */

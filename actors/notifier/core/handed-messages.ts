@@ -1,5 +1,5 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
-import type { NotifiedExecution } from '../../../src/notifications/notification.ts';
+import type { MailThread, NotifiedExecution } from '../../../src/notifications/notification.ts';
 
 /** The notifications about all jobs, by the setting that enables them. */
 export const generalChannels = {
@@ -12,7 +12,13 @@ export type GeneralChannel = keyof typeof generalChannels;
 
 /** A message that another server sends with its own settings and accounts. */
 export type HandedMessage =
-  | { readonly type: 'mail'; readonly to: string; readonly subject: string; readonly text: string }
+  | {
+      readonly type: 'mail';
+      readonly to: string;
+      readonly subject: string;
+      readonly text: string;
+      readonly thread?: MailThread;
+    }
   | {
       readonly type: 'http';
       readonly method: 'GET' | 'POST';

@@ -26,45 +26,37 @@ import {
   wasStopped,
   withPause,
 } from '../../../src/notifications/notifications.ts';
-import { causeOfDelay, causeOfMissedRun, noServer } from '../../../src/notifications/problem-causes.ts';
+import { describeDelay } from '../../../src/notifications/problem-titles.ts';
 import type { NotificationSettings } from '../../../src/notifications/settings.ts';
 import { parseMemoryLimit } from '../../../src/state/jobs/definition/shell-config.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { type Change, type DroppedEnd, isFailedStatus, isLateStart } from '../../../src/state/machine/changes.ts';
+import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import { startNs } from '../../../src/state/machine/reads.ts';
 import {
-  alarmEvents,
   hasNotificationFor,
   type NotifiedEvent,
   type NotifyPolicy,
-  type ReportedEvent,
 } from '../../../src/state/notifications/notify-policy.ts';
-import {
-  isMailbox,
-  type Recipient,
-  readAddresses,
-  readRecipient,
-} from '../../../src/state/notifications/recipients.ts';
-import type { NamedWebhook, NotifiedMark } from '../../../src/state/notifications/records.ts';
+import type { Recipient } from '../../../src/state/notifications/recipients.ts';
+import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
 import { isPause } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, LateStartCause, RunNote, RunResult } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { hasOwnResult, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
-import type { FindAcknowledgement } from './acknowledgements.ts';
+import { type Addressee, ownerOf, recipientsFor, splitAddresses } from './addressees.ts';
 import { CombinedMessages, type DueMessage } from './combined-messages.ts';
 import { millisecondsOf, repeatMsOf } from './durations.ts';
 import type { Effect } from './effects.ts';
 import { concernsJob, notificationOf, outputText } from './executions.ts';
 import { type GeneralChannel, generalChannels } from './handed-messages.ts';
-import type { UnreportedNews } from './handover.ts';
-
-/** The part of a job that determines who is notified about it. */
-type Addressee = Pick<JobRecord, 'ownerEmail' | 'notify'>;
+import { ProblemMessages } from './problem-messages.ts';
 
 /** The part of the state that the notifier reads. */
 interface NotifierReads {
+  readonly tables: TableReader;
   job(name: JobName): JobRecord | undefined;
   /** Returns the last definition of a deleted job. */
   deletedJob(name: JobName): Addressee | undefined;
@@ -78,11 +70,6 @@ interface NotifierReads {
   hasChannelElsewhere(channel: GeneralChannel): boolean;
   /** Returns what the run of a due time had to wait for. Null if that is unknown. */
   waitOf(job: JobName, dueMs: WallMs): LateStartCause | null;
-  /** Returns a node that is offline and has the tags that the job needs. Null if there is none. */
-  offlineNode(job: JobRecord): NodeName | null;
-  /** Whether a run of the job is waiting because its pool is full. */
-  awaitsPool(job: JobName): boolean;
-  acknowledgements(nowMs: WallMs): FindAcknowledgement;
 }
 
 interface NotifierOptions {
@@ -97,14 +84,17 @@ interface NotifierOptions {
 /** One call of the core: its time, and the effects that it has produced so far. */
 interface Step {
   readonly nowMs: WallMs;
-  /** Whether news of a former leader is reported, which programs have already received. */
-  readonly isRepeating: boolean;
+  /**
+   * Whether the event belongs to a problem. People then hear of it from the record of the problem, and only programs are
+   * notified of the event itself.
+   */
+  readonly hasProblem: boolean;
   readonly out: Effect[];
 }
 
-function collect(nowMs: WallMs, decide: (step: Step) => void, isRepeating = false): readonly Effect[] {
+function collect(nowMs: WallMs, decide: (step: Step) => void, hasProblem = false): readonly Effect[] {
   const out: Effect[] = [];
-  decide({ nowMs, isRepeating, out });
+  decide({ nowMs, hasProblem, out });
   return out;
 }
 
@@ -115,9 +105,6 @@ interface LateStart {
   readonly startedAtMs: WallMs;
 }
 
-/** Maximum number of jobs in a `NotifiedMark`. If there are more, the next leader reports all recent news again. */
-const MAX_WAITING = 2_000;
-
 type Ended = Extract<Change, { type: 'executionEnded' }>;
 type Opened = Extract<Change, { type: 'executionOpened' }>;
 type RunEnded = Extract<Change, { type: 'launchEnded' }>;
@@ -127,6 +114,7 @@ type RunEnded = Extract<Change, { type: 'launchEnded' }>;
  * requests with its `notify` setting.
  */
 export class NotifierCore {
+  readonly problems: ProblemMessages;
   readonly #options: NotifierOptions;
   /**
    * The latest events that were reported, each with its run. So each event is reported only once per run, even if
@@ -150,72 +138,47 @@ export class NotifierCore {
   /** The latest ephemeral jobs. They are deleted after a success, and their definitions are not stored. */
   readonly #ephemeral = new Map<JobName, Addressee>();
   readonly #combined: CombinedMessages;
-  /** Messages to people that have not been delivered or dropped yet. */
-  readonly #undelivered = new Set<Notification>();
-  /** Whether people have received a message since the last call of `takeMark`. */
-  #hasDelivered = false;
   #settings: NotificationSettings;
 
   constructor(options: NotifierOptions, settings: NotificationSettings) {
     this.#options = options;
     this.#settings = settings;
-    this.#combined = new CombinedMessages({
-      labelOf: options.labelOf,
-      acknowledgements: options.reads.acknowledgements,
-      compareTitles: options.compareTitles,
+    const { reads, labelOf, compareTitles } = options;
+    this.#combined = new CombinedMessages({ labelOf, compareTitles });
+    this.problems = new ProblemMessages({
+      state: reads.tables,
+      labelOf,
+      compareTitles,
+      job: (name) => reads.job(name),
+      addressee: (name) => this.#job(name),
+      run: (job, runStamp, id) => (id === undefined ? this.#successOf(job, runStamp) : this.run(job, runStamp, id)),
+      people: (recipients) =>
+        recipients.flatMap((one) =>
+          one.type === 'mail' ? splitAddresses(one.to).valid : this.#isChat(one) ? [one] : [],
+        ),
+      combinesOwnerMails: () => this.#combinesOwnerMails,
     });
   }
 
-  /**
-   * Reports news that the former leader has not reported, because it was killed. Only people are notified, because
-   * programs were notified of each event immediately.
-   */
-  catchUp(news: readonly UnreportedNews[], nowMs: WallMs): readonly Effect[] {
-    return news.flatMap((one) => collect(nowMs, (step) => this.#catchUp(step, one), true));
+  /** A configured template describes a single run, so these emails can't be combined. */
+  get #combinesOwnerMails(): boolean {
+    return this.#settings.mail?.payload === '';
   }
 
-  #catchUp(step: Step, { run, before, notes, late }: UnreportedNews): void {
-    for (const note of notes) this.#noted(step, note);
-    if (late !== null)
-      this.#reportLate(step, { ...late, dueAtMs: late.scheduledAtMs, startedAtMs: wallMsOf(late.startedAtNs) });
-    const record = run === null ? undefined : decisiveExecution(run.executions, run.result);
-    if (run === null || record === undefined) return;
-    const ended = this.#runOf(record, run.executions);
-    this.#reportEnd(step, ended);
-    this.#reportResult(step, ended, run.result, { before });
-  }
-
-  /** Must be called when the message of a `notifyPeople` effect was delivered or dropped. */
-  settled(notification: Notification): void {
-    this.#undelivered.delete(notification);
-    this.#hasDelivered = true;
-  }
-
-  /**
-   * Returns which of the news until `atMs` people have received, for the next leader. Null if no message has been delivered
-   * since the last call, unless `isMissing` is set.
-   */
-  takeMark(atMs: WallMs, isMissing: boolean): NotifiedMark | null {
-    if (!this.#hasDelivered && !isMissing) return null;
-    const undelivered = [...this.#undelivered].flatMap(({ job, list }) => list?.jobs ?? [job]);
-    const waiting = [...new Set([...undelivered, ...this.#combined.waitingJobs()])];
-    if (waiting.length > MAX_WAITING) return null;
-    this.#hasDelivered = false;
-    return { untilMs: atMs, waiting };
-  }
-
-  /** Returns the combined messages that are due. Must be called every second. */
-  check(nowMs: WallMs): readonly Effect[] {
+  /** Returns the messages to people that are due. Must be called every second. */
+  check(
+    nowMs: WallMs,
+    { isLeader, isClockSettled }: { readonly isLeader: boolean; readonly isClockSettled: boolean },
+  ): readonly Effect[] {
+    if (!isLeader) this.problems.end();
+    for (const message of isLeader ? this.problems.takeDue(nowMs, isClockSettled) : [])
+      this.#combined.addProblem(message);
     return this.#notifyPeople(this.#combined.check(nowMs));
   }
 
-  /** Whether the end of an outage will be reported, so that this needs to know when runs succeed. */
-  get awaitsSuccess(): boolean {
-    return this.#combined.hasOutage;
-  }
-
-  /** Returns all combined messages now, because this node stops leading, or shuts down. */
+  /** Returns all waiting messages now, because this node stops leading, or shuts down. */
   flush(nowMs: WallMs): readonly Effect[] {
+    for (const message of this.problems.flush(nowMs)) this.#combined.addProblem(message);
     return this.#notifyPeople(this.#combined.flush(nowMs));
   }
 
@@ -224,7 +187,7 @@ export class NotifierCore {
   }
 
   changed(change: Change, nowMs: WallMs): readonly Effect[] {
-    return collect(nowMs, (step) => this.#changed(step, change));
+    return collect(nowMs, (step) => this.#changed(step, change), 'problem' in change);
   }
 
   #changed(step: Step, change: Change): void {
@@ -247,12 +210,13 @@ export class NotifierCore {
       case 'jobDeleted':
         this.#reportedFailures.delete(change.name);
         this.#reportedNotRun.delete(change.name);
-        this.#combined.forget(change.name);
         return;
       case 'jobRenamed':
         rename(this.#reportedFailures, change);
         rename(this.#reportedNotRun, change);
-        this.#combined.forget(change.name);
+        return;
+      case 'problemChanged':
+        this.problems.changed(change.id, step.nowMs);
         return;
       case 'jobSet':
       case 'workOpened':
@@ -286,26 +250,38 @@ export class NotifierCore {
     return { ...record, id: idOf(record), executions, output, isTrial: isTrialRun(record) };
   }
 
-  /** Returns the messages to the recipients that the job's `notify` selects for this event. */
-  notify(notification: Notification, nowMs: WallMs): readonly Effect[] {
-    return collect(nowMs, (step) => this.#notify(step, notification));
+  /** Returns the execution that has made a run succeed. Null if it is no longer stored. */
+  #successOf(job: JobName, runStamp: Stamp): NotifiedExecution | null {
+    const executions = this.#options.reads.executions(job, runStamp);
+    const record = executions.findLast(({ late }) => late === 'success') ?? decisiveExecution(executions, 'succeeded');
+    const run = record && this.#runOf(record, executions);
+    return run?.outcome === 'lost' ? correctedRun(run) : (run ?? null);
+  }
+
+  /** Notifies the programs among the recipients of an alarm. People hear of it when its problem is stored. */
+  notifyPrograms(notification: Notification, nowMs: WallMs): readonly Effect[] {
+    return collect(nowMs, (step) => this.#notify(step, notification), true);
+  }
+
+  /** Notifies the people among the recipients of an alarm that could not be stored, for example during an upgrade. */
+  notifyPeople(notification: Notification, nowMs: WallMs): readonly Effect[] {
+    return collect(nowMs, (step) => this.#notify(step, notification)).filter(({ type }) => type === 'notifyPeople');
   }
 
   #notify(step: Step, notification: Notification): void {
-    const { event, job: name } = notification;
-    const job = this.#job(name);
-    const { on, to } = job?.notify ?? noPolicy;
-    // `missed` includes `not_run`. If a job's `notify` contains both, only one message is sent.
-    const isIncluded = event === 'not_run' && on.includes('missed');
-    const isWanted = isAlarm(event) || (on.includes(event) && !isIncluded);
-    const ownerEmail = job?.ownerEmail ?? '';
-    const owners: readonly Recipient[] = isWanted && ownerEmail !== '' ? [{ type: 'mail', to: ownerEmail }] : [];
-    const named = to.flatMap((text) => {
-      const read = readRecipient(text);
-      return read.ok && (read.event === null ? isWanted : read.event === event) ? [read.recipient] : [];
-    });
-    const isAwaited = on.includes('recovery');
-    for (const recipient of to.length === 0 ? owners : named) this.#postTo(step, recipient, notification, isAwaited);
+    const { event } = notification;
+    const job = this.#job(notification.job);
+    if (job === undefined) return;
+    // Those who get an all-clear don't need a second message about the same success.
+    const awaiting =
+      step.hasProblem && event === 'success' ? recipientsFor(job, 'recovery').map((one) => JSON.stringify(one)) : [];
+    for (const recipient of recipientsFor(job, event)) {
+      const hasProblem =
+        event === 'success'
+          ? awaiting.includes(JSON.stringify(recipient))
+          : step.hasProblem && problemEvents.has(event);
+      this.#postTo({ ...step, hasProblem }, recipient, notification);
+    }
   }
 
   #opened(step: Step, change: Opened): void {
@@ -328,7 +304,7 @@ export class NotifierCore {
         ...begun,
         executions: [begun],
       };
-      if (!step.isRepeating) step.out.push({ type: 'executionBegan', run });
+      step.out.push({ type: 'executionBegan', run });
       this.#handOver(step, run, '', isTrial ? ['pre-webhook-endpoint'] : ['pre-webhook-endpoint', 'cronitor-endpoint']);
       const isReported = change.isReported === true && attempt === 1 && this.#isFirst('start', runStamp);
       if (isReported && !isTrial) this.#notify(step, runNotification('start', run));
@@ -340,8 +316,8 @@ export class NotifierCore {
   #reportLate(step: Step, { job, node, ...times }: LateStart): void {
     const { reads } = this.#options;
     const pool = reads.job(job)?.pool ?? '';
-    const cause = causeOfDelay(reads.waitOf(job, times.dueAtMs), pool, node);
-    this.#notify(step, lateNotification(job, node, times, cause));
+    const why = describeDelay(reads.waitOf(job, times.dueAtMs), pool, node);
+    this.#notify(step, lateNotification(job, node, times, why));
   }
 
   /** Whether the job has not started on another node before. During a rollout, the other nodes always start later. */
@@ -385,33 +361,22 @@ export class NotifierCore {
     const job = this.#job(run.job);
     const notify = job?.notify ?? null;
     const ownerEmail = notify === null ? (job?.ownerEmail ?? '') : '';
-    // A configured template describes a single run, so these emails can't be combined.
-    const isCombined = this.#settings.mail?.payload === '';
-    if (!step.isRepeating) step.out.push({ type: 'executionEnded', run, ownerEmail: isCombined ? '' : ownerEmail });
-    if (isCombined && ownerEmail !== '' && concernsJob(run)) {
-      this.#postTo(step, { type: 'mail', to: ownerEmail }, notificationOf(run), true);
-    }
-    if (run.outcome === 'success' && concernsJob(run)) {
-      this.#combined.endOutage(runNotification('recovery', run), step.nowMs);
-    }
+    const isCombined = this.#combinesOwnerMails;
+    step.out.push({ type: 'executionEnded', run, ownerEmail: isCombined ? '' : ownerEmail });
+    if (isCombined && ownerEmail !== '' && run.outcome === 'success' && concernsJob(run))
+      this.#postTo(step, { type: 'mail', to: ownerEmail }, notificationOf(run));
     const owner = ownerEmail === '' ? [] : (['mail-host'] as const);
     this.#handOver(step, run, ownerEmail, [
       'webhook-endpoint',
       ...(concernsJob(run) ? (['cronitor-endpoint', ...owner] as const) : []),
     ]);
-    if (
-      !step.isRepeating &&
-      hasNotificationFor(notify, 'output') &&
-      run.isTrial !== true &&
-      ownOutputOf(run).trim() !== ''
-    ) {
+    if (hasNotificationFor(notify, 'output') && run.isTrial !== true && ownOutputOf(run).trim() !== '') {
       this.#notify(step, runNotification('output', run));
     }
   }
 
   /** Lets other servers send notifications about all jobs if only they have the settings for them. */
   #handOver(step: Step, run: NotifiedExecution, ownerEmail: string, channels: readonly GeneralChannel[]): void {
-    if (step.isRepeating) return;
     for (const channel of channels) {
       if (!hasChannel(this.#settings, channel) && this.#options.reads.hasChannelElsewhere(channel))
         step.out.push({ type: 'handOver', channel, run, ownerEmail });
@@ -516,6 +481,9 @@ export class NotifierCore {
 
   /** Reports a failed run, unless the job keeps failing and its `notify.repeat` limits the number of reports. */
   #reportFailure(step: Step, run: NotifiedExecution, wasBroken: boolean): void {
+    const addressee = this.#job(run.job);
+    if (addressee?.notify === null && this.#combinesOwnerMails)
+      for (const owner of ownerOf(addressee)) this.#postTo(step, owner, failureNotification(run));
     const job = this.#options.reads.job(run.job);
     if (job !== undefined && isPausedByFailures(job) && job.failuresInRow === job.pauseAfterFailures) {
       this.#reportedFailures.set(run.job, step.nowMs);
@@ -541,9 +509,7 @@ export class NotifierCore {
     const job = reads.job(note.job);
     if (job === undefined || isPause(note.reason)) return;
     if (job.notify === null && (note.kind !== 'missed' || job.ownerEmail === '')) return;
-    const awaitedPool = reads.awaitsPool(job.name) ? job.pool : null;
-    const situation = { offlineNode: reads.offlineNode(job), awaitedPool };
-    const notification = missedNotification(note, causeOfMissedRun(note.reason, situation));
+    const notification = missedNotification(note);
     if (note.reason.code === 'run_stopped') this.#notify(step, { ...notification, event: 'stopped' });
     else if (job.notify !== null) {
       this.#notify(step, notification);
@@ -554,12 +520,12 @@ export class NotifierCore {
         const hint = 'Further ones are not reported until the job has run again.';
         this.#notify(step, { ...notification, event: 'not_run', hint });
       }
-    } else this.#postTo(step, { type: 'mail', to: job.ownerEmail }, notification, true);
+    } else this.#postTo(step, { type: 'mail', to: job.ownerEmail }, notification);
   }
 
   /** Returns the message about a run to a recipient that is not in the job's `notify` setting. */
   reportRun(recipient: Recipient, run: NotifiedExecution, nowMs: WallMs): readonly Effect[] {
-    return collect(nowMs, (step) => this.#postTo(step, recipient, notificationOf(run), false));
+    return collect(nowMs, (step) => this.#postTo(step, recipient, notificationOf(run)));
   }
 
   #job(name: JobName): Addressee | undefined {
@@ -576,30 +542,25 @@ export class NotifierCore {
     return isFirst;
   }
 
-  /**
-   * Sends a notification to a recipient. Messages to people are combined. `isAwaited`: whether the recipient is notified
-   * when the job succeeds again.
-   */
-  #postTo(step: Step, recipient: Recipient, given: Notification, isAwaited: boolean): void {
-    const { run } = given;
-    // If this server was down, its own runs were lost for the same reason for which other runs were missed.
-    const wasOwn = run?.outcome === 'lost' && run.node === this.#options.nodeName;
-    const notification = wasOwn ? { ...given, cause: noServer } : given;
+  /** Sends a notification to a recipient. Messages to people are combined. */
+  #postTo(step: Step, recipient: Recipient, notification: Notification): void {
     const combine = (to: Recipient): void => {
-      step.out.push(...this.#notifyPeople(this.#combined.add(to, notification, isAwaited, step.nowMs)));
+      if (!step.hasProblem) step.out.push(...this.#notifyPeople(this.#combined.add(to, notification, step.nowMs)));
     };
     if (recipient.type === 'mail') {
-      const { addresses, invalid } = readAddresses(recipient.to);
-      const isLocal = isMailbox(recipient.to);
-      for (const to of isLocal ? [recipient.to] : addresses) combine({ type: 'mail', to });
-      for (const to of isLocal ? [] : invalid) step.out.push({ type: 'rejectAddress', to, job: notification.job });
+      const { valid, invalid } = splitAddresses(recipient.to);
+      for (const to of valid) combine(to);
+      for (const to of invalid) step.out.push({ type: 'rejectAddress', to, job: notification.job });
     } else if (this.#isChat(recipient)) combine(recipient);
-    else if (!step.isRepeating) step.out.push({ type: 'notifyProgram', recipient, notification });
+    else step.out.push({ type: 'notifyProgram', recipient, notification });
   }
 
   #notifyPeople(messages: readonly DueMessage[]): readonly Effect[] {
-    for (const { notification } of messages) this.#undelivered.add(notification);
-    return messages.map((message) => ({ type: 'notifyPeople', ...message }));
+    return messages.map((one) => ({
+      type: 'notifyPeople',
+      recipient: one.recipient,
+      notification: this.problems.withThread(one),
+    }));
   }
 
   #isChat(recipient: Recipient): boolean {
@@ -652,8 +613,17 @@ const lastEndOf = ({ lastSuccess, lastError }: JobRecord): number =>
 
 const noPolicy: NotifyPolicy = { on: [], to: [] };
 
-const isAlarm = (event: ReportedEvent): event is Exclude<ReportedEvent, NotifiedEvent> =>
-  alarmEvents.some((alarm) => alarm === event);
+/** The events that people hear of from the records of problems. */
+const problemEvents: ReadonlySet<string> = new Set([
+  'failure',
+  'recovery',
+  'missed',
+  'not_run',
+  'late',
+  'slow',
+  'overdue',
+  'deadline',
+]);
 
 /**
  * Returns an execution that is no longer stored, because its job was deleted. For ephemeral jobs, the change contains its

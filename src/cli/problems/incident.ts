@@ -46,7 +46,7 @@ export async function incidentText(client: ApiClient, job: AnyJob, timezone: str
   return `${text}\n${renderTable([{ title: 'DONE SO FAR' }, { title: 'BY' }, { title: 'WHAT' }], rows, painter(host))}`;
 }
 
-function acknowledgementText(acknowledged: JsonObject, time: TimeFormat): string {
+export function acknowledgementText(acknowledged: JsonObject, time: TimeFormat): string {
   const [until, note] = [textOf(acknowledged, 'until'), textOf(acknowledged, 'note')];
   const end = until === '' ? '' : `, until ${time(until)}`;
   return `${textOf(acknowledged, 'who')} is working on it since ${time(textOf(acknowledged, 'at'))}${end}${note === '' ? '' : `: ${note}`}`;

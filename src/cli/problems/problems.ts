@@ -8,6 +8,7 @@ import { type ApiOptions, addApiOptions, settingsDifferencesIn } from '../progra
 import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
+import { showProblem } from './show-problem.ts';
 
 const causeColumns: readonly Column[] = [
   { title: 'CAUSE' },
@@ -25,10 +26,16 @@ interface AcknowledgeOptions extends ApiOptions {
 }
 
 export function addProblemsCommand(program: Command, host: CliHost): void {
-  const problems = program.command('problems').description('List and acknowledge problems, grouped by cause');
+  const problems = program.command('problems').description('List, show and acknowledge problems, grouped by cause');
   addApiOptions(problems.command('list').description('List the causes of current problems').usage('[options]')).action(
     (options: ApiOptions) => listCauses(options, host),
   );
+  addApiOptions(
+    problems
+      .command('show <cause>')
+      .description('Show an open or resolved problem: its jobs, its error, what it blocks, and what was done')
+      .usage('<cause> [options]'),
+  ).action((cause: string, options: ApiOptions) => showProblem(cause, options, host));
   addApiOptions(
     problems
       .command('acknowledge <cause>')
@@ -50,16 +57,20 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
   await withApi(api, host, async (client) => {
     const answer = await client.ask({ method: 'GET', path: 'v1/problems', about: 'the problems' });
     const rows = objectsOf(objectIn(answer), 'causes');
+    const nodes = objectsOf(objectIn(answer), 'nodes');
+    const leaderless = textOf(objectIn(answer), 'no_leader_since');
     const differences = settingsDifferencesIn(objectIn(answer));
     if (json) host.output.out(`${answer.text}\n`);
-    else if (rows.length === 0 && differences === '') host.output.error('No problems\n');
+    else if (rows.length + nodes.length === 0 && differences === '' && leaderless === '')
+      host.output.error('No problems\n');
     else {
       const time = await timeFormatFor(client);
-      if (rows.length > 0)
+      if (leaderless !== '') host.output.out(`There has been no leader since ${time(leaderless)}, so no jobs start.\n`);
+      if (rows.length + nodes.length > 0)
         host.output.out(
           renderTable(
             causeColumns,
-            rows.map((cause) => causeRow(cause, time)),
+            [...rows.map((cause) => causeRow(cause, time)), ...nodes.map((node) => nodeRow(node, time))],
             painter(host),
           ),
         );
@@ -85,10 +96,13 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
     { text: time(textOf(cause, 'since')) },
     { text: String(count) },
     { text: state },
-    { text: count === 1 ? `${only}: ${title}` : title },
+    { text: count === 1 && !title.startsWith(`${only} `) ? `${only}: ${title}` : title },
     { text: isJsonObject(acknowledged) ? textOf(acknowledged, 'who') : '' },
   ];
 }
+
+const nodeRow = ({ id, since, title, acknowledged }: Answer<'GET /v1/problems'>['nodes'][number], time: TimeFormat) =>
+  [id, time(since), '0', 'down', title, acknowledged?.who ?? ''].map((text) => ({ text }));
 
 async function acknowledge(
   cause: string,
@@ -96,9 +110,17 @@ async function acknowledge(
   host: CliHost,
 ): Promise<void> {
   await withApi(api, host, async (client) => {
-    const path = `v1/causes/${encodeURIComponent(cause)}/acknowledgement` as const;
-    const body = JSON.stringify({ note, until, name });
-    const answer = await client.ask({ method: 'PUT', path, about: `problem ${visible(cause)}`, body });
+    const request = {
+      method: 'PUT',
+      about: `problem ${visible(cause)}`,
+      body: JSON.stringify({ note, until, name }),
+    } as const;
+    const id = encodeURIComponent(cause);
+    const listed = await client.ask({ method: 'GET', path: 'v1/problems?_end=0', about: 'the problems' });
+    // A node that affects no job is not among the causes.
+    const answer = objectsOf(objectIn(listed), 'nodes').some((node) => node.id === cause)
+      ? await client.ask({ ...request, path: `v1/problems/${id}/acknowledgement` })
+      : await client.ask({ ...request, path: `v1/causes/${id}/acknowledgement` });
     const { acknowledged } = objectIn(answer);
     const end = isJsonObject(acknowledged) ? textOf(acknowledged, 'until') : '';
     host.output.out(

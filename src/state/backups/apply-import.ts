@@ -9,7 +9,8 @@ import type { CommandResult, ImportRefusal } from '../machine/command-results.ts
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
 import { applySetCordon } from '../nodes/apply-cordon.ts';
-import { setAcknowledgement } from '../problems/commands.ts';
+import { restoreAcknowledgement } from '../problems/acknowledgements.ts';
+import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { storeAbsence } from '../runs/absences.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
 import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
@@ -66,6 +67,10 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         assertNever(item);
     }
   }
+  for (const name of new Set(command.items.flatMap(jobOfHistory))) {
+    const job = ledger.job(name);
+    if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs);
+  }
   // Makes the scheduler check the retention of these jobs again, since their history has grown.
   for (const name of longer) {
     const job = ledger.job(name);
@@ -73,6 +78,13 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     out.push({ type: 'jobSet', schedule: jobSchedule(job), how: 'updated', quarantine: job.quarantine });
   }
   return { type: 'imported', refusals };
+}
+
+/** Returns the job whose past runs this item adds to. */
+function jobOfHistory(item: ImportItem): readonly JobName[] {
+  if (item.type === 'execution') return [item.record.job];
+  if (item.type === 'note') return [item.note.job];
+  return item.type === 'run' ? [item.run.job] : [];
 }
 
 /**
@@ -154,9 +166,7 @@ function importNamed(ledger: Ledger, settings: Item<'settings'>): void {
     const isUsed = ledger.job(former.name) !== undefined || formerNames.get(former.name) !== undefined;
     if (!isUsed && !leadsTo(formerNames, former.next, former.name)) formerNames.put(former.name, former);
   }
-  const acknowledged = new Set(overlay.single('acknowledged')?.map(({ cause }) => cause));
-  for (const value of settings.acknowledgements ?? [])
-    if (!acknowledged.has(value.cause)) setAcknowledgement(overlay, value.cause, value);
+  for (const value of settings.acknowledgements ?? []) restoreAcknowledgement(overlay, value);
 }
 
 /** If a job was renamed back after the backup, its restored former name would close a circle. */

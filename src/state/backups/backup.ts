@@ -34,6 +34,10 @@ import type { StateMeta } from '../machine/state-meta.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from '../machine/tables.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
+import { shortHash } from '../problems/causes.ts';
+import { problemLimits } from '../problems/limits.ts';
+import { partKey } from '../problems/problem-reads.ts';
+import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isPlanned, type PlannedRecord, plansOfJob } from '../runs/plan-ledger.ts';
 import {
@@ -430,9 +434,30 @@ function settingsOf({ snapshot, meta, defaultUntagged }: ExportedState): BackedU
     ...ifAny('variables', recordsOf(snapshot, 'variables')),
     ...ifAny('pauses', activePauses(snapshot)),
     ...ifAny('cordons', recordsOf(snapshot, 'cordons')),
-    ...ifAny('acknowledgements', singleOf(snapshot, 'acknowledged')),
+    ...ifAny('acknowledgements', acknowledgementsOf(snapshot)),
     ...ifAny('formerNames', recordsOf(snapshot, 'formerNames')),
   };
+}
+
+/** Problems get new IDs when they are restored, so an acknowledgement names the jobs that it applies to. */
+function acknowledgementsOf(snapshot: StoreSnapshot): readonly Acknowledgement[] {
+  const current = recordsOf(snapshot, 'problems').flatMap(({ id, cause, acknowledgements }) => {
+    const jobs: JobName[] = [];
+    if (acknowledgements.length === 0) return [];
+    snapshot.range(prefixRange('affectedJobs', partKey(id)), (_, bytes) => {
+      const { job, end } = rowOf('affectedJobs').decode(bytes);
+      return end !== null || jobs.push(job) <= problemLimits.acknowledgedJobs;
+    });
+    return acknowledgements.map((one) =>
+      jobs.length > problemLimits.acknowledgedJobs
+        ? { ...one, cause: shortHash(`${one.state} ${cause.key}`) }
+        : { ...one, names: jobs.filter((job) => job.startsWith(one.prefix)) },
+    );
+  });
+  const waiting = (singleOf(snapshot, 'acknowledged') ?? []).filter(
+    ({ atMs }) => !current.some((one) => one.atMs === atMs),
+  );
+  return [...waiting, ...current];
 }
 
 const activePauses = (snapshot: StoreSnapshot): readonly SchedulePause[] =>

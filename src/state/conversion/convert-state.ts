@@ -19,6 +19,8 @@ import type { StateMeta } from '../machine/state-meta.ts';
 import { StateReader } from '../machine/state-reader.ts';
 import { stateWrites } from '../machine/state-writes.ts';
 import { SINGLES_CODE, tables } from '../machine/tables.ts';
+import { recordPastTroubles } from '../problems/past-troubles.ts';
+import { ProblemLedger } from '../problems/problem-ledger.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { keepLost } from '../runs/history/deleted-runs.ts';
@@ -81,6 +83,7 @@ class Step {
   readonly #reader: StateReader;
   readonly #overlay: Overlay;
   readonly #runs: RunLedger;
+  readonly #problems: ProblemLedger;
   readonly #deletions: StoreWrite[] = [];
   #meta: StateMeta;
 
@@ -89,6 +92,7 @@ class Step {
     this.#reader = new StateReader(store);
     this.#overlay = new Overlay(this.#reader);
     this.#runs = new RunLedger(this.#overlay, new StatsLedger(this.#overlay));
+    this.#problems = new ProblemLedger(this.#overlay);
     this.#meta = this.#reader.meta();
   }
 
@@ -143,6 +147,8 @@ class Step {
       const isCounted = findRange(history, note.toMs, isDueOutcome) !== null;
       this.#runs.putAbsence(convertNote(this.#runs, note, stamp(BigInt(key.slice(name.length + 1))), isCounted));
     }
+    const nowMs = wallMsOf(wallNs(this.#meta.lastStamp));
+    if (job !== undefined) recordPastTroubles({ problems: this.#problems, runs: this.#runs }, job, nowMs, history);
     // The old outcomes also count the stored runs, while the history only counts the deleted ones.
     for (const run of runs)
       if (run.result !== null && (!isRepetition(run) || replacesResult(run))) removeResult(history, run.scheduledAtMs);

@@ -1,6 +1,7 @@
-import type { LogIndex } from '../../common/units.ts';
+import { type LogIndex, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { jobSchedule } from '../jobs/apply-job.ts';
+import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import type { Change } from './changes.ts';
 import type { CommandResult, Origin } from './command-results.ts';
@@ -57,6 +58,13 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     if (job === undefined) continue;
     out.push({ type: 'jobSet', schedule: jobSchedule(job), how: 'disabled', quarantine: job.quarantine });
   }
+  updateProblems(ledger, out, first, timeOf(command));
   for (const freed of ledger.pools.takeFreed()) out.push({ type: 'poolFreed', ...freed });
   return result;
+}
+
+/** Undefined if the command contains no time. */
+function timeOf(command: Command): WallMs | undefined {
+  const { nowNs, nowMs }: { readonly type: string; readonly nowNs?: WallNs; readonly nowMs?: WallMs } = command;
+  return nowNs === undefined ? nowMs : wallMsOf(nowNs);
 }

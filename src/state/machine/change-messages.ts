@@ -85,7 +85,14 @@ export interface EncodedChanges {
   readonly text: string;
 }
 
-const internalChanges = ['bulkChangeBegan', 'poolFreed', 'untaggedSet', 'timezoneSet', 'rolledBack'] as const;
+const internalChanges = [
+  'bulkChangeBegan',
+  'problemChanged',
+  'poolFreed',
+  'untaggedSet',
+  'timezoneSet',
+  'rolledBack',
+] as const;
 type ObservedChange = Exclude<Change, { type: (typeof internalChanges)[number] }>;
 
 const isObserved = (change: Change): change is ObservedChange => !internalChanges.some((type) => type === change.type);

@@ -156,7 +156,8 @@ export type JobChange = 'created' | 'updated' | 'enabled' | 'disabled' | 'resche
 
 /**
  * A state change caused by a command. Subscribers that missed changes have to read the state again. `isReported`: the
- * job's `notify` setting requests a notification of this change, although it isn't a problem.
+ * job's `notify` setting requests a notification of this change, although it isn't a problem. `problem`: the ID of the
+ * problem that the run belongs to, or that its success has ended for the job.
  */
 export type Change =
   | {
@@ -207,6 +208,7 @@ export type Change =
       readonly type: 'executionOpened';
       readonly start: ExecutionStart;
       readonly isMoved?: true;
+      readonly problem?: string;
       readonly isReported?: true;
     }
   | {
@@ -226,6 +228,8 @@ export type Change =
       readonly outputBytes: number;
       /** Whether the execution will be retried. */
       readonly isRetried: boolean;
+      /** Only set for the success with which a job has recovered. */
+      readonly problem?: string;
       /**
        * Data for notifications about an ephemeral job, because the job itself is deleted after a success. Null if the
        * job isn't ephemeral.
@@ -291,9 +295,11 @@ export type Change =
       readonly isCorrection?: true;
       /** The execution that has succeeded after all, if its job was deleted. It is no longer stored. */
       readonly dropped?: ExecutionRecord;
+      readonly problem?: string;
       readonly isReported?: true;
     }
-  | { readonly type: 'launchNoted'; readonly note: RunNote }
+  | { readonly type: 'launchNoted'; readonly note: RunNote; readonly problem?: string }
+  | { readonly type: 'problemChanged'; readonly id: string }
   /** One of the job's parents has finished, and the job still waits for the others. */
   | {
       readonly type: 'parentEnded';
@@ -315,6 +321,7 @@ const nonWorkChanges: ReadonlySet<Change['type']> = new Set([
   'launchBegan',
   'launchNoted',
   'parentEnded',
+  'problemChanged',
   'audited',
   'rolledBack',
   'pauseChanged',
@@ -355,7 +362,7 @@ export function isTroubleChange(change: Change): boolean {
     case 'jobSet':
       return change.schedule.hasAlarm === true;
     default:
-      return ['launchNoted', 'jobDeleted', 'jobRenamed'].includes(change.type);
+      return ['launchNoted', 'problemChanged', 'jobDeleted', 'jobRenamed'].includes(change.type);
   }
 }
 

@@ -19,6 +19,7 @@ import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord, JobSettings, JobStatus, Progress } from '../jobs/records.ts';
 import { PauseLedger } from '../pauses/schedule-pauses.ts';
 import { PoolLedger } from '../pools/pools.ts';
+import { ProblemLedger } from '../problems/problem-ledger.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { StatsLedger } from '../runs/history/minute-stats.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
@@ -121,6 +122,7 @@ const keyPrefixOf = (job: JobName): string => `${job}\0`;
 export class Ledger {
   readonly stats: StatsLedger;
   readonly runs: RunLedger;
+  readonly problems: ProblemLedger;
   readonly pools: PoolLedger;
   readonly calendars: CalendarLedger;
   readonly reruns: RerunLedger;
@@ -152,6 +154,7 @@ export class Ledger {
     this.overlay = overlay;
     this.stats = new StatsLedger(overlay);
     this.runs = new RunLedger(overlay, this.stats);
+    this.problems = new ProblemLedger(overlay);
     this.pools = new PoolLedger(overlay);
     this.calendars = new CalendarLedger(overlay);
     this.reruns = new RerunLedger(overlay);

@@ -9,7 +9,7 @@ import { notificationSingles, notificationTables } from '../notifications/tables
 import { outputTables } from '../outputs/tables.ts';
 import { pauseTables } from '../pauses/tables.ts';
 import { poolTables } from '../pools/tables.ts';
-import { problemSingles } from '../problems/tables.ts';
+import { problemSingles, problemTables } from '../problems/tables.ts';
 import { rerunTables } from '../reruns/tables.ts';
 import { runSingles, runTables } from '../runs/tables.ts';
 import { secretTables } from '../secrets/tables.ts';
@@ -40,6 +40,7 @@ export const tables = {
   ...secretTables,
   ...variableTables,
   ...accessTables,
+  ...problemTables,
   ...notificationTables,
   ...crontabTables,
 } as const;

@@ -26,7 +26,7 @@ export const notificationCommands = {
       return DONE;
     },
   }),
-  /** Records which news people have received, so that the next leader doesn't report it again. */
+  /** Leaders of the previous release record with this command which news people have received. */
   recordNotified: command({
     code: 70,
     fields: record({ mark: notifiedMark }),

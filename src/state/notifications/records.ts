@@ -24,7 +24,7 @@ export const sentSummary = record({ name: text(), dueMs: amount<WallMs>() });
 export type SentSummary = Static<typeof sentSummary>;
 
 /**
- * Which news people have received. The next leader, or the only server after a restart, reports the rest. All news until
+ * Which news people have received from leaders of the previous release, so that it isn't reported again. All news until
  * `untilMs` has been delivered, except about the jobs in `waiting`.
  */
 export const notifiedMark = record({ untilMs: amount<WallMs>(), waiting: listOf(text<JobName>()) });

@@ -1,53 +1,75 @@
-import { nullable, record, text } from '../../encoding/shapes.ts';
-import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
+import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
-import type { Ledger } from '../machine/ledger.ts';
-import type { Overlay } from '../machine/overlay.ts';
-import { type Acknowledgement, acknowledgement } from './records.ts';
-
-const limits = {
-  /**
-   * Maximum number of acknowledged problems. Beyond that, the oldest acknowledgement is removed, and its problem shows
-   * up again.
-   */
-  acknowledgements: 200,
-} as const;
-
-/**
- * Stores the acknowledgement of a problem, or removes it if `value` is null. This replaces earlier acknowledgements of
- * the problem for the same jobs, or for some of them. All acknowledgements are in one record, newest last, since there
- * are few of them, and they are always read together.
- */
-export function setAcknowledgement(overlay: Overlay, cause: string, value: Acknowledgement | null): void {
-  const prefix = value?.prefix ?? '';
-  const others = (overlay.single('acknowledged') ?? []).filter(
-    (known) => known.cause !== cause || !known.prefix.startsWith(prefix),
-  );
-  overlay.setSingle('acknowledged', [...others, ...(value === null ? [] : [value])].slice(-limits.acknowledgements));
-}
-
-/** The jobs of an acknowledged problem. If `value` is null, the acknowledgement is removed. */
-export function jobsOfCause(ledger: Ledger, cause: string, value: Acknowledgement | null): AuditedJobs {
-  const known = value ?? ledger.overlay.single('acknowledged')?.findLast((one) => one.cause === cause);
-  if (known === undefined) return {};
-  const { names = [], jobs } = known;
-  return auditedJobs(names.length > 0 ? nameJobs(names) : jobs > 0 ? `${jobs} jobs` : '');
-}
+import { applyAcknowledge, jobsOfCause } from './acknowledgements.ts';
+import { applyAlarm, applyJobFinding, applyNodeFinding, expireMissedRuns } from './apply-findings.ts';
+import { partKey } from './problem-reads.ts';
+import { acknowledgement, jobAlarm, jobFinding, nodeFinding, toldRecipient } from './records.ts';
 
 export const problemCommands = {
   acknowledge: command({
     code: 30,
     /** `value`: null removes the acknowledgement. */
-    fields: record({ cause: text(), value: nullable(acknowledgement) }),
+    fields: record({ cause: text(), value: nullable(acknowledgement), nowMs: later(amount<WallMs>()) }),
     purpose: 'deletion',
     audit: ({ cause, value }, ledger) => ({
       action: (value?.jobs ?? 0) === 0 ? 'acknowledgement_deleted' : 'trouble_acknowledged',
       about: cause,
       ...jobsOfCause(ledger, cause, value),
     }),
-    apply(ledger, { cause, value }) {
-      setAcknowledgement(ledger.overlay, cause, value);
+    apply(ledger, { cause, value, nowMs }) {
+      applyAcknowledge(ledger, cause, value, nowMs);
+      return DONE;
+    },
+  }),
+  /** Records what the leader sees, but no run shows. `expired`: problems whose missed and late runs are long ago. */
+  recordFindings: command({
+    code: 90,
+    fields: record({
+      nowMs: amount<WallMs>(),
+      nodes: listOf(nodeFinding),
+      jobs: listOf(jobFinding),
+      expired: listOf(text()),
+    }),
+    level: release07Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { nowMs, nodes, jobs, expired }) {
+      for (const finding of nodes) applyNodeFinding(ledger, finding, nowMs);
+      for (const finding of jobs) applyJobFinding(ledger, finding, nowMs);
+      for (const id of expired) expireMissedRuns(ledger, id, nowMs);
+      return DONE;
+    },
+  }),
+  raiseAlarms: command({
+    code: 91,
+    fields: record({ alarms: listOf(record({ job: text<JobName>(), alarm: jobAlarm })) }),
+    level: release07Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { alarms }) {
+      for (const { job, alarm } of alarms) applyAlarm(ledger, ledger.currentName(job), alarm);
+      return DONE;
+    },
+  }),
+  /** Records which messages about problems have been delivered, so that the next leader only sends the others. */
+  recordTold: command({
+    code: 92,
+    fields: record({ recipients: listOf(toldRecipient) }),
+    level: release07Level,
+    purpose: 'end',
+    isRequested: false,
+    apply({ overlay }, { recipients }) {
+      const table = overlay.table('toldRecipients');
+      for (const told of recipients) {
+        const key = partKey(told.problem, told.recipient);
+        // A former leader may still report a message when the next one has sent a later one.
+        const { revision = 0, sentMs = 0 } = table.get(key) ?? {};
+        const isLatest = told.revision > revision || (told.revision === revision && told.sentMs >= sentMs);
+        if (isLatest && overlay.table('problems').get(told.problem) !== undefined) table.put(key, told);
+      }
       return DONE;
     },
   }),

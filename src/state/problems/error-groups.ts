@@ -38,8 +38,7 @@ function withoutDigits(word: string): string {
 
 /**
  * Returns a text that is the same for all error lines with the same cause. It ignores numbers, IDs, times, colours and,
- * if given, the name of the job. Problems and runs are grouped by this text. The IDs of problems are derived from it,
- * so changing this function would reopen acknowledged problems.
+ * if given, the name of the job. Problems and runs are grouped by this text.
  */
 export function errorGroupKey(line: string, job = ''): string {
   const text = errorText(line);

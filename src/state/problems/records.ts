@@ -1,5 +1,19 @@
-import type { JobName, WallMs } from '../../common/units.ts';
-import { amount, count, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
+import type { JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
+import {
+  amount,
+  count,
+  flag,
+  later,
+  listOf,
+  long,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  sortedStringMap,
+  text,
+} from '../../encoding/shapes.ts';
+import { reasonShape } from '../runs/reasons.ts';
 
 /** A user has acknowledged a problem, or wants to be reminded of it later. */
 export const acknowledgement = record({
@@ -11,9 +25,8 @@ export const acknowledgement = record({
   /** When the acknowledgement expires. Null if it lasts until the problem is solved or gets worse. */
   untilMs: nullable(amount<WallMs>()),
   /**
-   * Number of affected jobs at the time of the acknowledgement. If it increases, the problem has become worse. 0 if a
-   * user has reopened the problem for the jobs with this prefix. An acknowledgement with a shorter prefix may then
-   * still apply to other jobs.
+   * Number of affected jobs at the time of the acknowledgement. 0 if a user has reopened the problem for the jobs with
+   * this prefix. An acknowledgement with a shorter prefix may then still apply to other jobs.
    */
   jobs: count(),
   /** The acknowledgement only applies to jobs whose names start with this prefix. Empty for all jobs. */
@@ -24,3 +37,217 @@ export const acknowledgement = record({
   names: later(listOf(text<JobName>())),
 });
 export type Acknowledgement = Static<typeof acknowledgement>;
+
+/** What causes a problem. The comments name the values. Codes must never change. */
+export const causeCodes = [
+  /** The line of the output that explains the failure. */
+  'error',
+  /** The status of the response. */
+  'http_status',
+  /** The error of the executor, such as `exit status 1`. The output reveals no cause. */
+  'exit',
+  /** The signal. */
+  'signal',
+  'time_limit',
+  'memory_limit',
+  'unknown_error',
+  /** The node. */
+  'node_down',
+  'no_contact',
+  /** `missed` if runs were missed or interrupted. No value if they only started late. */
+  'no_server',
+  /** The tags that the jobs need and, if it is known, why no node can run them. */
+  'no_node',
+  /** The code of the reason why runs can't start, and its values. */
+  'obstacle',
+  /** The pool. */
+  'full_pool',
+  /** The node that has started runs late. */
+  'busy_node',
+  'awaited_node',
+  /** Why the leader hasn't started the runs that are due. */
+  'not_started',
+  'runs_twice',
+  'runs_nowhere',
+  'quarantine',
+  /** The job. */
+  'earlier_runs',
+  'no_next_run',
+  'slow',
+  /** The job, and its `overdue_after` or `done_by`. */
+  'overdue',
+  'deadline',
+] as const;
+export type CauseCode = (typeof causeCodes)[number];
+
+/** Causes only become sentences where they are shown. */
+export const problemCause = record({
+  code: oneOf(...causeCodes),
+  values: listOf(text()),
+  /** The same for all jobs that share this cause, even if their errors differ in details. */
+  key: text(),
+});
+export type ProblemCause = Static<typeof problemCause>;
+
+/** Something that has happened to a problem as a whole. */
+export const problemEvent = record({
+  atMs: amount<WallMs>(),
+  /** `reopened`: a user has removed the acknowledgement. `worsened`: it has ended, because another job is affected. */
+  type: oneOf('acknowledged', 'reopened', 'worsened', 'resolved', 'relapsed'),
+  who: text(),
+  note: text(),
+  untilMs: nullable(amount<WallMs>()),
+  /** The event only concerns jobs whose names start with this prefix. */
+  prefix: text(),
+});
+export type ProblemEvent = Static<typeof problemEvent>;
+
+/** The record of a problem, from its beginning until some time after its end. Its jobs are in `affectedJobs`. */
+export const problem = record({
+  id: text(),
+  cause: problemCause,
+  openedMs: amount<WallMs>(),
+  /** When the problem last occurred. For an outage of the servers, this is its end. */
+  lastMs: amount<WallMs>(),
+  resolvedMs: nullable(amount<WallMs>()),
+  /** Increases with each piece of news for recipients. */
+  revision: count(),
+  /** Number of jobs that were affected, and of those that still are. */
+  jobs: count(),
+  openJobs: count(),
+  /** The tags of the node, while it is down. The problem is then open even if no job is affected. */
+  downTags: nullable(sortedStringMap),
+  /** Newest last. They end with the problem. */
+  acknowledgements: listOf(acknowledgement),
+  /** The latest events, newest last. */
+  events: listOf(problemEvent),
+  /** The problem that has taken over the jobs of this one, because it turned out to be their cause. */
+  mergedInto: nullable(text()),
+});
+export type Problem = Static<typeof problem>;
+
+export const runTroubles = ['failed', 'partially_failed', 'lost', 'missed', 'late'] as const;
+export type RunTrouble = (typeof runTroubles)[number];
+
+/** A run that belongs to a problem. A range of missed due times is one run with a count. */
+export const affectedRun = record({
+  state: oneOf(...runTroubles),
+  /** 0 for missed runs. */
+  runStamp: long<Stamp>(),
+  /** The first due time. */
+  dueMs: amount<WallMs>(),
+  /** When the run ended or started late, or the last due time that was missed. */
+  atMs: amount<WallMs>(),
+  count: amount(),
+  /** The ID of the execution that explains the trouble. Empty if there is none. */
+  execution: text(),
+});
+export type AffectedRun = Static<typeof affectedRun>;
+
+/** What went wrong in a run. The problem has its own copy, because retention may delete the run at any time. */
+export const runEvidence = record({
+  run: affectedRun,
+  node: text<NodeName>(),
+  attempt: count(),
+  startedMs: amount<WallMs>(),
+  error: text(),
+  line: text(),
+  context: listOf(text()),
+  /** Why the run was missed. */
+  reason: nullable(reasonShape),
+});
+export type RunEvidence = Static<typeof runEvidence>;
+
+/** Something that is wrong with a job at the moment, and that only the leader can see. A job has at most one. */
+export const jobCondition = record({
+  /** `late`: a run is due, but hasn't started. `missed`: an earlier run blocks the job. */
+  state: oneOf('late', 'missed', 'slow', 'runs_twice', 'never_runs'),
+  sinceMs: amount<WallMs>(),
+  explanation: text(),
+  node: text<NodeName>(),
+  execution: text(),
+  /** The owner of the job, which may have been deleted. */
+  owner: text(),
+});
+export type JobCondition = Static<typeof jobCondition>;
+
+/** An alarm from the `notify` setting of a job. */
+export const jobAlarm = record({
+  event: oneOf('slow', 'overdue', 'deadline'),
+  /** The start of the slow run, the start of the period without a success, or the deadline. */
+  sinceMs: amount<WallMs>(),
+  /** When the alarm was last raised. */
+  raisedMs: amount<WallMs>(),
+  /** The value of the setting, such as `26h`. */
+  limit: text(),
+  /** Why the job hasn't succeeded. Empty if that isn't known. */
+  explanation: text(),
+  /** The ID of the slow execution. */
+  execution: text(),
+});
+export type JobAlarm = Static<typeof jobAlarm>;
+
+/** The part that one job has in a problem. */
+export const affectedJob = record({
+  job: text<JobName>(),
+  /** When the job was affected, or affected again after it had recovered. */
+  sinceMs: amount<WallMs>(),
+  /** What ends the trouble with its runs. Null if there is none, or if it is over. */
+  awaits: nullable(oneOf('success', 'punctual_run')),
+  condition: nullable(jobCondition),
+  alarms: listOf(record({ alarm: jobAlarm, revision: count(), isOver: flag })),
+  /** Null while the job is affected. `cleared`: the trouble is over, although the job hasn't succeeded. */
+  end: nullable(
+    record({
+      how: oneOf('succeeded', 'cleared', 'disabled', 'deleted'),
+      atMs: amount<WallMs>(),
+      runStamp: long<Stamp>(),
+    }),
+  ),
+  /** Number of runs in the whole problem. `failed` includes runs that were lost, or failed on some nodes. */
+  totals: record({ failed: amount(), missed: amount(), late: amount() }),
+  /** Number of failed and missed runs since `sinceMs`. */
+  failures: amount(),
+  misses: amount(),
+  /** The latest runs, newest last. */
+  runs: listOf(affectedRun),
+  /** The latest run. A late start doesn't replace a run that failed or was missed. */
+  latest: nullable(runEvidence),
+  /**
+   * The revisions of the problem at which recipients first had a reason to hear of these runs, and at which `latest`
+   * changed. `firstRevision` is null until the job has failed as often as `notify.after_failures` requires. Both are 0
+   * for runs that were taken from a backup or an earlier release, because they have already been reported.
+   */
+  firstRevision: nullable(count()),
+  revision: count(),
+});
+export type AffectedJob = Static<typeof affectedJob>;
+
+/** What one recipient has been told about a problem. */
+export const toldRecipient = record({
+  problem: text(),
+  /** A hash, because the address of a chat is a secret. */
+  recipient: text(),
+  /** The recipient knows all news up to this revision of the problem. */
+  revision: count(),
+  /** Number of messages since the problem began or relapsed, and the time of the last one. */
+  messages: count(),
+  sentMs: amount<WallMs>(),
+  /** Whether the last message said that all jobs of the recipient have recovered, and how many messages said so. */
+  isOver: flag,
+  allClears: count(),
+  /** The `Message-ID` of the first email, to which the others reply. */
+  thread: text(),
+});
+export type ToldRecipient = Static<typeof toldRecipient>;
+
+/** What the leader has found out about a job. Null if its condition is over. */
+export const jobFinding = record({
+  job: text<JobName>(),
+  found: nullable(record({ cause: problemCause, condition: jobCondition })),
+});
+export type JobFinding = Static<typeof jobFinding>;
+
+/** `tags`: null if the node is back, or isn't expected to return. */
+export const nodeFinding = record({ node: text<NodeName>(), tags: nullable(sortedStringMap) });
+export type NodeFinding = Static<typeof nodeFinding>;

@@ -75,7 +75,8 @@ export const missedItem = record({
   gapsMs: later(listOf(count())),
 });
 export type MissedItem = Static<typeof missedItem>;
-export const missedFields = record({ items: listOf(missedItem) });
+/** `nowMs` shows when an outage has ended. */
+export const missedFields = record({ items: listOf(missedItem), nowMs: later(wallMs) });
 export type Missed = Static<typeof missedFields>;
 
 export const assignItem = record({

@@ -217,6 +217,10 @@ export class RunLedger {
     this.#attempts.put(key, record, this.#attempts.get(key));
   }
 
+  output(record: ExecutionRecord): Uint8Array {
+    return record.shortOutput ?? this.#outputs.get(outputKey(record)) ?? new Uint8Array(0);
+  }
+
   /** Stores a long output. Returns the record, which contains a short one. */
   withOutput(record: ExecutionRecord, output: Uint8Array): ExecutionRecord {
     if (output.length > limits.shortOutputBytes) this.#outputs.put(outputKey(record), output);

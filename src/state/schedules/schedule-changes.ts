@@ -91,6 +91,7 @@ export function plannerInput(
     case 'cordonSet':
     case 'pauseChanged':
     case 'bulkChangeBegan':
+    case 'problemChanged':
     case 'audited':
       return null;
     default:

@@ -22,6 +22,7 @@ const RunPage = lazy(() => import('../pages/runs/run/run.tsx'));
 const GraphPage = lazy(() => import('../pages/jobs/graph/graph.tsx'));
 const WhyPage = lazy(() => import('../pages/runs/why/why.tsx'));
 const ProblemsPage = lazy(() => import('../pages/problems/page.tsx'));
+const ProblemPage = lazy(() => import('../pages/problems/problem-page.tsx'));
 const RunsPage = lazy(() => import('../pages/runs/list/runs.tsx'));
 const RerunsPage = lazy(() => import('../pages/reruns/reruns-page.tsx'));
 const PlanPage = lazy(() => import('../pages/schedules/plan.tsx'));
@@ -69,6 +70,7 @@ export function App() {
               <Route path="/jobs/:name" component={JobPage} />
               <Route path="/chains/:run" component={ChainPage} />
               <Route path="/problems" component={ProblemsPage} />
+              <Route path="/problems/:id" component={ProblemPage} />
               <Route path="/runs" component={RunsPage} />
               <Route path="/runs/reruns" component={RerunsPage} />
               <Route path="/schedule/plan" component={PlanPage} />

@@ -14,6 +14,7 @@ import { bodyOf, lasting } from './jobs.ts';
 import { JudgedSpans } from './judged-spans.ts';
 import { checkJobs } from './launch-invariants.ts';
 import type { OneNode } from './one-node.ts';
+import { judgeProblems } from './problem-judge.ts';
 import type { Entries } from './replica.ts';
 import { ReplicationJudge } from './replication-judge.ts';
 import { judgeRuns } from './run-judge.ts';
@@ -172,6 +173,7 @@ export class FleetStorm {
     this.#clients.check(reader);
     checkTimeline(reader);
     judgeRuns(this.entries);
+    judgeProblems(this.entries, this.entries.length);
     const applied = this.fleet.servers.map(({ node }) => node.metrics.readGauges().get('state_applied_index') ?? 0);
     expect(
       Math.max(...applied) - Math.min(...applied),

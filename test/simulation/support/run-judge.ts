@@ -84,9 +84,7 @@ function createNotifier(reader: StateReader): NotifierCore {
     webhook: () => undefined,
     hasChannelElsewhere: () => false,
     waitOf: () => null,
-    offlineNode: () => null,
-    awaitsPool: () => false,
-    acknowledgements: () => () => null,
+    tables: reader,
   };
   const labelOf = (title: string) => ({ title, times: null });
   const settings = { mail: null, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };

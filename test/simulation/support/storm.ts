@@ -21,6 +21,7 @@ import { fewExecutions } from './node-table.ts';
 import { OneNode } from './one-node.ts';
 import { Pace } from './pace-invariant.ts';
 import { PassingJob } from './passing-job.ts';
+import { judgeProblems } from './problem-judge.ts';
 import type { Entries } from './replica.ts';
 import { checkRetention, RetentionWatch } from './retention-invariants.ts';
 import { checkPauses } from './retry-invariants.ts';
@@ -362,6 +363,7 @@ export class Storm {
     this.tally.count('P6: hash of the state compared with the log', compared ?? 0);
     this.tally.count('commit kept although its flush had failed', this.#under.node.disk.failedAndKept);
     this.tally.count('timeline compared with the stored runs', checkTimeline(reader));
+    judgeProblems(this.entries, this.entries.length);
     const cases = judgeRuns(this.entries);
     this.tally.count(
       'run whose status, children, notification and report agree with its result',

@@ -8,7 +8,7 @@ import type { ClusterMember, ClusterView } from '../../../actors/api/nodes/clust
 import { OutputFollowers, storedOutput } from '../../../actors/api/outputs/followers.ts';
 import { OpenOutputs } from '../../../actors/api/outputs/open-outputs.ts';
 import type { OutputSoFar } from '../../../actors/api/outputs/output-snapshots.ts';
-import { FailureReader } from '../../../actors/api/problems/failures.ts';
+import { ProblemWatch } from '../../../actors/api/problems/problem-watch.ts';
 import { RunReports } from '../../../actors/api/runs/report/reports.ts';
 import { ActiveWork } from '../../../actors/api/runs/running.ts';
 import { DueForecast } from '../../../actors/api/schedules/due-forecast.ts';
@@ -214,16 +214,6 @@ export class ApiHarness {
         nowMs: () => this.state.nowMs,
         after: (delayMs, turn) => this.#after(delayMs, turn),
       }),
-      failures: new FailureReader({
-        state: this.state.reader,
-        jobs: {
-          index: (done) => {
-            this.#listing.changesMissed();
-            this.#listing.index(done);
-          },
-        },
-        after: (delayMs, turn) => this.#after(delayMs, turn),
-      }),
       forecast: new DueForecast({
         rules,
         jobs: { index: (done) => this.services.jobIndex(done) },
@@ -411,6 +401,11 @@ export class ApiHarness {
       }
     }
     return () => undefined;
+  }
+
+  /** Does what the leader does every few seconds. */
+  watchProblems(): void {
+    new ProblemWatch(this.services).search();
   }
 
   /** Does what the actor `fleet` does every second. */

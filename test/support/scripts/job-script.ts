@@ -599,6 +599,7 @@ function changeText(change: Change): string | null {
     case 'audited':
       return `${change.record.who}: ${change.record.action} ${change.record.about}`;
     case 'bulkChangeBegan':
+    case 'problemChanged':
       return `bulk change ${change.id} began`;
     case 'pauseChanged':
       return `pause ${change.pause.id} ${change.how}`;

@@ -1,5 +1,6 @@
 import type { JobName } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
 import { testRules } from '../api/api-harness.ts';
 
 /** The parts of the state that `Alarms` reads. */
@@ -7,8 +8,7 @@ export const alarmReads = (reader: StateReader) => ({
   rules: testRules,
   job: reader.job.bind(reader),
   jobsAfter: reader.jobsAfter.bind(reader),
-  jobCount: reader.jobCount.bind(reader),
-  mark: () => reader.single('notified'),
+  raisedAlarms: (name: JobName) => raisedAlarms(reader, name),
   latestExecutions: (name: JobName) => reader.latestExecutions(name, 100),
   openExecutions: reader.openExecutions.bind(reader),
   pauses: () => reader.list('schedulePauses'),

@@ -13,7 +13,6 @@ import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.
 import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import { type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
-import { problemLimits } from '../../../../src/state/problems/limits.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
 import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
@@ -217,11 +216,6 @@ export interface NamePage {
 interface StuckJob {
   readonly name: JobName;
   readonly lacks: 'node' | 'dueTime';
-}
-
-export interface StuckJobs {
-  readonly total: number;
-  readonly jobs: readonly StuckJob[];
 }
 
 const isScheduled = (timing: string): boolean => timing !== '' && !timing.includes('\0@manually\0');
@@ -466,37 +460,23 @@ export class JobIndex {
 
   /**
    * Enabled jobs that can't run, because no node has their tags, or because they have never run and have no future due
-   * time. `lacks`: which of these applies. Jobs for which `isWanted` returns false are neither listed nor counted. Lists the first `limit` jobs, and the
-   * first ones of each owner.
+   * time. `lacks`: which of these applies.
    */
-  stuck(
-    hasNode: (tagPairs: string) => boolean,
-    isWanted: (name: JobName, lacks: StuckJob['lacks']) => boolean,
-    limit: number,
-  ): StuckJobs {
-    const { tags, names, nexts, statuses, timings, owners } = this.#columns;
+  stuck(hasNode: (tagPairs: string) => boolean): readonly StuckJob[] {
+    const { tags, names, nexts, statuses, timings } = this.#columns;
     const active = this.#active();
     const nodeless = new Uint8Array(active.length);
     tags.findWhere((text) => text !== '' && !hasNode(text), nodeless);
     const fresh = new Uint8Array(active.length);
     statuses.find('', fresh);
-    let total = 0;
-    const listed = new Map<string, number>();
     const jobs: StuckJob[] = [];
     for (let slot = 0; slot < active.length; slot += 1) {
       if (active[slot] !== 1) continue;
       const isDueless = fresh[slot] === 1 && lacksDueTime(nexts.get(slot)?.[0] ?? 0, timings.get(slot));
       if (nodeless[slot] !== 1 && !isDueless) continue;
-      const name = jobName(names.get(slot));
-      const lacks = nodeless[slot] === 1 ? 'node' : 'dueTime';
-      if (!isWanted(name, lacks)) continue;
-      total += 1;
-      const ofOwner = listed.get(owners.get(slot)) ?? 0;
-      if (jobs.length >= limit && ofOwner >= problemLimits.listedProblems) continue;
-      listed.set(owners.get(slot), ofOwner + 1);
-      jobs.push({ name, lacks });
+      jobs.push({ name: jobName(names.get(slot)), lacks: nodeless[slot] === 1 ? 'node' : 'dueTime' });
     }
-    return { total, jobs };
+    return jobs;
   }
 
   /** Passes each job that was imported from a crontab to `visit`, with its metadata about the crontab. */

@@ -1,5 +1,5 @@
 import { wallMsOf } from '../../../../src/common/units.ts';
-import { capital } from '../../../../src/notifications/problem-causes.ts';
+import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { latenessNs, startNs } from '../../../../src/state/machine/reads.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';

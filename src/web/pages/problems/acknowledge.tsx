@@ -1,5 +1,7 @@
 import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
 import { type FormEvent, type ReactNode, useContext, useState } from 'react';
+import { Link } from 'wouter';
+import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { acknowledgementCharacters } from '../../api/server-limits.ts';
 import { useWho } from '../../api/session.ts';
@@ -11,7 +13,7 @@ import { locale } from '../../format/formats.ts';
 import { problemStates } from '../../format/problem.ts';
 import { nextMorning, timeOfDay } from '../../format/time-of-day.ts';
 import { WithJob } from './with-job.tsx';
-import { type Cause, type Sentence, textOf, titleOf } from './words.ts';
+import { type Cause, problemPath, type Sentence, textOf, titleOf } from './words.ts';
 
 /** While there is no leader, the disabled buttons in this component explain that changes can't be saved. */
 function WithLeader({ children }: { readonly children: ReactNode }) {
@@ -33,8 +35,13 @@ export const AcknowledgeButton = ({ about, onClick }: { readonly about: string; 
 
 const hourMs = 3_600_000;
 
+/** A problem from the list, or from its own page. */
+type Named = Cause | Pick<ProblemAccount, 'id' | 'title'>;
+
+const nameOf = (problem: Named): string => ('latest' in problem ? textOf(titleOf(problem)) : problem.title);
+
 interface Props {
-  readonly cause: Cause;
+  readonly cause: Named;
   readonly onClose: () => void;
   readonly renew: () => Promise<void>;
 }
@@ -58,7 +65,7 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
     const quietUntil = other === null ? until : other && new Date(other).toISOString();
     const body = { note, name, until: quietUntil === '' ? null : quietUntil };
     attempt(async () => {
-      await request('PUT /v1/causes/{cause}/acknowledgement', { path: { cause: cause.id }, body });
+      await request('PUT /v1/problems/{problem}/acknowledgement', { path: { problem: cause.id }, body });
       await renew();
       onClose();
     });
@@ -66,7 +73,7 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
   return (
     <Dialog className="dialog wide" open onClose={onClose} backdrop={<div className="backdrop" />}>
       <DialogHeading>Acknowledge problem</DialogHeading>
-      <DialogDescription>{textOf(titleOf(cause))}</DialogDescription>
+      <DialogDescription>{nameOf(cause)}</DialogDescription>
       <form className="acknowledge-form" onSubmit={submit}>
         <label className="field">
           <span className="label">Note</span>
@@ -125,7 +132,7 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
         )}
         <p className="quiet">
           Nobody gets emails or chat messages about this problem while it is acknowledged. They resume if it affects
-          more jobs.
+          more jobs, or returns after its end.
         </p>
         <Problem error={error} />
         <div className="dialog-buttons">
@@ -145,7 +152,7 @@ interface AcknowledgedProps {
 }
 
 /** Removes the acknowledgement of a problem. */
-export function ReopenButton({ cause, renew }: { readonly cause: Cause; readonly renew: () => Promise<void> }) {
+export function ReopenButton({ cause, renew }: { readonly cause: Named; readonly renew: () => Promise<void> }) {
   const { attempt, error } = useAttempt();
   const path = { cause: cause.id };
   const reopen = (): void =>
@@ -154,7 +161,7 @@ export function ReopenButton({ cause, renew }: { readonly cause: Cause; readonly
     <>
       <Problem error={error} />
       <ActionButton className="button low plain" onClick={reopen}>
-        Reopen<span className="only-reader">: {textOf(titleOf(cause))}</span>
+        Reopen<span className="only-reader">: {nameOf(cause)}</span>
       </ActionButton>
     </>
   );
@@ -175,7 +182,7 @@ export function Acknowledged({ causes, renew }: AcknowledgedProps) {
             <State state={problemStates[cause.state]} iconOnly />
             <div>
               <h3>
-                <WithJob {...titleOf(cause)} />
+                <Link href={problemPath(cause.id)}>{nameOf(cause)}</Link>
               </h3>
               <p>
                 <WithJob {...extentOf(cause)} />

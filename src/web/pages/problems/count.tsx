@@ -1,13 +1,13 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useCallback } from 'react';
-import type { Problems } from '../../../../dist/api-types.d.ts';
+import type { ProblemAccount, Problems, ResolvedProblem } from '../../../../dist/api-types.d.ts';
 import { type LiveQuery, type ServerEvent, useLiveQuery } from '../../api/live.ts';
 import type { Cause } from './words.ts';
 
 const route = 'GET /v1/problems';
 
-/** If due jobs don't start, there are no events that report it. */
-const pollMs = 30_000;
+/** No events report what the leader finds by itself, for example that due jobs don't start. */
+const pollMs = 10_000;
 
 /** Shows the number of open problems in the navigation. */
 export function ProblemCount() {
@@ -43,6 +43,19 @@ export const useProblemJobs = (
 export const useProblemsOf = (job: string): LiveQuery<Problems> =>
   useLiveQuery(route, { job }, { concerns, restMs: 2_000, isOff: job === '' });
 
+/** Loads an open or resolved problem. Its texts contain times in the zone of the browser. */
+export const useProblem = (problem: string): LiveQuery<ProblemAccount> =>
+  useLiveQuery(
+    'GET /v1/problems/{problem}',
+    { timezone: browserZone() },
+    { path: { problem }, concerns, restMs: 2_000, pollMs },
+  );
+
+export const useResolvedProblems = (owner: string): LiveQuery<readonly ResolvedProblem[]> =>
+  useLiveQuery('GET /v1/resolved-problems', { owner, timezone: browserZone() }, { concerns, restMs: 10_000, pollMs });
+
+const browserZone = (): string => Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 /** Returns the problem of a job, unless it has been acknowledged. Large problems and lists don't name all their jobs. */
 export function useProblemOf(job: string): Cause | null {
   const { answer } = useProblemsOf(job);
@@ -57,7 +70,9 @@ export function useRenewProblems(): () => Promise<void> {
   const client = useQueryClient();
   return useCallback(async () => {
     await Promise.all(
-      [route, 'GET /v1/jobs/{job}/actions'].map((changed) => client.invalidateQueries({ queryKey: [changed] })),
+      [route, 'GET /v1/problems/{problem}', 'GET /v1/jobs/{job}/actions'].map((changed) =>
+        client.invalidateQueries({ queryKey: [changed] }),
+      ),
     );
   }, [client]);
 }
@@ -65,4 +80,5 @@ export function useRenewProblems(): () => Promise<void> {
 const concerns = ({ topic }: ServerEvent): boolean => topic !== 'pause';
 
 /** Returns the number of problems that haven't been acknowledged. A missing leader counts as another problem. */
-export const countOf = ({ open, no_leader_since: since }: Problems): number => open.causes + (since === null ? 0 : 1);
+export const countOf = ({ open, nodes, no_leader_since: since }: Problems): number =>
+  open.causes + nodes.filter(({ acknowledged }) => acknowledged === null).length + (since === null ? 0 : 1);

@@ -10,10 +10,9 @@ import { AcknowledgeButton } from './acknowledge.tsx';
 import { ProblemJobs } from './problem-jobs.tsx';
 import { Solution } from './solution.tsx';
 import { WithJob } from './with-job.tsx';
-import { type Cause, effectOf, teamsOf, textOf, titleOf } from './words.ts';
+import { type Cause, effectOf, problemPath, teamsOf, textOf, titleOf } from './words.ts';
 
-/** What has happened to a problem. `New error`: its jobs now fail for another reason, which is listed separately. */
-export type Fate = 'Resolved' | 'Acknowledged' | 'New error';
+export type Fate = 'Resolved' | 'Acknowledged';
 
 interface Props {
   readonly cause: Cause;
@@ -35,14 +34,10 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
   const team = teams === '' ? '' : ` · ${teams}`;
   return (
     <li className="problem" data-row tabIndex={-1}>
-      <State
-        state={fate === null || fate === 'New error' ? problemStates[cause.state] : 'succeeded'}
-        iconOnly
-        {...(fate && { label: fate })}
-      />
+      <State state={fate === null ? problemStates[cause.state] : 'succeeded'} iconOnly {...(fate && { label: fate })} />
       <div>
         <h3>
-          <WithJob {...title} />
+          <Link href={problemPath(cause.id)}>{textOf(title)}</Link>
         </h3>
         {cause.job_count === 1 ? (
           <p>

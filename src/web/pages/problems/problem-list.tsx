@@ -38,13 +38,14 @@ export function ProblemList({ problems, owner, renew }: Props) {
   };
   const entries = useSteadyList(listed, ({ id }) => id, isInUse);
   const known = new Set(causes.map(({ id }) => id));
-  const affected = new Set(causes.flatMap(({ jobs }) => jobs));
-  const fateOf = ({ id, jobs }: Cause): Fate => {
-    if (known.has(id)) return 'Acknowledged';
-    return jobs.some((job) => affected.has(job)) ? 'New error' : 'Resolved';
-  };
+  const fateOf = ({ id }: Cause): Fate => (known.has(id) ? 'Acknowledged' : 'Resolved');
   const left = open.causes - listed.length;
-  if (entries.length === 0) return <p className="quiet foot">No {causes.length === 0 ? '' : 'open '}problems</p>;
+  if (entries.length === 0)
+    return (
+      <p className="quiet foot">
+        No {causes.length === 0 ? '' : 'open '}problems{problems.nodes.length > 0 && ' with jobs'}
+      </p>
+    );
   return (
     <InUseContext value={isInUse}>
       <ul className="problems" ref={list} {...listeners}>

@@ -27,7 +27,7 @@ const hasNoNode = /^(?:No node matches |The node \S+ starts no new jobs$)/;
 
 /** The button that solves a problem. */
 export function Solution(props: Props) {
-  const { state, title, job_count: count, latest } = props.cause;
+  const { kind, state, title, job_count: count, latest } = props.cause;
   const { job, node, execution, since = '', usual_ms: usualMs = null } = latest;
   if (state === 'slow' && execution !== undefined) {
     return (
@@ -66,7 +66,11 @@ export function Solution(props: Props) {
     return <CrontabsLink>View crontabs</CrontabsLink>;
   }
   // As long as there is no node for the runs, they can't be repeated.
-  if (state === 'never_runs' || (state === 'missed' && hasNoNode.test(title))) {
+  if (
+    state === 'never_runs' ||
+    (state === 'missed' && hasNoNode.test(title)) ||
+    (kind === 'node' && state === 'missed' && title.endsWith(' is down'))
+  ) {
     return (
       <Link className="button low" href="/nodes">
         View nodes

@@ -6,6 +6,8 @@ import { timeOfDay } from '../../format/time-of-day.ts';
 
 export type Cause = Problems['causes'][number];
 
+export const problemPath = (id: string): string => `/problems/${id}`;
+
 /** Formats a time of day within a sentence: "at 14:32" or, for a different day, "Thu 14:32". */
 const atClock = (at: string): string => timeOfDay(at).replace(/^(?=\d\d:)/, 'at ');
 
@@ -35,12 +37,12 @@ const isUnstarted = ({ state, execution }: Problem): boolean => state === 'late'
 
 /** The headline of a problem: the error, or what is wrong with a single job. */
 export function titleOf(cause: Cause): Sentence {
-  const { state, title, latest, since, until } = cause;
+  const { kind, state, title, latest, since, until } = cause;
   const limit = exceededTime(cause);
   if (limit !== null) return { job: latest.job, words: `timed out after ${limit}` };
-  if (state === 'slow') return { job: latest.job, words: 'is taking longer than usual' };
-  const isOutage = state === 'missed' && title === 'No leader' && since !== null && until !== null;
-  return { job: null, words: isOutage ? `No leader ${periodWords(since, until)}` : title };
+  if (kind === 'slow') return { job: latest.job, words: 'is taking longer than usual' };
+  const isOutage = kind === 'outage' && title.startsWith('No server') && since !== null && until !== null;
+  return { job: null, words: isOutage ? `No server ${periodWords(since, until)}` : title };
 }
 
 export const textOf = ({ job, words }: Sentence): string => (job === null ? words : `${job} ${words}`);
@@ -67,8 +69,10 @@ function periodWords(since: string, until: string): string {
 /** Describes what the problem does to its jobs: "5 jobs failed since 14:02". */
 export function effectOf(cause: Cause, nowMs = Date.now()): Sentence {
   const { job_count: count, latest, running, state } = cause;
+  if (cause.kind === 'overdue') return { job: latest.job, words: `is overdue since ${timeOfDay(latest.since ?? '')}` };
   if (count > 1) {
-    const isAgain = running > 0 && state !== 'slow';
+    // Runs that wait for their node count as running, too.
+    const isAgain = running > 0 && state !== 'slow' && cause.kind !== 'node' && !isUnstarted(latest);
     return { job: null, words: `${effectOnJobs(cause)}${isAgain ? `, ${number(running)} running now` : ''}` };
   }
   const { usual_ms: usualMs = null, since, changed_at: changed } = latest;
@@ -81,7 +85,7 @@ export function effectOf(cause: Cause, nowMs = Date.now()): Sentence {
     const usual = usualMs === null ? `Failed ${timesOf(latest)}` : `Usually ${roughly(usualMs)}`;
     return { job: null, words: [usual, change].filter((part) => part !== '').join('. ') };
   }
-  const effect = isNeverDue(cause) ? neverDueWords(latest) : `${effectOnJob(latest)}${lateStartsOf(cause)}`;
+  const effect = isNeverDue(cause) ? neverDueWords(latest) : effectOnJob(latest);
   return { job: latest.job, words: change === '' ? effect : `${effect}. ${change}` };
 }
 
@@ -96,11 +100,17 @@ function effectOnJobs(cause: Cause): string {
   const { state, job_count: count, since, until, next, latest, late_ms: lateMs = 0 } = cause;
   const [jobs, runs] = [`${number(count)} jobs`, `${number(count)} runs`];
   const from = since === null ? '' : ` since ${timeOfDay(since)}`;
+  if (cause.kind === 'outage' && state !== 'late') {
+    const others = count - (cause.started_late ?? 0);
+    return `${others === 1 ? '1 job missed a run or was' : `${number(others)} jobs missed a run or were`} interrupted${lateStartsOf(cause)}`;
+  }
+  if (cause.kind === 'node' && (state !== 'lost' || cause.title.endsWith(' is down')))
+    return `${jobs} were interrupted, or need this node`;
   switch (state) {
     case 'lost':
       return `${runs} lost${until === null ? '' : ` ${atClock(until)}`}, outcome unknown`;
     case 'missed':
-      return `${jobs} missed a run${lateStartsOf(cause)}`;
+      return `${jobs} missed a run`;
     case 'late':
       if (isUnstarted(latest)) return `${jobs} are due${from}, but have not started`;
       return `${runs} started up to ${roughly(lateMs)} late${from}`;

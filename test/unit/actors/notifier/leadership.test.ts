@@ -4,6 +4,7 @@ import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
 import { jobName, logIndex, term, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { runtimeLimits } from '../../../../src/runtime/limits.ts';
 import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
+import type { Command } from '../../../../src/state/machine/commands.ts';
 import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
@@ -54,6 +55,13 @@ function lead(isLeader: boolean): void {
   notifier.deliver({ type: 'leadership', term: term(1), leader: NODE, isLeader, ...indexes });
 }
 
+/** Returns the commands that the notifier has proposed since the last call. */
+const proposed = (): readonly Command[] =>
+  notifier.sent.splice(0).flatMap(({ message }) => {
+    const { type, entry } = message as { readonly type: string; readonly entry: Uint8Array };
+    return type === 'propose' ? decodeEntry(entry).command : [];
+  });
+
 function tellChanges(): void {
   const changes = state.changes.splice(0);
   notifier.deliver({ type: 'changed', after: logIndex(0), appliedIndex: logIndex(1), changes });
@@ -91,19 +99,16 @@ describe('while the clock can not be trusted', () => {
     notifier.advance(20_000);
     notifier.setWallClock(T0 + 20_000);
     notifier.advance(59 * minute);
-    expect(sent).toEqual([]);
+    expect(proposed()).toEqual([]);
     notifier.advance(minute);
-    expect(sent).toEqual(['hourly has not succeeded for 1h']);
+    expect(proposed()).toMatchObject([{ type: 'raiseAlarms', alarms: [{ job: 'hourly' }] }]);
   });
 });
 
 describe('after the process of the leader was killed', () => {
   /** Commits the proposals of the notifier. */
   function commit(): void {
-    for (const { message } of notifier.sent.splice(0)) {
-      const { type, entry } = message as { readonly type: string; readonly entry: Uint8Array };
-      if (type === 'propose') state.apply(decodeEntry(entry).command);
-    }
+    for (const command of proposed()) state.apply(command);
   }
 
   const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -144,19 +149,19 @@ describe('after the process of the leader was killed', () => {
     tellChanges();
     expect(await pass(5)).toEqual([]);
     kill();
-    expect(await pass(60)).toEqual(['2 jobs failed: no route']);
+    expect(await pass(60)).toEqual(['2 more jobs failed: no route']);
     kill();
     expect(await pass(60)).toEqual([]);
   });
 
-  it('a job that has recovered in the meantime is only reported if people know that it had failed', async () => {
+  it('the end of a problem is reported if its jobs have recovered in the meantime', async () => {
     end('a', 'failed');
     tellChanges();
     await pass(5);
     for (const name of ['a', 'b']) end(name, 'failed');
     for (const name of ['a', 'b']) end(name, 'success');
     kill();
-    expect(await pass(60)).toEqual(['a succeeded on n0']);
+    expect(await pass(60)).toEqual([expect.stringMatching(/^Resolved after .*: no route \(2 jobs\)$/)]);
   });
 
   it('missed runs are reported', async () => {
@@ -176,14 +181,15 @@ describe('failures that this node committed before another server became the lea
   });
 
   it.each([
-    ['reported', 'soon', runtimeLimits.sendSoonMs, 1],
+    ['logged', 'soon', runtimeLimits.sendSoonMs, 1],
     ['ignored', 'much later', 1_000, 0],
   ])('are %s if they arrive %s', (_, __, delayMs, reports) => {
     lead(false);
     notifier.advance(delayMs);
     tellChanges();
     notifier.advance(5_000);
-    expect([sent.length, notifier.lines.length]).toEqual([reports, reports]);
+    // The next leader finds the problem in the state, and sends the email.
+    expect([sent.length, notifier.lines.length]).toEqual([0, reports]);
   });
 
   it('are also reported if the node stops', async () => {
@@ -192,6 +198,8 @@ describe('failures that this node committed before another server became the lea
     notifier.advance(runtimeLimits.sendSoonMs);
     tellChanges();
     notifier.advance(runtimeLimits.sendSoonMs);
+    await new Promise((resolve) => setImmediate(resolve));
+    notifier.advance(5_000);
     await stopped;
     expect(sent).toEqual(['backup failed on n0: exit status 1']);
   });

@@ -9,6 +9,7 @@ import { systemTimers } from '../../../../src/platform/timers.ts';
 import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { type Change, limits as changesLimits, isTroubleChange } from '../../../../src/state/machine/changes.ts';
+import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
@@ -133,7 +134,7 @@ describe('the notifier', () => {
     const [record] = state.running('backup');
     end('backup', 'failed', 'exit status 2\n${secret.chat}{{.Title}}\n');
     expect(await told()).toEqual([
-      `http://chat/\${secret.chat}{{.Output}} Failed: backup, https://jobs/ui/jobs/backup/runs/${record?.stamp}-n0 ` +
+      `http://chat/\${secret.chat}{{.Output}} Failed: backup, https://jobs/ui/problems/${openProblems(state.reader)[0]?.id} ` +
         'https://jobs/ui/problems?acknowledge=backup backup failed on n0: exit status 2 (${secret.chat}{{.Title}})\n\n' +
         'exit status 2\n${secret.chat}{{.Title}}',
     ]);
@@ -312,8 +313,13 @@ describe('the notifier', () => {
       };
     });
     state.apply({ type: 'missed', items });
-    // `not_run` is only reported again after the job has run.
-    expect(await told()).toEqual([expect.stringMatching(/^c@b.c: c missed 2 runs: no server launched it in time/)]);
+    // This is another problem.
+    expect(await told()).toEqual(
+      names.map((name) => expect.stringContaining(`: ${name} missed 2 runs: no server launched it in time`)),
+    );
+    for (const name of names) state.launch(name, 35, []);
+    // For the same problem, `not_run` is only reported again after the job has run.
+    expect(await told()).toEqual(['c@b.c: c missed 2 runs: no running node had the tags of the job']);
     for (const name of names) for (const afterMs of [40, 50]) state.launch(name, afterMs);
     expect(await told()).toEqual(['c@b.c: c did not run: the previous run was still active']);
     for (const record of state.running('a')) state.finish(record, 'success');
@@ -346,7 +352,7 @@ describe('the notifier', () => {
     end('backup', 'failed');
     state.assignAll([]);
     state.launch('backup', 20, []);
-    expect(await told()).toEqual(['a@b.c: backup did not run: no running node had the tags of the job']);
+    expect(await told()).toEqual(['a@b.c: backup missed 2 runs: no running node had the tags of the job']);
   });
 
   it('applies reloaded settings', async () => {
@@ -449,6 +455,7 @@ describe('the notifier', () => {
         ...(await told()).map((subject) => /(?:failed|succeeded again) /.exec(subject)?.[0].trim() ?? subject),
       );
       notifier.advance(3_600_000);
+      state.nowMs = wallMs(notifier.context.wallNow());
     }
     expect(subjects).toEqual(expected);
   });
@@ -500,8 +507,8 @@ describe('the notifier', () => {
       expect(await uses(2 ** 31, 60_000)).toEqual([]);
       expect(await uses(2 ** 31 + 1, 60_001)).toEqual([
         'a@b.c: sorts used 2,048 MB of memory on n0, more than 2GB',
-        'd@e.f: sorts used 2,048 MB of memory on n0, more than 2GB',
         'a@b.c: sorts used 60 s of processor time on n0, more than 1m',
+        'd@e.f: sorts used 2,048 MB of memory on n0, more than 2GB',
       ]);
     },
   );
@@ -591,8 +598,7 @@ describe('the notifier', () => {
         runs: () => [],
         waitingWork: () => [],
         jobsAfter: () => [],
-        jobCount: () => 1,
-        mark: () => undefined,
+        raisedAlarms: () => [],
         openExecutions: () => [],
         latestExecutions: () => [],
         run: () => Promise.reject(new Error()) as never,

@@ -45,9 +45,7 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
     webhook: () => undefined,
     hasChannelElsewhere: () => false,
     waitOf: () => null,
-    offlineNode: () => null,
-    awaitsPool: () => false,
-    acknowledgements: () => () => null,
+    tables: reader,
   };
   const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
   const settings = {
@@ -70,8 +68,11 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
       senders,
       ownSenders: senders,
       others: { send: async () => undefined, mailElsewhere: () => null },
-      post: ({ send }) => void send(),
-      settled: (notification) => core.settled(notification),
+      post: ({ send, settled }) => {
+        void send();
+        settled?.(null);
+      },
+      settled: (message) => core.problems.settled(message),
     },
     settings,
   );
@@ -213,7 +214,7 @@ it('a job that starts late on several nodes is reported once', () => {
   const notifier = createNotifier();
   state.setJob('update', { notify: notifyLate });
   state.launch('update', 10, nodes, -lateMs);
-  expect(messagesOf(notifier)).toEqual(['a@b.c: update started 10 s late on n0: n0 was busy or not available']);
+  expect(messagesOf(notifier)).toEqual(['a@b.c: update started 10 s late on n0: no server was available in time']);
 });
 
 it.each(['same', 'new'])('the later nodes of a rollout do not start late, with the %s leader', (leader) => {
@@ -257,12 +258,13 @@ it('with `repeat: once`, each job is reported once, however many jobs fail', () 
   });
   const [ended] = changes.filter((change) => change.type === 'launchEnded');
   if (ended === undefined) throw new Error('the run has not ended');
+  const { problem: _, ...event } = ended;
   const failAll = (): number => {
-    for (const number of numbers) notifier.changed({ ...ended, job: jobName(`job${number}`) });
+    for (const number of numbers) notifier.changed({ ...event, job: jobName(`job${number}`) });
     notifier.flush();
     const counts = sent
       .splice(0)
-      .map((message) => Number(/: (\d+) more jobs failed$/.exec(message)?.[1] ?? / failed on /.test(message)));
+      .map((message) => Number(/: (\d+) (?:more )?jobs failed/.exec(message)?.[1] ?? / failed on /.test(message)));
     return counts.reduce((sum, count) => sum + count, 0);
   };
   expect([failAll(), failAll()]).toEqual([numbers.length, 0]);
@@ -435,7 +437,7 @@ describe('the result of a run decides who is notified', () => {
     state.launch('sync', 10);
     end('sync', 'failed');
     remove('kept');
-    expect(mailsOf(notifier)).toEqual(['sync failed on n0']);
+    expect(mailsOf(notifier)).toEqual(['sync failed on n0: exit status 1']);
   });
 
   it('a failure of an ephemeral job is reported, even if another run has succeeded in the meantime', () => {

@@ -93,12 +93,7 @@ it.each<readonly [string, Notification, subject: string, line: string]>([
   ],
   [
     'a late run',
-    lateNotification(
-      job,
-      run.node,
-      { dueAtMs: at('01:00:00'), startedAtMs: at('01:02:00') },
-      { key: 'pool db', title: 'the pool db was full' },
-    ),
+    lateNotification(job, run.node, { dueAtMs: at('01:00:00'), startedAtMs: at('01:02:00') }, 'the pool db was full'),
     'started 2 min late on db1: the pool db was full',
     'started 2 min late on db1 at 02:02: the pool db was full',
   ],

@@ -143,7 +143,7 @@ describe('the list of executions of all jobs', () => {
     api.state.launch('team-b', 0, []);
     const to = new Date(api.state.nowMs + 5_000).toISOString();
     for (let count = 0; count < 150; count += 1) run('team-a');
-    for (let count = 0; count <= problemListLimits.groupedLaunches; count += 1) {
+    for (let count = 0; count <= problemListLimits.examinedSkips; count += 1) {
       if (count % 100 === 0) api.state.setJob(`other${count}`);
       pass(10_000);
       api.state.launch(`other${count - (count % 100)}`, 0, []);

@@ -285,27 +285,20 @@ describe('an alarm gives the reason why the job has not succeeded', () => {
 });
 
 describe('a problem that began before a new leader was elected', () => {
-  /** The former leader has delivered all news until this hour, except about the jobs in `waiting`. */
-  function changeLeader(untilHour: number, waiting: readonly string[] = []): void {
-    state.apply({ type: 'recordNotified', mark: { untilMs: atHour(untilHour), waiting: waiting.map(jobName) } });
-    alarms.begin();
-  }
-
   beforeEach(() => {
     state.setJob('report', { ...nightly, notify: { ...notify, repeat: '2h' } });
     run('report', 2, 'failed');
   });
 
   it('is reported again only when the next reminder is due', () => {
-    changeLeader(9.5);
+    state.apply({ type: 'raiseAlarms', alarms: alarms.check(atHour(9)).map(({ job, alarm }) => ({ job, alarm })) });
+    alarms.begin();
     expect([eventsAt(10), eventsAt(10.9), eventsAt(11.1)]).toEqual([[], [], ['deadline']]);
   });
 
-  it.each([
-    ['the former leader may not have noticed it', 7, []],
-    ['the message was not delivered', 9, ['report']],
-  ])('is reported if %s', (_, untilHour, waiting) => {
-    changeLeader(untilHour, waiting);
+  it('is reported if the former leader has not stored it', () => {
+    expect(eventsAt(9)).toEqual(['deadline']);
+    alarms.begin();
     expect(eventsAt(9.1)).toEqual(['deadline']);
   });
 });

@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { nodeName } from '../../../../../src/common/units.ts';
+import { testMember } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 
 let api: HttpApi;
@@ -24,4 +26,37 @@ it('carillon problems groups failures by cause, and shows who acknowledged them'
   expect((await api.cli(['problems', 'reopen', cause.slice(0, 8)])).exitCode).toBe(0);
   expect((await lines())[1]).toMatch(/db-4 is full {2}-$/);
   expect((await api.cli(['problems', 'acknowledge', 'other'])).error).toContain('The problem does not exist');
+});
+
+it('carillon problems show prints the jobs, the error, the blocked jobs and what was done', async () => {
+  const { state } = api.harness;
+  state.setJob('extract', { owner: 'Data', metadata: { runbook: 'https://wiki/db' } });
+  state.setJob('load', { schedule: '', parentJob: 'extract' });
+  state.run('extract');
+  for (const record of state.running('extract')) state.finish(record, 'failed', 'exit status 1\ndb-4 is full\n');
+  const id = (await api.cli(['problems', 'list'])).out.split('\n')[1]?.slice(0, 8) ?? '';
+  await api.cli(['problems', 'acknowledge', id, '--name', 'Mira', '--note', 'makes room']);
+  const { out } = await api.cli(['problems', 'show', id]);
+  expect(out).toMatch(
+    /^db-4 is full\nOpen since \S+\nJobs: 1\. Runs: 1 failed, 0 missed, 0 late\nMira is working on it/,
+  );
+  for (const line of [
+    /^Runbook: https:\/\/wiki\/db$/m,
+    /^ {2}db-4 is full$/m,
+    /^extract +Data +\S+ +failed$/m,
+    /^load +extract$/m,
+    /Mira .*: makes room$/m,
+  ])
+    expect(out).toMatch(line);
+  expect((await api.cli(['problems', 'show', 'other'])).error).toContain('The problem does not exist');
+});
+
+it('carillon problems lists and acknowledges a node that is down', async () => {
+  const { harness } = api;
+  harness.members = [testMember, { ...testMember, name: nodeName('web1'), status: 'failed' }];
+  harness.watchProblems();
+  const [, line = ''] = (await api.cli(['problems', 'list'])).out.split('\n');
+  expect(line).toMatch(/ 0 {2}down +Node web1 is down +-$/);
+  expect((await api.cli(['problems', 'acknowledge', line.slice(0, 8)])).out).toMatch(/^Acknowledged/);
+  expect((await api.cli(['problems', 'reopen', line.slice(0, 8)])).exitCode).toBe(0);
 });

@@ -1,9 +1,12 @@
 import { expect, it } from 'vitest';
-import { jobName } from '../../../../src/common/units.ts';
-import { causeOfFailure } from '../../../../src/notifications/problem-causes.ts';
+import { jobName } from '../../../../../src/common/units.ts';
+import { titleOfCause } from '../../../../../src/notifications/problem-titles.ts';
+import { causeOfFailure } from '../../../../../src/state/problems/causes.ts';
 
 const titleOf = (error: string, lastLine: string): string =>
-  causeOfFailure({ job: jobName('report'), isLost: false, node: 'n1', error, lastLine, values: undefined }).title;
+  titleOfCause(
+    causeOfFailure({ job: jobName('report'), isLost: false, node: 'n1', error, lastLine, values: undefined }),
+  );
 
 it.each([
   ['an ordinary line', 'signal: killed', 'batch 3 of 9', 'Ended by a signal (killed)'],

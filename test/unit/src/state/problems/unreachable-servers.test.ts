@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { jobName } from '../../../../src/common/units.ts';
-import { causeOfFailure } from '../../../../src/notifications/problem-causes.ts';
-import { unreachableServer } from '../../../../src/notifications/unreachable-servers.ts';
+import { jobName } from '../../../../../src/common/units.ts';
+import { causeOfFailure } from '../../../../../src/state/problems/causes.ts';
+import { unreachableServer } from '../../../../../src/state/problems/unreachable-servers.ts';
 
 describe('unreachableServer', () => {
   it.each([

@@ -1,0 +1,236 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import {
+  executionId,
+  type JobName,
+  jobName,
+  type NodeName,
+  nodeName,
+  type WallMs,
+  wallMsOf,
+  wallMsOfInstant,
+} from '../../../src/common/units.ts';
+import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { hasNode, type LiveTags, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
+import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
+import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
+import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
+import { tagsOf } from '../jobs/job-index/columns.ts';
+import type { JobIndex } from '../jobs/job-index/job-index.ts';
+import type { JobListing } from '../jobs/job-index/listing.ts';
+import type { ClusterView } from '../nodes/cluster-view.ts';
+import { usualDurations } from '../runs/execution-texts.ts';
+import type { ActiveWork } from '../runs/running.ts';
+import type { Clock } from '../server/clock.ts';
+import { findBlockedRuns } from './blocked-jobs.ts';
+import type { ProblemWithJobs } from './open-problems.ts';
+
+/** A run counts as slow if it takes at least this many times as long as usual, and at least this much longer. */
+const SLOW_FACTOR = 2;
+const SLOW_MS = 60_000;
+/** Number of jobs whose records are read in one slice. */
+const JOBS_PER_SLICE = 50;
+
+export interface ConditionSources extends Clock {
+  readonly state: StateReads;
+  readonly jobIndex: JobListing['index'];
+  readonly activeWork: ActiveWork;
+  readonly crontabs: Pick<HostCrontabs, 'watched'>;
+  readonly cluster: ClusterView;
+}
+
+interface Found {
+  readonly cause: ProblemCause;
+  readonly condition: JobCondition;
+}
+
+export type Conditions = ReadonlyMap<JobName, Found>;
+
+/** Finds the worst condition of each job, and passes them to `done`, immediately or later. */
+export function findConditions(
+  sources: ConditionSources,
+  stored: readonly ProblemWithJobs[],
+  done: (found: Conditions) => void,
+): void {
+  const { jobIndex, activeWork, after } = sources;
+  activeWork.running(({ executions }) =>
+    activeWork.waiting(null, (waiting) =>
+      activeWork.unstarted(null, (unstarted) =>
+        jobIndex((index) => {
+          const failing = stored.flatMap(({ jobs }) =>
+            jobs.flatMap(({ job, awaits }) => (awaits === 'success' ? job : [])),
+          );
+          const collect = function* (): TimeSliced<Conditions> {
+            const search = new ConditionSearch(sources);
+            yield* search.addUnstarted(unstarted);
+            yield* search.addCrontabLines(index);
+            search.addBlocked();
+            search.addSlow(executions, new Set(failing));
+            search.addQuarantined();
+            yield* search.addStuck(index, new Set([...failing, ...[...executions, ...waiting].map(({ job }) => job)]));
+            return search.found;
+          };
+          runInSlices(collect(), after, done);
+        }),
+      ),
+    ),
+  );
+}
+
+/** The first condition that is added for a job counts. */
+class ConditionSearch {
+  readonly found = new Map<JobName, Found>();
+  readonly #services: ConditionSources;
+  readonly #live: LiveTags;
+
+  constructor(services: ConditionSources) {
+    this.#services = services;
+    this.#live = liveTags(services.cluster.regionMembers());
+  }
+
+  /** Adds jobs that are due but haven't started. */
+  *addUnstarted(launches: readonly HeldRun[]): TimeSliced<void> {
+    const { state, nowMs } = this.#services;
+    for (const [index, { job: name, dueAtMs, reason }] of launches.entries()) {
+      if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+      const job = state.job(name);
+      if (job === undefined || nowMs() - dueAtMs <= changeLimits.lateNotificationThresholdMs) continue;
+      const noNode = noNodeReason(job, this.#live);
+      const cause = noNode === null ? causeOf('not_started', [reason], '') : causeOfMissingNode(job, noNode);
+      this.#add(job, cause, { state: 'late', sinceMs: dueAtMs, explanation: reason });
+    }
+  }
+
+  /** Adds jobs whose crontab lines are run by cron too, or by neither cron nor Carillon. */
+  *addCrontabLines(index: JobIndex): TimeSliced<void> {
+    const { crontabs, state, cluster } = this.#services;
+    if (crontabs.watched.size === 0) return;
+    const jobs = new CrontabJobs(index, state, cluster.members());
+    const withoutJob: { readonly node: NodeName; readonly line: KnownLine }[] = [];
+    for (const [node, { lines, atMs }] of crontabs.watched) {
+      yield;
+      for (const line of lines) {
+        const found = jobs.responsibleFor(node, line, line.isSwitched);
+        const conflict = jobs.findConflict(node, line.isSwitched, found);
+        if (conflict === null) continue;
+        const job = found === undefined ? undefined : state.job(found.name);
+        if (job === undefined) withoutJob.push({ node, line });
+        // The line was probably moved after the crontab was read.
+        else if (conflict === 'both' && job.effectiveFromMs < atMs)
+          this.#addLine(
+            node,
+            job,
+            'runs_twice',
+            `cron on ${node} also runs its crontab line. To correct this: carillon fleet switch ${node}`,
+          );
+        // Jobs with contradictory records have their own problem.
+        else if (conflict === 'neither' && job.quarantine === null)
+          this.#addLine(
+            node,
+            job,
+            'never_runs',
+            `its crontab line on ${node} is a comment, but the job is disabled. To correct this: carillon jobs enable ${job.name}`,
+          );
+      }
+    }
+    if (withoutJob.length === 0) return;
+    const deletedJob = findDeletedJobs(state);
+    for (const { node, line } of withoutJob) {
+      const deleted = deletedJob(node, line);
+      // If a new job has the same name, a user has replaced the imported job.
+      if (deleted !== undefined && state.job(deleted.name) !== undefined) continue;
+      const { name = jobName(`${node}-${line.id}`), owner = '', atMs = null } = deleted ?? {};
+      const advice =
+        deleted === undefined ? `return the lines to cron with: carillon fleet undo ${node}` : 'restore the job';
+      const error = `its job ${deleted === undefined ? 'does not exist' : 'was deleted'}, but its crontab line on ${node} is still a comment. If the line is needed, ${advice}. Otherwise, delete the comment that begins with #carillon ${line.id}# (${line.source})`;
+      this.#addLine(node, { name, owner }, 'never_runs', error, atMs);
+    }
+  }
+
+  #addLine(
+    node: NodeName,
+    job: Pick<JobRecord, 'name' | 'owner'>,
+    state: 'runs_twice' | 'never_runs',
+    explanation: string,
+    sinceMs: WallMs | null = null,
+  ): void {
+    const cause = causeOf(state === 'runs_twice' ? state : 'runs_nowhere');
+    this.#add(job, cause, { state, explanation, node, ...(sinceMs === null ? {} : { sinceMs }) });
+  }
+
+  /** Adds jobs that are always skipped, because an earlier run doesn't end. */
+  addBlocked(): void {
+    const { state, nowMs } = this.#services;
+    for (const { job: name, fromMs, reason } of findBlockedRuns(state, nowMs()).toReversed()) {
+      const job = state.job(name);
+      if (job?.disabled === false && fromMs > (job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess)))
+        this.#add(job, causeOfObstacle(reason), { state: 'missed', sinceMs: fromMs, explanation: reasonText(reason) });
+    }
+  }
+
+  /** Adds jobs whose current run takes much longer than usual. Only the longest runs are examined. */
+  addSlow(executions: readonly ExecutionRecord[], failing: ReadonlySet<JobName>): void {
+    const { state, nowMs } = this.#services;
+    const usualMs = usualDurations(state);
+    for (const { job: name, stamp, node, startedAtNs } of executions
+      .slice(-problemLimits.listedProblems)
+      .toReversed()) {
+      const sinceMs = wallMsOf(startedAtNs);
+      const ranMs = nowMs() - sinceMs;
+      if (ranMs < SLOW_MS || failing.has(name)) continue;
+      const [usual, job] = [usualMs(name), state.job(name)];
+      if (job === undefined || usual === null || ranMs < Math.max(SLOW_FACTOR * usual, usual + SLOW_MS)) continue;
+      this.#add(job, causeOf('slow', [name]), { state: 'slow', sinceMs, node, execution: executionId(stamp, node) });
+    }
+  }
+
+  /** Adds jobs that Carillon has disabled, because their stored records contradict each other. */
+  addQuarantined(): void {
+    const { state } = this.#services;
+    state.scan('quarantinedJobs', '', (name) => {
+      const job = state.job(jobName(name));
+      if (job?.quarantine == null) return true;
+      const explanation = `it was disabled because of an internal error: ${job.quarantine}. Enabling it repairs it`;
+      this.#add(job, causeOf('quarantine'), { state: 'never_runs', explanation });
+      return true;
+    });
+  }
+
+  /**
+   * Adds jobs that can't run. `open`: jobs that are running, waiting for a retry, or have missed their run. That they have no
+   * further due time is no problem of its own.
+   */
+  *addStuck(index: JobIndex, open: ReadonlySet<JobName>): TimeSliced<void> {
+    const { state, nowMs } = this.#services;
+    const stuck = index.stuck((tagPairs) => hasNode(tagsOf(tagPairs), this.#live));
+    for (const [read, { name, lacks }] of stuck.entries()) {
+      if (read % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+      const job = state.job(name);
+      if (job === undefined || (lacks === 'dueTime' && open.has(name))) continue;
+      const reason = lacks === 'node' ? noNodeReason(job, this.#live) : null;
+      const hasExpired = job.expiresAt !== null && wallMsOfInstant(job.expiresAt) < nowMs();
+      const noTime = hasExpired ? 'it expired before its first run' : 'its schedule has no future due times';
+      if (reason !== null)
+        this.#add(job, causeOfMissingNode(job, reason), { state: 'never_runs', explanation: reason });
+      else if (lacks === 'dueTime')
+        this.#add(job, causeOf('no_next_run', [name]), { state: 'never_runs', explanation: noTime });
+    }
+  }
+
+  #add(
+    { name, owner }: Pick<JobRecord, 'name' | 'owner'>,
+    cause: ProblemCause,
+    given: Pick<JobCondition, 'state'> & Partial<JobCondition>,
+  ): void {
+    if (this.found.has(name)) return;
+    const unset = { sinceMs: this.#services.nowMs(), explanation: '', node: nodeName(''), execution: '' };
+    this.found.set(name, { cause, condition: { ...unset, owner, ...given } });
+  }
+}

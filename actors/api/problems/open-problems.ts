@@ -1,0 +1,71 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { partKey, problemKeys } from '../../../src/state/problems/problem-reads.ts';
+import type { AffectedJob, Problem } from '../../../src/state/problems/records.ts';
+import type { Clock } from '../server/clock.ts';
+import type { PacedReads } from '../server/shared-reads.ts';
+
+export interface OwnedJob extends AffectedJob {
+  readonly owner: string;
+}
+
+/** A stored problem with some of its jobs, latest first. */
+export interface ProblemWithJobs {
+  readonly problem: Problem;
+  readonly jobs: readonly OwnedJob[];
+}
+
+export interface ProblemSources extends Clock {
+  readonly state: StateReads;
+  readonly problems: PacedReads<readonly ProblemWithJobs[]>;
+}
+
+/** Number of records that are read in one slice, which takes a few milliseconds. */
+const RECORDS_PER_SLICE = 200;
+
+const lastMsOf = ({ latest, sinceMs }: AffectedJob): number => latest?.run.atMs ?? sinceMs;
+
+/** Reads the jobs of a problem, latest first. */
+export function* readJobs(
+  state: StateReads,
+  id: string,
+  isWanted: (job: AffectedJob) => boolean,
+): TimeSliced<readonly OwnedJob[]> {
+  const jobs: OwnedJob[] = [];
+  for (let from: string | null = partKey(id); from !== null; ) {
+    const [slice, first]: [AffectedJob[], string] = [[], from];
+    from = null;
+    const add = (key: string, job: AffectedJob): boolean => {
+      if (slice.length === RECORDS_PER_SLICE) from = key;
+      return from === null && slice.push(job) > 0;
+    };
+    state.scan('affectedJobs', partKey(id), add, first);
+    for (const one of slice.filter(isWanted))
+      jobs.push({ ...one, owner: state.listedJob(one.job)?.owner ?? one.condition?.owner ?? '' });
+    if (from !== null) yield;
+  }
+  return jobs.sort((a, b) => lastMsOf(b) - lastMsOf(a));
+}
+
+function* readAll(state: StateReads): TimeSliced<readonly ProblemWithJobs[]> {
+  const all: ProblemWithJobs[] = [];
+  let read = 0;
+  for (const id of state.list('problemIndex', problemKeys.open())) {
+    const problem = state.get('problems', id);
+    if (problem?.resolvedMs !== null) continue;
+    all.push({ problem, jobs: yield* readJobs(state, id, ({ end }) => end === null) });
+    read += problem.jobs + 1;
+    if (read < RECORDS_PER_SLICE) continue;
+    read = 0;
+    yield;
+  }
+  return all;
+}
+
+/** Passes the open problems, with the jobs that they still affect, to `done`, immediately or later. */
+export function readOpenProblems(
+  { state, problems, after }: ProblemSources,
+  done: (open: readonly ProblemWithJobs[]) => void,
+): void {
+  problems.get('', (found) => runInSlices(readAll(state), after, found), done);
+}

@@ -1,0 +1,207 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { type JobName, wallMs } from '../../../src/common/units.ts';
+import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { childrenOf } from '../../../src/state/jobs/apply-rename.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { kindOf } from '../../../src/state/problems/causes.ts';
+import { findProblem, resolvedProblems, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
+import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import { visibleJobs } from '../access/authentication.ts';
+import { actionsOnJob } from '../jobs/job-actions.ts';
+import { readActivity } from '../runs/activity.ts';
+import { zoneOfTexts } from '../schedules/time-zone.ts';
+import { timeOf, timeOrNull } from '../server/answers.ts';
+import { refuse } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import { problemListLimits } from './limits.ts';
+import { type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
+import { accountSchema, problemHeadSchema } from './problem-schemas.ts';
+import { acknowledgementJson, causeJson, jobProblemJson, leadingJob, type Situation } from './problem-views.ts';
+import type { ProblemServices } from './routes.ts';
+
+export const limits = {
+  /** Maximum number of jobs, of blocked jobs and of actions on the page of a problem. */
+  entriesOfProblem: 100,
+} as const;
+
+const timezone = {
+  ...text,
+  description: 'Time zone for the texts, such as `Europe/Berlin`. Default: the time zone of the cluster.',
+};
+
+const getProblem = route('GET /v1/problems/:problem', {
+  id: 'getProblem',
+  summary: 'Get an open or resolved problem: what happened, to which jobs, what it blocks, and what was done.',
+  access: 'viewer of their jobs',
+  query: { timezone },
+  answers: { 200: ['The problem. If another one has turned out to be its cause, that problem.', accountSchema] },
+  errors: ['query_invalid', 'problem_not_found'],
+  handle({ path, query, caller, call }, services: ProblemServices) {
+    const { state, rules, nowMs, after } = services;
+    const prefix = visibleJobs(caller, call.request.headers);
+    const times = new LocalTimes(zoneOfTexts(rules, query.timezone, undefined), nowMs(), 'minute');
+    const problem = findProblem(state, path.problem) ?? refuse('problem_not_found');
+    return ({ reply }) =>
+      readActivity(
+        services,
+        () => false,
+        (activity) => {
+          const situation = { state, nowMs: nowMs(), times, isRunning: (job: JobName) => activity.jobs.has(job) };
+          runInSlices(readAccount(problem, prefix, situation), after, (account) =>
+            reply(() => account ?? refuse('problem_not_found')),
+          );
+        },
+      );
+  },
+});
+
+const listResolved = route('GET /v1/resolved-problems', {
+  id: 'getResolvedProblems',
+  summary: 'List the problems that were resolved most recently.',
+  access: 'viewer of their jobs',
+  query: { owner: { ...text, default: '', description: 'Only list problems of jobs of this owner.' }, timezone },
+  answers: { 200: [`Up to ${problemListLimits.listedResolved} problems, latest first.`, listOf(problemHeadSchema)] },
+  errors: ['query_invalid'],
+  handle({ query, caller, call }, { state, rules, nowMs, after }: ProblemServices) {
+    const prefix = visibleJobs(caller, call.request.headers);
+    const times = new LocalTimes(zoneOfTexts(rules, query.timezone, undefined), nowMs(), 'minute');
+    function* read(): TimeSliced<readonly ValueOf<typeof problemHeadSchema>[]> {
+      const heads = [];
+      for (const problem of resolvedProblems(state, wallMs(0)).toReversed()) {
+        const visible = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
+        const jobs = visible.filter(({ owner }) => query.owner === '' || owner === query.owner);
+        if (jobs.length > 0 || (query.owner === '' && isOfNode(problem)))
+          heads.push(headJson({ problem, jobs }, times));
+        if (heads.length === problemListLimits.listedResolved) break;
+        yield;
+      }
+      return heads;
+    }
+    return ({ answer }) => runInSlices(read(), after, answer);
+  },
+});
+
+/** Everybody may see the nodes. Other problems are only shown to those who may see one of their jobs. */
+const isOfNode = ({ cause }: Problem): boolean => kindOf(cause) === 'node';
+
+const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueOf<typeof problemHeadSchema> => ({
+  id: problem.id,
+  kind: kindOf(problem.cause),
+  title: titleOfProblem(problem, times),
+  opened_at: timeOf(problem.openedMs),
+  resolved_at: timeOrNull(problem.resolvedMs),
+  job_count: jobs.length,
+  job: jobs.length === 1 ? jobs[0]?.job : undefined,
+});
+
+function* readAccount(
+  problem: Problem,
+  prefix: string,
+  situation: Situation,
+): TimeSliced<ValueOf<typeof accountSchema> | null> {
+  const { state, nowMs, times, isRunning } = situation;
+  const jobs = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
+  if (jobs.length === 0 && !isOfNode(problem)) return null;
+  const open = jobs.filter(({ end }) => end === null);
+  const listed = [...open, ...jobs.filter(({ end }) => end !== null)].slice(0, limits.entriesOfProblem);
+  const acknowledged = validAcknowledgement(
+    problem,
+    open.length === 0 ? ['' as JobName] : open.map(({ job }) => job),
+    nowMs,
+  );
+  const total = (kind: keyof OwnedJob['totals']): number => jobs.reduce((sum, { totals }) => sum + totals[kind], 0);
+  const lead = leadingJob(
+    jobs.filter(({ latest }) => latest !== null && latest.run.execution !== '' && latest.run.state !== 'late'),
+  );
+  const actions = problem.events
+    .filter((event) => event.prefix.startsWith(prefix) || prefix.startsWith(event.prefix))
+    .map((event) => ({
+      atMs: event.atMs,
+      by: event.who === 'local' ? '' : event.who,
+      text: describeEvent(event, times),
+    }));
+  const done: { readonly atMs: number; readonly by: string; readonly text: string; readonly job?: JobName }[] = actions;
+  const runbooks = new Set<string>();
+  const shown = [];
+  for (const one of listed) {
+    const { job: name, owner, end, runs } = one;
+    const job = state.job(name);
+    if (job?.metadata?.runbook) runbooks.add(job.metadata.runbook);
+    for (const { atMs, by, text, type } of job === undefined ? [] : actionsOnJob(state, job, times)) {
+      const isDuring = atMs >= problem.openedMs && atMs <= (problem.resolvedMs ?? Number.POSITIVE_INFINITY);
+      if (isDuring && type !== 'acknowledged') done.push({ atMs, by, text, job: name });
+    }
+    shown.push({
+      problem: { ...jobProblemJson(one, situation), running: (end === null && isRunning(name)) || undefined },
+      owner,
+      end: end && { how: end.how, at: timeOf(end.atMs) },
+      runs: runs.map(({ state, dueMs, count, execution }) => ({
+        state,
+        scheduled_at: timeOf(dueMs),
+        count,
+        execution: execution || undefined,
+      })),
+    });
+    yield;
+  }
+  return {
+    ...headJson({ problem, jobs }, times),
+    timezone: times.zone.name,
+    node: isOfNode(problem) ? problem.cause.key : undefined,
+    acknowledged: acknowledgementJson(acknowledged),
+    cause: causeJson({ problem, jobs: open }, acknowledged, situation, true),
+    runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
+    log: lead?.latest
+      ? {
+          job: lead.job,
+          execution: lead.latest.run.execution,
+          lines: [...new Set([lead.latest.error, lead.latest.line, ...lead.latest.context])].filter(
+            (line) => line !== '',
+          ),
+        }
+      : null,
+    jobs: shown,
+    blocked: findBlocked(state, open).filter(({ job }) => job.startsWith(prefix)),
+    runbooks: [...runbooks].sort(),
+    actions: done
+      .sort((a, b) => a.atMs - b.atMs)
+      .slice(-limits.entriesOfProblem)
+      .map(({ atMs, ...action }) => ({ at: timeOf(wallMs(atMs)), ...action })),
+  };
+}
+
+function describeEvent({ type, note, untilMs }: ProblemEvent, times: LocalTimes): string {
+  if (type === 'acknowledged')
+    return `Acknowledged the problem${untilMs === null ? '' : ` until ${times.at(untilMs)}`}${note === '' ? '' : `: ${note}`}`;
+  return {
+    reopened: 'Removed the acknowledgement',
+    worsened: 'The acknowledgement ended, because another job was affected',
+    resolved: 'The problem was resolved',
+    relapsed: 'The problem occurred again',
+  }[type];
+}
+
+/** Returns the jobs that only start after a success of the affected ones, each with the parent that it waits for. */
+function findBlocked(state: StateReads, affected: readonly OwnedJob[]): readonly { job: JobName; after: JobName }[] {
+  const stopped = affected.filter(
+    ({ failures, misses, condition }) =>
+      failures + misses > 0 || (condition !== null && condition.state !== 'slow' && condition.state !== 'runs_twice'),
+  );
+  const parents = new Set(stopped.slice(0, problemListLimits.listedProblemJobs).map(({ job }) => job));
+  const blocked: { job: JobName; after: JobName }[] = [];
+  // The set grows while it is iterated, because a blocked job blocks its own children.
+  for (const name of parents) {
+    const parent = state.job(name);
+    for (const { name: job, disabled, after } of parent === undefined ? [] : childrenOf(state, parent)) {
+      const hasOtherParent = after?.when === 'any' && after.jobs.some((other) => !parents.has(other as JobName));
+      if (disabled || parents.has(job) || hasOtherParent || (after?.on ?? 'success') !== 'success') continue;
+      if (blocked.push({ job, after: name }) === limits.entriesOfProblem) return blocked;
+      parents.add(job);
+    }
+  }
+  return blocked;
+}
+
+export const problemAccountRoutes = [getProblem, listResolved];

@@ -1,0 +1,180 @@
+import { type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
+import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { kindOf } from '../../../src/state/problems/causes.ts';
+import { problemLimits } from '../../../src/state/problems/limits.ts';
+import type { Acknowledgement, AffectedJob, JobAlarm, RunEvidence } from '../../../src/state/problems/records.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import { usualDurations } from '../runs/execution-texts.ts';
+import { timeOf, timeOrNull } from '../server/answers.ts';
+import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
+import type { causeSchema, ProblemState, ShownProblem } from './problem-schemas.ts';
+
+/** What the JSON of a problem contains besides its record. */
+export interface Situation {
+  readonly state: StateReads;
+  readonly nowMs: WallMs;
+  /** Formats times in the zone of the cluster. */
+  readonly times: LocalTimes;
+  /** Whether a job is running, or will be started by a rerun. */
+  readonly isRunning: (job: JobName) => boolean;
+}
+
+/** Returns what says most about the trouble of a job: its condition, its latest run, or an alarm. */
+function leadOf({ condition, latest, awaits, end, alarms }: AffectedJob) {
+  // That a job can't run is less specific than the runs that it has lost or missed for the same reason.
+  const hasRuns = latest !== null && (awaits !== null || (end !== null && condition === null));
+  if (condition !== null && !(hasRuns && (condition.state === 'never_runs' || latest.run.state === 'lost')))
+    return { condition };
+  if (hasRuns) return { latest };
+  const alarm = (alarms.findLast(({ isOver }) => !isOver) ?? alarms.at(-1))?.alarm;
+  return alarm === undefined ? {} : { alarm };
+}
+
+export function stateOf(affected: AffectedJob): ProblemState {
+  const { condition, latest, alarm } = leadOf(affected);
+  return (
+    condition?.state ??
+    latest?.run.state ??
+    (alarm === undefined ? 'never_runs' : alarm.event === 'slow' ? 'slow' : 'missed')
+  );
+}
+
+/** Orders the problems of a job. An acknowledged failure must not hide that the job no longer starts. */
+export function rankOf(affected: AffectedJob): number {
+  if (leadOf(affected).condition?.state === 'late') return 0;
+  const ranks = { failed: 1, partially_failed: 1, lost: 1, runs_twice: 2, missed: 3, late: 4, slow: 5, never_runs: 6 };
+  return ranks[stateOf(affected)];
+}
+
+export const describeAlarm = ({ event, limit, explanation }: JobAlarm): string =>
+  `${{ slow: 'it has been running for more than', overdue: 'it has not succeeded for', deadline: 'it was not done by' }[event]} ${limit}${explanation === '' ? '' : `: ${explanation}`}`;
+
+export function jobProblemJson(affected: AffectedJob, { state, nowMs }: Situation): ShownProblem {
+  const { job, sinceMs, alarms } = affected;
+  const { condition, latest, alarm } = leadOf(affected);
+  const raised = alarms.findLast((one) => !one.isOver && one.alarm.event !== 'slow')?.alarm;
+  const shown = { job, state: stateOf(affected), since: timeOf(sinceMs), alarm: raised && describeAlarm(raised) };
+  if (latest !== undefined) return { ...shown, ...runDetails(affected, latest, state) };
+  const execution = condition?.execution || alarm?.execution || undefined;
+  const error = condition?.explanation || (alarm && describeAlarm(alarm));
+  if (execution !== undefined)
+    return {
+      ...shown,
+      execution,
+      node: nodeOf(execution as Parameters<typeof nodeOf>[0]),
+      usual_ms: usualDurations(state)(job),
+    };
+  if (condition?.state === 'late')
+    return {
+      ...shown,
+      error,
+      scheduled_at: timeOf(condition.sinceMs),
+      late_ms: Math.max(0, nowMs - condition.sinceMs),
+    };
+  if (condition?.state !== 'missed')
+    return { ...shown, error, node: condition?.node || undefined, next: nextOf(state, job) };
+  const skipped = state.notes(job).filter(({ toMs, reason }) => toMs >= condition.sinceMs && reason.code === 'overlap');
+  const at = timeOf(skipped.at(-1)?.toMs ?? sinceMs);
+  const count = Math.max(
+    1,
+    skipped.reduce((sum, note) => sum + note.count, 0),
+  );
+  return { ...shown, error, at, scheduled_at: at, count, next: nextOf(state, job) };
+}
+
+function runDetails(
+  affected: AffectedJob,
+  evidence: RunEvidence,
+  state: StateReads,
+): Omit<ShownProblem, 'job' | 'state'> {
+  const { job, failures, misses, sinceMs } = affected;
+  const { run, node, attempt, startedMs, error, line, reason } = evidence;
+  const { dueMs, atMs, execution } = run;
+  const at = timeOf(atMs);
+  if (run.state === 'missed')
+    return { at, scheduled_at: at, count: misses, next: nextOf(state, job), error: reasonText(reason ?? undefined) };
+  if (run.state === 'late') return { at, since: timeOf(dueMs), late_ms: atMs - dueMs, execution, node };
+  if (execution === '') return { at };
+  const lastSuccess = state.job(job)?.lastSuccess ?? null;
+  const successMs = lastSuccess === null ? sinceMs : wallMsOfInstant(lastSuccess);
+  const change = lastSuccess && state.jobChanges(job).find(({ by }) => by.atMs > successMs && by.atMs < startedMs);
+  return {
+    at,
+    execution,
+    node,
+    attempt,
+    duration_ms: Math.max(0, atMs - startedMs),
+    usual_ms: usualDurations(state)(job),
+    failures,
+    scheduled_at: timeOf(dueMs),
+    changed_at: change ? timeOf(change.by.atMs) : undefined,
+    error: error || undefined,
+    last_line: line || undefined,
+  };
+}
+
+function nextOf(state: StateReads, name: JobName): string | undefined {
+  const next = state.job(name)?.next;
+  return next === undefined || next[0] <= 0 ? undefined : timeOf(wallMsOfInstant(next));
+}
+
+export const acknowledgementJson = (one: Acknowledgement | undefined) =>
+  one === undefined ? null : { who: one.who, note: one.note, at: timeOf(one.atMs), until: timeOrNull(one.untilMs) };
+
+/** The job that represents a problem: the latest one among those with the worst trouble. */
+export const leadingJob = (jobs: readonly OwnedJob[]): OwnedJob | undefined =>
+  jobs.reduce<OwnedJob | undefined>(
+    (lead, one) => (lead === undefined || rankOf(one) < rankOf(lead) ? one : lead),
+    undefined,
+  );
+
+/** Null if the problem affects none of these jobs. `hasEmails`: whether to read the addresses of the owners. */
+export function causeJson(
+  { problem, jobs }: ProblemWithJobs,
+  acknowledged: Acknowledgement | undefined,
+  situation: Situation,
+  hasEmails = false,
+): ValueOf<typeof causeSchema> | null {
+  const { state, nowMs, times, isRunning } = situation;
+  const lead = leadingJob(jobs);
+  if (lead === undefined) return null;
+  const kind = kindOf(problem.cause);
+  const listed = jobs.slice(0, problemLimits.listedProblems);
+  const lateMsOf = (one: AffectedJob): number => {
+    const { condition, latest } = leadOf(one);
+    return condition?.state === 'late'
+      ? nowMs - condition.sinceMs
+      : latest?.run.state === 'late'
+        ? latest.run.atMs - latest.run.dueMs
+        : 0;
+  };
+  const nexts = listed.flatMap((one) => (stateOf(one) === 'never_runs' ? (nextOf(state, one.job) ?? []) : []));
+  const ofOwners = new Map(jobs.map(({ owner, job }) => [owner, job]));
+  const emails = hasEmails ? [...ofOwners.values()].flatMap((job) => state.job(job)?.ownerEmail || []) : undefined;
+  const isOutage = kind === 'outage';
+  const untilMs = jobs.reduce((last, one) => Math.max(last, leadOf(one).latest?.run.atMs ?? 0), 0);
+  const sinceMs = wallMs(jobs.reduce((first, one) => Math.min(first, one.sinceMs), Number.POSITIVE_INFINITY));
+  const startedLate = isOutage && stateOf(lead) !== 'late' ? jobs.filter((one) => stateOf(one) === 'late').length : 0;
+  return {
+    id: problem.id,
+    kind,
+    state: stateOf(lead),
+    title: titleOfProblem(problem, times),
+    since: timeOf(isOutage || kind === 'node' ? problem.openedMs : sinceMs),
+    until: isOutage ? timeOf(problem.lastMs) : untilMs === 0 ? null : timeOf(wallMs(untilMs)),
+    jobs: listed.map(({ job }) => job),
+    acknowledged: acknowledgementJson(acknowledged),
+    job_count: jobs.length,
+    running: jobs.filter(({ job }) => isRunning(job)).length,
+    owners: [...ofOwners.keys()].filter((owner) => owner !== '').sort(),
+    context: leadOf(lead).latest?.context ?? [],
+    latest: jobProblemJson(lead, situation),
+    emails: emails && [...new Set(emails)].sort(),
+    started_late: startedLate || undefined,
+    late_ms: Math.max(0, ...listed.map(lateMsOf)) || undefined,
+    next: nexts.sort()[0],
+  };
+}

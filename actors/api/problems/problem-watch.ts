@@ -1,0 +1,123 @@
+import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
+import { tagsWithName } from '../../../src/state/nodes/targets.ts';
+import { hasExpired } from '../../../src/state/problems/apply-findings.ts';
+import { groupOf } from '../../../src/state/problems/causes.ts';
+import type { JobFinding, NodeFinding } from '../../../src/state/problems/records.ts';
+import type { ClusterMember } from '../nodes/cluster-view.ts';
+import type { Writes } from '../server/writes.ts';
+import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
+import { type ProblemSources, type ProblemWithJobs, readOpenProblems } from './open-problems.ts';
+
+export const limits = {
+  /** Minimum time between two searches of the leader for nodes that are down and jobs that can't run. */
+  problemSearchMs: 2_000,
+  /** Maximum number of jobs in one log entry with findings. */
+  findingsPerEntry: 500,
+} as const;
+
+/** After a search, the next one waits for this multiple of its duration, so that it uses at most 2 % of a processor. */
+const REST_FACTOR = 50;
+const MAX_REST_MS = 30_000;
+/** A new leader first records the due times of the outage, and waits for nodes to join. Until then, all jobs seem stuck. */
+const SETTLING_SECONDS = 5;
+
+type Sources = ConditionSources & ProblemSources & { readonly writes: Pick<Writes, 'propose'> };
+
+/**
+ * Looks for trouble that no run shows, such as a node that is down, or a job that no node can run. It only proposes what
+ * differs from the stored problems, so a cluster in which nothing changes writes nothing.
+ */
+export class ProblemWatch {
+  readonly #sources: Sources;
+  #isSearching = false;
+  #secondsAsLeader = 0;
+  #endedMs = 0;
+  #restMs = 0;
+
+  constructor(sources: Sources) {
+    this.#sources = sources;
+  }
+
+  /** Must be called every second. */
+  check(): void {
+    const { cluster, nowMs } = this.#sources;
+    this.#secondsAsLeader = cluster.isLeader() && cluster.isReady() ? this.#secondsAsLeader + 1 : 0;
+    // The clock may have been set back.
+    if (this.#isSearching || Math.abs(nowMs() - this.#endedMs) < this.#restMs) return;
+    if (this.#secondsAsLeader > SETTLING_SECONDS) this.search();
+  }
+
+  search(): void {
+    const sources = this.#sources;
+    const begunMs = sources.nowMs();
+    this.#isSearching = true;
+    readOpenProblems(sources, (stored) =>
+      findConditions(sources, stored, (conditions) => {
+        const tookMs = sources.nowMs() - begunMs;
+        this.#restMs = Math.min(Math.max(limits.problemSearchMs, REST_FACTOR * tookMs), MAX_REST_MS);
+        const nodes = changedNodes(stored, sources.cluster.regionMembers());
+        const expired = stored.filter(
+          ({ problem, jobs }) =>
+            hasExpired(problem, sources.nowMs()) &&
+            jobs.some(({ awaits, failures }) => awaits !== null && failures === 0),
+        );
+        const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
+        this.#propose(nodes, changedJobs(stored, conditions), ids);
+      }),
+    );
+  }
+
+  #propose(nodes: readonly NodeFinding[], jobs: readonly JobFinding[], expired: readonly string[]): void {
+    const { writes, cluster, nowMs } = this.#sources;
+    const end = (): void => {
+      this.#isSearching = false;
+      this.#endedMs = nowMs();
+    };
+    if (nodes.length + jobs.length + expired.length === 0 || !cluster.isLeader()) {
+      end();
+      return;
+    }
+    const part = {
+      nodes: nodes.slice(0, limits.findingsPerEntry),
+      jobs: jobs.slice(0, limits.findingsPerEntry),
+      expired,
+    };
+    // If the command is refused, for example during an upgrade, the next search finds the same again.
+    writes.propose({ type: 'recordFindings', nowMs: wallMs(Math.trunc(nowMs())), ...part }, ({ ok }) =>
+      ok ? this.#propose(nodes.slice(limits.findingsPerEntry), jobs.slice(limits.findingsPerEntry), []) : end(),
+    );
+  }
+}
+
+/** A node that was shut down, drained or removed is not down. */
+function changedNodes(stored: readonly ProblemWithJobs[], members: readonly ClusterMember[]): readonly NodeFinding[] {
+  const known = new Set(
+    stored.flatMap(({ problem }) => (problem.downTags === null ? [] : (problem.cause.key as NodeName))),
+  );
+  const down = new Map(members.filter(({ status }) => status === 'failed').map(({ name, tags }) => [name, tags]));
+  return [
+    ...[...down].flatMap(([node, tags]) => (known.has(node) ? [] : { node, tags: tagsWithName(node, tags) })),
+    ...[...known].flatMap((node) => (down.has(node) ? [] : { node, tags: null })),
+  ];
+}
+
+function changedJobs(stored: readonly ProblemWithJobs[], conditions: Conditions): readonly JobFinding[] {
+  const unchanged = new Set<JobName>();
+  const over: JobFinding[] = [];
+  for (const { problem, jobs } of stored) {
+    for (const { job, condition } of jobs) {
+      if (condition === null) continue;
+      const found = conditions.get(job);
+      if (found === undefined) over.push({ job, found: null });
+      else if (
+        found.condition.state === condition.state &&
+        found.condition.explanation === condition.explanation &&
+        found.condition.execution === condition.execution &&
+        // A job without a node belongs to the problem of its node while that is down.
+        (problem.downTags === null ? groupOf(found.cause) === groupOf(problem.cause) : found.cause.code === 'no_node')
+      )
+        unchanged.add(job);
+    }
+  }
+  return [...over, ...[...conditions].flatMap(([job, found]) => (unchanged.has(job) ? [] : { job, found }))];
+}

@@ -1,0 +1,202 @@
+import { type JobName, nodeOf, type WallMs, wallMs, wallNs, wallNsOf } from '../../../src/common/units.ts';
+import { headlineOf, type JobLabel } from '../../../src/notifications/message-texts.ts';
+import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
+import {
+  alarmNotification,
+  failureNotification,
+  lateNotification,
+  missedNotification,
+  runNotification,
+  withPause,
+} from '../../../src/notifications/notifications.ts';
+import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
+import { kindOf } from '../../../src/state/problems/causes.ts';
+import type { AffectedJob, JobAlarm, Problem, RunEvidence } from '../../../src/state/problems/records.ts';
+import { formatDuration } from '../../../src/state/schedules/local-time.ts';
+import { type JobNews, LISTED_JOBS, listOf, listVerbs, sortedByTitle, verbOf } from './job-lists.ts';
+
+export interface TextSources {
+  job(name: JobName): JobRecord | undefined;
+  /** Reads an execution with its output. Without an ID, the one that explains the result of the run. */
+  run(job: JobName, runStamp: RunEvidence['run']['runStamp'], id?: string): NotifiedExecution | null;
+  labelOf(job: JobName): JobLabel;
+  compareTitles(a: string, b: string): number;
+}
+
+/** A job about which a recipient gets news. `alarm`: null if the news is about its runs. */
+export interface NewsItem {
+  readonly affected: AffectedJob;
+  readonly alarm: JobAlarm | null;
+}
+
+/** How a message relates to the earlier ones. `more`: these jobs are new. `again`: they were reported before. */
+export type Sequel = 'first' | 'more' | 'again' | 'relapse';
+
+/** Stands for an execution that retention has deleted, or whose output isn't needed. */
+function runOfEvidence(job: JobName, { run, node, attempt, startedMs, error, line }: RunEvidence): NotifiedExecution {
+  const outcome = run.state === 'lost' ? 'lost' : 'failed';
+  const ended = { node, outcome, startedAtNs: wallNsOf(startedMs), finishedAtNs: wallNsOf(run.atMs) } as const;
+  return {
+    ...ended,
+    id: run.execution,
+    job,
+    runStamp: run.runStamp,
+    attempt,
+    output: `${error}\n${line}`,
+    executions: [ended],
+  };
+}
+
+/** Returns the message about one job. `isAlone`: whether it is sent by itself, so that it needs the output. */
+function notificationOf(
+  sources: TextSources,
+  problem: Problem,
+  { affected, alarm }: NewsItem,
+  isAlone: boolean,
+  isRelapse: boolean,
+): Notification {
+  const { job: name, latest, misses, sinceMs } = affected;
+  if (alarm !== null || latest === null) {
+    const raised = alarm ?? { event: 'overdue', sinceMs, raisedMs: sinceMs, limit: '', explanation: '', execution: '' };
+    return alarmNotification(name, raised, raised.event === 'slow' ? slowRun(name, raised) : null);
+  }
+  const { state, runStamp, execution, dueMs, atMs } = latest.run;
+  if (state === 'late') {
+    const why = kindOf(problem.cause) === 'late' ? '' : titleOfProblem(problem, null);
+    return lateNotification(
+      name,
+      latest.node,
+      { dueAtMs: dueMs, startedAtMs: atMs },
+      lateReasonOf(problem, latest) || why,
+    );
+  }
+  if (latest.reason !== null) {
+    const fromMs = misses === latest.run.count ? dueMs : wallMs(Math.min(sinceMs, dueMs));
+    return missedNotification({
+      job: name,
+      result: 'missed',
+      count: misses,
+      reason: latest.reason,
+      fromMs,
+      toMs: atMs,
+    });
+  }
+  const run = (isAlone ? sources.run(name, runStamp, execution) : null) ?? runOfEvidence(name, latest);
+  const job = sources.job(name);
+  const failure = failureNotification(run, isRelapse);
+  return job !== undefined && isPausedByFailures(job) ? withPause(failure, job.failuresInRow) : failure;
+}
+
+function lateReasonOf({ cause: { code, values } }: Problem, { node }: RunEvidence): string {
+  if (code === 'no_server') return 'no server was available in time';
+  if (code === 'full_pool') return `the pool ${values[0]} was full`;
+  if (code === 'busy_node') return `${node} was busy or not available`;
+  if (code === 'awaited_node') return `${node} was not available`;
+  return code === 'earlier_runs' ? 'earlier runs were still active' : '';
+}
+
+function slowRun(job: JobName, { execution, sinceMs }: JobAlarm): NotifiedExecution {
+  const node = nodeOf(execution as Parameters<typeof nodeOf>[0]);
+  const begun = { node, outcome: 'running', startedAtNs: wallNsOf(sinceMs), finishedAtNs: wallNs(0n) } as const;
+  return {
+    ...begun,
+    id: execution,
+    job,
+    runStamp: 0n as NotifiedExecution['runStamp'],
+    attempt: 1,
+    output: '',
+    executions: [begun],
+  };
+}
+
+const countJobs = (count: number, adjective = ''): string => `${count} ${adjective}${count === 1 ? 'job' : 'jobs'}`;
+
+/** Returns the message about jobs that a problem affects. `isOver`: whether all of them have succeeded since. */
+export function writeNews(
+  sources: TextSources,
+  problem: Problem,
+  items: readonly NewsItem[],
+  sequel: Sequel,
+  isOver: boolean,
+): Notification {
+  const [first] = items;
+  const message =
+    first !== undefined && items.length === 1
+      ? notificationOf(sources, problem, first, true, sequel === 'relapse')
+      : writeList(sources, problem, items, sequel);
+  const { times } = sources.labelOf(message.job);
+  const runbooks = new Set(
+    items.slice(0, LISTED_JOBS).flatMap(({ affected }) => sources.job(affected.job)?.metadata?.runbook || []),
+  );
+  const hints = [
+    ...(message.list === undefined || times === null
+      ? []
+      : [`The problem began at ${times.at(problem.openedMs)} (${times.zone.name}).`]),
+    ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
+  ];
+  const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };
+  if (!isOver) return whole;
+  const end = message.list === undefined ? 'it has succeeded since' : 'all have succeeded since';
+  return { ...whole, summary: `${message.summary}; ${end}`, headline: (tell) => `${message.headline(tell)}; ${end}` };
+}
+
+const LISTED_RUNBOOKS = 5;
+
+function writeList(sources: TextSources, problem: Problem, items: readonly NewsItem[], sequel: Sequel): Notification {
+  const news = items.map((item, at): JobNews => {
+    const one = notificationOf(sources, problem, item, false, false);
+    const label = at < LISTED_JOBS ? sources.labelOf(one.job) : null;
+    return {
+      job: one.job,
+      event: one.event,
+      verb: verbOf(one),
+      title: label?.title ?? '',
+      line: label === null ? '' : headlineOf(one, label),
+    };
+  });
+  const sorted = sortedByTitle(news, sources.compareTitles);
+  const title = titleOfProblem(problem, sources.labelOf(sorted[0]?.job ?? ('' as JobName)).times);
+  const cause = kindOf(problem.cause) === 'late' ? lateCauseOf(problem, title) : title;
+  const summary = `${listVerbs(sorted)}${sequel === 'again' || sequel === 'relapse' ? ' again' : ''}: ${cause}`;
+  return listOf(sorted, { title: countJobs(news.length, sequel === 'more' ? 'more ' : ''), summary, shown: 'title' });
+}
+
+/** The verb already says that the jobs started late. */
+const lateCauseOf = ({ cause: { code, values } }: Problem, title: string): string =>
+  code === 'full_pool'
+    ? `the pool ${values[0]} was full`
+    : code === 'busy_node'
+      ? `${values[0]} was busy or not available`
+      : code === 'awaited_node'
+        ? 'no node was available'
+        : title;
+
+/** Returns the message that these jobs have recovered. The problem may still affect jobs of other recipients. */
+export function writeAllClear(
+  sources: TextSources,
+  problem: Problem,
+  jobs: readonly AffectedJob[],
+  endMs: WallMs,
+): Notification {
+  const [first] = jobs;
+  const run = first?.end && jobs.length === 1 ? sources.run(first.job, first.end.runStamp) : null;
+  if (run !== null) return { ...runNotification('recovery', run), problems: [problem.id] };
+  const news = jobs.map(({ job }, at): JobNews => {
+    const title = at < LISTED_JOBS ? sources.labelOf(job).title : '';
+    return { job, event: 'recovery', verb: 'succeeded again', title, line: title && `${title} succeeded again` };
+  });
+  const sorted = sortedByTitle(news, sources.compareTitles);
+  const cause = titleOfProblem(problem, first === undefined ? null : sources.labelOf(first.job).times);
+  const texts =
+    problem.resolvedMs === null
+      ? {
+          title: jobs.length === 1 ? '1 job' : `All ${jobs.length} jobs`,
+          summary: `succeeded again, but the problem continues: ${cause}`,
+        }
+      : {
+          title: `Resolved after ${formatDuration(endMs - problem.openedMs)}:`,
+          summary: `${cause} (${countJobs(jobs.length)})`,
+        };
+  return { ...listOf(sorted, { ...texts, shown: 'title' }), problems: [problem.id] };
+}

@@ -1,0 +1,93 @@
+import { visible } from '../../encoding/visible-text.ts';
+import type { Answer } from '../client/answer-types.ts';
+import { objectIn, withApi } from '../client/api-client.ts';
+import type { ApiOptions } from '../program/shared.ts';
+import type { CliHost } from '../program/types.ts';
+import { painter, renderTable } from '../show/table.ts';
+import { type TimeFormat, timesIn } from '../show/time-zone.ts';
+import { acknowledgementText } from './incident.ts';
+
+type Account = Answer<'GET /v1/problems/{problem}'>;
+
+export async function showProblem(id: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({
+      method: 'GET',
+      path: `v1/problems/${encodeURIComponent(id)}`,
+      about: `problem ${visible(id)}`,
+    });
+    host.output.out(json ? `${answer.text}\n` : accountText(objectIn(answer), host));
+  });
+}
+
+const paragraph = (lines: readonly string[]): string => lines.map((line) => `${visible(line)}\n`).join('');
+
+function accountText(problem: Account, host: CliHost): string {
+  const {
+    id,
+    title,
+    timezone,
+    opened_at: opened,
+    resolved_at: resolved,
+    acknowledged,
+    runs,
+    log,
+    jobs,
+    blocked,
+    actions,
+  } = problem;
+  const time = timesIn(timezone);
+  const table = (titles: readonly string[], rows: readonly (readonly string[])[]): string =>
+    rows.length === 0
+      ? ''
+      : renderTable(
+          titles.map((title) => ({ title })),
+          rows.map((row) => row.map((text) => ({ text }))),
+          painter(host),
+        );
+  const work =
+    acknowledged === null
+      ? `Not acknowledged. To take over: carillon problems acknowledge ${id}`
+      : acknowledgementText(acknowledged, time);
+  const parts = [
+    paragraph([
+      title,
+      resolved === null
+        ? `Open since ${time(opened)}`
+        : `Resolved: it lasted from ${time(opened)} to ${time(resolved)}`,
+      `Jobs: ${problem.job_count}. Runs: ${runs.failed} failed, ${runs.missed} missed, ${runs.late} late`,
+      ...(resolved === null ? [work] : []),
+      ...problem.runbooks.map((runbook) => `Runbook: ${runbook}`),
+    ]),
+    log === null
+      ? ''
+      : paragraph([
+          `Error of ${log.job}:`,
+          ...log.lines.map((line) => `  ${line}`),
+          `To print the whole output: carillon executions logs ${log.job} ${log.execution}`,
+        ]),
+    table(
+      ['JOB', 'OWNER', 'SINCE', 'STATE'],
+      jobs.map((one) => [one.problem.job, one.owner, time(one.problem.since ?? ''), stateOf(one, time)]),
+    ),
+    problem.job_count > jobs.length ? paragraph([`${problem.job_count - jobs.length} more jobs are not listed.`]) : '',
+    table(
+      ['BLOCKED JOB', 'WAITS FOR'],
+      blocked.map(({ job, after }) => [job, after]),
+    ),
+    table(
+      ['TIME', 'BY', 'JOB', 'WHAT HAPPENED'],
+      actions.map(({ at, by, job = '', text }) => [time(at), by, job, text]),
+    ),
+  ];
+  return parts.filter((part) => part !== '').join('\n');
+}
+
+function stateOf({ problem: { state, running, alarm }, end }: Account['jobs'][number], time: TimeFormat): string {
+  if (end !== null) return `${end.how === 'cleared' ? 'resolved' : end.how} at ${time(end.at)}`;
+  return [
+    state.replace('_', ' '),
+    ...(running === true ? ['running now'] : []),
+    ...(alarm === undefined ? [] : [alarm]),
+  ].join(', ');
+}

@@ -1,0 +1,101 @@
+import { STATUS_CODES } from 'node:http';
+import { assertNever } from '../common/assert.ts';
+import type { Problem, ProblemCause } from '../state/problems/records.ts';
+import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
+import { reasonCodes } from '../state/runs/reasons.ts';
+import type { LateStartCause } from '../state/runs/records.ts';
+import type { LocalTimes } from '../state/schedules/local-time.ts';
+
+export const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
+
+/** The end of the text about a cordoned node. The Nodes page shows these details. */
+const cordonDetails = /, because \S+ cordoned it on .*$/;
+
+export function titleOfCause({ code, values }: ProblemCause): string {
+  const [first = '', second] = values;
+  switch (code) {
+    case 'error':
+      return first;
+    case 'http_status':
+      return `HTTP ${first} ${STATUS_CODES[first] ?? ''}`.trim();
+    case 'exit':
+      return capital(first.replace(/^exit status /, 'exit code '));
+    case 'signal':
+      return `Ended by a signal (${first})`;
+    case 'time_limit':
+      return 'Timed out';
+    case 'memory_limit':
+      return 'Memory limit exceeded';
+    case 'unknown_error':
+      return 'Error no longer stored';
+    case 'node_down':
+      return `Node ${first} went down`;
+    case 'no_contact':
+      return `Node ${first} lost contact with the leader`;
+    case 'no_server':
+      return values.length === 0
+        ? 'Runs were launched late, after an outage or under high load'
+        : 'No server was available';
+    case 'no_node':
+      if (second === undefined) return first === '' ? 'No node was available' : `No node matches ${first}`;
+      return capital(second.replace(/^no running node has the tags /, 'no node matches ').replace(cordonDetails, ''));
+    case 'obstacle': {
+      const reason = reasonCodes.find((known) => known === first);
+      return reason === undefined ? first : capital(explainSkip({ code: reason, values: values.slice(1) }).text);
+    }
+    case 'full_pool':
+      return `Late starts, because the pool ${first} was full`;
+    case 'busy_node':
+      return `Late starts on ${first}`;
+    case 'awaited_node':
+      return 'Late starts, because no node was available';
+    case 'not_started':
+      return capital(first);
+    case 'runs_twice':
+      return 'Also run by cron';
+    case 'runs_nowhere':
+      return 'Run by neither cron nor Carillon';
+    case 'quarantine':
+      return 'Disabled because of an internal error';
+    case 'earlier_runs':
+      return `${first} started late, because earlier runs were still active`;
+    case 'no_next_run':
+      return 'No next run';
+    case 'slow':
+      return `${first} is taking longer than usual`;
+    case 'overdue':
+      return `${first} has not succeeded for ${second}`;
+    case 'deadline':
+      return `${first} was not done by ${second}`;
+    default:
+      return assertNever(code);
+  }
+}
+
+/** The title of a problem on its page, in lists and in messages. Without `times`, it contains no time of day. */
+export function titleOfProblem({ cause, downTags, openedMs, lastMs }: Problem, times: LocalTimes | null): string {
+  if (downTags !== null) return `Node ${cause.key} is down`;
+  if (cause.code !== 'no_server' || cause.values.length === 0 || times === null) return titleOfCause(cause);
+  const [from, to] = [times.at(openedMs), times.at(lastMs)];
+  return from === to ? `No server at ${from}` : `No server from ${from} to ${to}`;
+}
+
+/** The page of a problem, relative to the URL of the web interface. */
+export const pageOfProblem = (id: string): string => `ui/problems/${id}`;
+
+/** Says why a run has started late. */
+export function describeDelay(waitedFor: LateStartCause | null, pool: string, node: string): string {
+  switch (waitedFor) {
+    case 'launch':
+      return 'no server was available in time';
+    case 'nodes':
+      return `${node} was not available`;
+    case 'pool':
+      return `the pool ${pool} was full`;
+    case 'node':
+    case null:
+      return `${node} was busy or not available`;
+    default:
+      return 'earlier runs were still active';
+  }
+}

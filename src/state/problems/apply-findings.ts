@@ -1,0 +1,84 @@
+import type { JobName, WallMs } from '../../common/units.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { causeOf, kindOf } from './causes.ts';
+import { problemLimits } from './limits.ts';
+import { clearedAt } from './problem-ledger.ts';
+import { jobsOf } from './problem-reads.ts';
+import type { JobAlarm, JobFinding, NodeFinding, Problem } from './records.ts';
+import { findDownNode } from './run-troubles.ts';
+
+/** Maximum number of alarms of a job in one problem. Each slow run has its own. */
+const ALARMS_PER_JOB = 10;
+
+export function applyNodeFinding({ problems }: Ledger, { node, tags }: NodeFinding, nowMs: WallMs): void {
+  const cause = causeOf('node_down', [node]);
+  const problem = tags === null ? problems.latest(cause) : problems.withCause(cause, nowMs);
+  if (problem === undefined || (problem.downTags === null) === (tags === null)) return;
+  problems.put({ ...problem, downTags: tags, lastMs: nowMs }, nowMs);
+}
+
+/** Replaces the condition of a job. */
+export function applyJobFinding(ledger: Ledger, { job: name, found }: JobFinding, nowMs: WallMs): void {
+  const { problems } = ledger;
+  const job = ledger.job(name);
+  // The job may have been deleted or renamed since the leader has examined it.
+  if (job === undefined && found !== null && found.cause.code !== 'runs_nowhere') return;
+  const findNode = (): Problem | undefined =>
+    job && found?.cause.code === 'no_node' ? findDownNode(problems, job) : undefined;
+  // Runs can be missed before the leader has recorded that their node is down.
+  for (const known of problems.ofJob(name)) {
+    const node = known.problem.cause.code === 'no_node' ? findNode() : undefined;
+    if (node !== undefined) problems.move(known, node, nowMs);
+  }
+  const former = problems.ofJob(name).find(({ affected }) => affected.condition !== null);
+  const problem = found && (findNode() ?? problems.withCause(found.cause, nowMs));
+  if (former !== undefined && former.problem.id !== problem?.id)
+    problems.relieve(former.problem.id, { ...former.affected, condition: null }, clearedAt(nowMs));
+  if (found === null || problem === null) return;
+  const { condition } = found;
+  const occurrence = { job: name, sinceMs: condition.sinceMs, atMs: nowMs, formerState: condition.state };
+  problems.affect(problem, occurrence, (before) => ({ ...before, condition }));
+}
+
+/** Whether the problem only consists of missed and late runs, and the last one is long ago. */
+export const hasExpired = ({ cause, lastMs, downTags }: Problem, nowMs: WallMs): boolean =>
+  kindOf(cause) !== 'failure' && downTags === null && nowMs - lastMs > problemLimits.missedRunsMs;
+
+export function expireMissedRuns({ problems }: Ledger, id: string, nowMs: WallMs): void {
+  const problem = problems.reads.get('problems', id);
+  if (problem === undefined || !hasExpired(problem, nowMs)) return;
+  for (const affected of jobsOf(problems.reads, id))
+    if (affected.awaits !== null && affected.failures === 0)
+      problems.relieve(id, { ...affected, awaits: null }, clearedAt(nowMs));
+}
+
+/** If a job is overdue because it has another problem, the alarm belongs to that problem. */
+export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void {
+  const { problems, runs } = ledger;
+  const { event, sinceMs, raisedMs, limit, execution } = alarm;
+  const job = ledger.job(name);
+  if (job === undefined) return;
+  // The run may have ended since the leader has raised the alarm.
+  const isOver =
+    event === 'slow'
+      ? !runs
+          .executions(name)
+          .some(({ stamp, node, outcome }) => outcome === 'running' && `${stamp}-${node}` === execution)
+      : job.disabled ||
+        (job.status === 'success' && (job.lastSuccess?.[0] ?? 0) * 1_000 > sinceMs && event === 'overdue');
+  if (isOver) return;
+  const explaining = problems
+    .ofJob(name)
+    .find(
+      ({ problem, affected }) =>
+        affected.awaits === 'success' || ['overdue', 'cannot_run', 'node'].includes(kindOf(problem.cause)),
+    );
+  const problem =
+    (event === 'slow' ? undefined : explaining?.problem) ??
+    problems.withCause(causeOf(event, event === 'slow' ? [name] : [name, limit]), raisedMs);
+  const occurrence = { job: name, sinceMs: event === 'slow' ? sinceMs : raisedMs, atMs: raisedMs };
+  problems.affect(problem, occurrence, (before, revision) => {
+    const others = before.alarms.filter((one) => one.alarm.event !== event || one.alarm.execution !== execution);
+    return { ...before, alarms: [...others, { alarm, revision, isOver: false }].slice(-ALARMS_PER_JOB) };
+  });
+}

@@ -1,0 +1,126 @@
+import type { StringMap } from '../../common/string-map.ts';
+import type { JobName } from '../../common/units.ts';
+import { crc32c } from '../../encoding/crc32c.ts';
+import type { PlacedJob } from '../nodes/live-tags.ts';
+import { neededTags, parseTags } from '../nodes/targets.ts';
+import { revokedError } from '../outputs/outputs.ts';
+import { STATUS_VALUE } from '../runs/chains/after.ts';
+import type { Reason } from '../runs/reasons.ts';
+import { errorGroupKey, errorText } from './error-groups.ts';
+import { isFailureLine, ownRemark } from './failure-line.ts';
+import type { CauseCode, ProblemCause } from './records.ts';
+import { unreachableServer } from './unreachable-servers.ts';
+
+/** Longer values and keys are cut off, so that they fit into a title and into a key of the store. */
+const CAUSE_CHARACTERS = 300;
+
+/** The kinds of problems in the API and in metrics. */
+export const problemKinds = ['failure', 'node', 'outage', 'cannot_run', 'late', 'slow', 'overdue', 'crontab'] as const;
+export type ProblemKind = (typeof problemKinds)[number];
+
+const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
+  error: 'failure',
+  http_status: 'failure',
+  exit: 'failure',
+  signal: 'failure',
+  time_limit: 'failure',
+  memory_limit: 'failure',
+  unknown_error: 'failure',
+  node_down: 'node',
+  no_contact: 'node',
+  no_server: 'outage',
+  no_node: 'cannot_run',
+  obstacle: 'cannot_run',
+  quarantine: 'cannot_run',
+  no_next_run: 'cannot_run',
+  full_pool: 'late',
+  busy_node: 'late',
+  awaited_node: 'late',
+  not_started: 'late',
+  earlier_runs: 'late',
+  runs_twice: 'crontab',
+  runs_nowhere: 'crontab',
+  slow: 'slow',
+  overdue: 'overdue',
+  deadline: 'overdue',
+};
+
+export const kindOf = ({ code }: ProblemCause): ProblemKind => kinds[code];
+
+/** Cuts a text off without leaving half of a character. */
+export const shorten = (text: string, characters = CAUSE_CHARACTERS): string =>
+  text.length <= characters ? text : text.slice(0, characters).replace(/[\ud800-\udbff]$/, '');
+
+/** By default, jobs share the cause if its first value is the same. */
+export const causeOf = (code: CauseCode, values: readonly string[] = [], key = values[0] ?? ''): ProblemCause => ({
+  code,
+  values: values.map((value) => shorten(value)),
+  key: shorten(key),
+});
+
+/** Returns a text that is the same for all causes that make up one problem. */
+export function groupOf(cause: ProblemCause): string {
+  const kind = kindOf(cause);
+  return `${kind === 'failure' || kind === 'node' || kind === 'overdue' ? kind : cause.code} ${cause.key}`;
+}
+
+const encoder = new TextEncoder();
+
+export const shortHash = (text: string): string => (crc32c(encoder.encode(text)) >>> 0).toString(16).padStart(8, '0');
+
+/** Whether earlier releases, which derived the ID of a problem from its cause, would have used this ID. */
+export const hadId = ({ key }: ProblemCause, id: string): boolean =>
+  ['failed', 'partially_failed', 'lost'].some((state) => shortHash(`${state} ${key}`) === id);
+
+/** Matches messages that don't reveal a cause, for example a plain exit code. */
+const saysNothing = /^(?:|exit status \d+|signal: .*|\[carillon: .*\])$/;
+
+/** Error messages of jobs that were stopped because they exceeded a limit. */
+const exceededLimits = [
+  [/^shell: Job '.*' execution time .*exceeding defined/, 'time_limit'],
+  [/^shell: Job '.*' memory usage .*exceeding defined/, 'memory_limit'],
+] as const;
+
+interface FailureFacts {
+  readonly job: JobName;
+  readonly isLost: boolean;
+  readonly node: string;
+  /** The error message of the executor. */
+  readonly error: string;
+  /** The line of the output that explains the failure. */
+  readonly lastLine: string;
+  /** The values that the execution has returned. */
+  readonly values: StringMap | undefined;
+}
+
+export function causeOfFailure({ job, isLost, node, error, lastLine, values }: FailureFacts): ProblemCause {
+  if (isLost) return causeOf('node_down', [node]);
+  if (error === revokedError) return causeOf('no_contact', [node]);
+  const status = refusedStatus(values);
+  if (status !== undefined) return causeOf('http_status', [status], `HTTP ${status}`);
+  // If a signal has ended the job, for example because the machine had no memory left, the last line of its output is
+  // usually an ordinary one.
+  if (/^signal: /.test(error) && !ownRemark.test(lastLine) && !isFailureLine(lastLine))
+    return causeOf('signal', [error.replace(/^signal: /, '')], job);
+  const line = [lastLine, error].find((text) => !saysNothing.test(errorText(text)));
+  if (line === undefined) return error === '' ? causeOf('unknown_error') : causeOf('exit', [error], job);
+  const [, code = 'error'] = exceededLimits.find(([message]) => message.test(line)) ?? [];
+  const text = errorText(line);
+  const server = unreachableServer(text);
+  return causeOf(code, [text], server === undefined ? errorGroupKey(line, job) : `server ${server}`);
+}
+
+/** The status with which a server has refused the request of an HTTP job. */
+export function refusedStatus(values: StringMap | undefined): string | undefined {
+  const status = values?.[STATUS_VALUE] ?? '';
+  return Number(status) >= 400 ? status : undefined;
+}
+
+/** `explanation`: why no node can run the job, if that is known. */
+export function causeOfMissingNode(job: PlacedJob, ...explanation: readonly string[]): ProblemCause {
+  const tags = parseTags(neededTags(job)).tags.map(([key, value]) => `${key}=${value}`);
+  return causeOf('no_node', [tags.join(' and '), ...explanation]);
+}
+
+export const causeOfObstacle = ({ code, values }: Reason): ProblemCause =>
+  causeOf('obstacle', [code, ...values], [code, ...values].join(' '));

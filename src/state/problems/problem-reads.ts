@@ -1,0 +1,91 @@
+import type { JobName, WallMs } from '../../common/units.ts';
+import type { TableReader } from '../machine/overlay.ts';
+import { groupOf } from './causes.ts';
+import type { Acknowledgement, AffectedJob, JobAlarm, Problem, ProblemCause } from './records.ts';
+
+export type ProblemReads = Pick<TableReader, 'get' | 'scan'>;
+
+/** The keys of the table `problemIndex`. */
+export const problemKeys = {
+  open: (id = ''): string => `o\0${id}`,
+  /** The latest problem with this cause. */
+  cause: (cause: ProblemCause): string => `c\0${groupOf(cause)}`,
+  /** Open problems of nodes that are down. */
+  down: (id = ''): string => `d\0${id}`,
+  allResolved: 'r\0',
+  /** In the order in which they were resolved. */
+  resolved: (atMs: WallMs, id: string): string => `r\0${String(Math.trunc(atMs)).padStart(16, '0')}${id}`,
+} as const;
+
+/** The key of a job or recipient of a problem. */
+export const partKey = (id: string, part = ''): string => `${id}\0${part}`;
+
+/** Returns the problems in a part of the index. `from`: the first key. */
+export function listProblems(reads: ProblemReads, prefix: string, from: string | null = null): readonly Problem[] {
+  const ids: string[] = [];
+  reads.scan('problemIndex', prefix, (_, id) => ids.push(id) > 0, from);
+  return ids.flatMap((id) => reads.get('problems', id) ?? []);
+}
+
+export const openProblems = (reads: ProblemReads): readonly Problem[] => listProblems(reads, problemKeys.open());
+
+/** Returns the problems that were resolved at this time or later, oldest first. */
+export const resolvedProblems = (reads: ProblemReads, sinceMs: WallMs): readonly Problem[] =>
+  listProblems(reads, problemKeys.allResolved, problemKeys.resolved(sinceMs, '')).filter(
+    ({ mergedInto }) => mergedInto === null,
+  );
+
+/** Returns a problem, or the one that has taken over its jobs. Clients may send any text as the ID. */
+export function findProblem(reads: ProblemReads, id: string): Problem | undefined {
+  const problem = /^[0-9a-f]{8}$/.test(id) ? reads.get('problems', id) : undefined;
+  return problem?.mergedInto == null ? problem : reads.get('problems', problem.mergedInto);
+}
+
+/** Returns the jobs of a problem in the order of their names, including those that have recovered. */
+export function jobsOf(reads: ProblemReads, id: string, limit = Number.POSITIVE_INFINITY): readonly AffectedJob[] {
+  const jobs: AffectedJob[] = [];
+  reads.scan('affectedJobs', partKey(id), (_, job) => jobs.push(job) < limit);
+  return jobs;
+}
+
+/** A job together with one of its problems. */
+export interface JobInProblem {
+  readonly problem: Problem;
+  readonly affected: AffectedJob;
+}
+
+const none: readonly JobInProblem[] = [];
+
+/** Returns the problems that still affect a job, oldest first. */
+export const problemsOfJob = (reads: Pick<ProblemReads, 'get'>, job: JobName): readonly JobInProblem[] =>
+  reads.get('jobProblems', job)?.flatMap((id) => {
+    const [problem, affected] = [reads.get('problems', id), reads.get('affectedJobs', partKey(id, job))];
+    return problem === undefined || affected === undefined ? [] : { problem, affected };
+  }) ?? none;
+
+/** Returns the alarms of a job that are not over. */
+export const raisedAlarms = (reads: ProblemReads, job: JobName): readonly JobAlarm[] =>
+  problemsOfJob(reads, job).flatMap(({ affected }) =>
+    affected.alarms.flatMap(({ alarm, isOver }) => (isOver ? [] : alarm)),
+  );
+
+export const isAffected = ({ awaits, condition, alarms }: AffectedJob): boolean =>
+  awaits !== null || condition !== null || alarms.some(({ isOver }) => !isOver);
+
+/**
+ * Returns the latest acknowledgement that includes all these jobs, even if its time is over. Undefined if there is none,
+ * or if a user has removed it for these jobs.
+ */
+export function latestAcknowledgement(problem: Problem, jobs: readonly JobName[]): Acknowledgement | undefined {
+  const latest = problem.acknowledgements.findLast(({ prefix }) => jobs.every((job) => job.startsWith(prefix)));
+  return latest?.jobs === 0 ? undefined : latest;
+}
+
+export function validAcknowledgement(
+  problem: Problem,
+  jobs: readonly JobName[],
+  nowMs: WallMs,
+): Acknowledgement | undefined {
+  const latest = latestAcknowledgement(problem, jobs);
+  return latest !== undefined && nowMs < (latest.untilMs ?? Number.POSITIVE_INFINITY) ? latest : undefined;
+}

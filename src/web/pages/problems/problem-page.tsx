@@ -1,0 +1,222 @@
+import { type ReactNode, useState } from 'react';
+import { Link, useParams } from 'wouter';
+import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
+import { Icon } from '../../components/icon.tsx';
+import { Notice } from '../../components/notice.tsx';
+import { State } from '../../components/state.tsx';
+import { useTitle } from '../../components/use-title.ts';
+import { roughly } from '../../format/duration.ts';
+import { countText, locale } from '../../format/formats.ts';
+import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
+import { problemStates } from '../../format/problem.ts';
+import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
+import { timeOfDay } from '../../format/time-of-day.ts';
+import { Acknowledge, AcknowledgeButton, ReopenButton } from './acknowledge.tsx';
+import { useProblem, useRenewProblems } from './count.tsx';
+import { Solution } from './solution.tsx';
+import { detailOf } from './words.ts';
+
+/** Shows what happened, to which jobs, and what was done. After the end of the problem, this is its account. */
+export default function ProblemPage() {
+  const { id = '' } = useParams();
+  const { answer, error } = useProblem(id);
+  useTitle(answer?.body.title ?? 'Problem');
+  if (answer !== undefined) return <Account problem={answer.body} />;
+  return (
+    error !== null && (
+      <Notice isBad title="Couldn't load the problem.">
+        {error.message}
+      </Notice>
+    )
+  );
+}
+
+function Account({ problem }: { readonly problem: ProblemAccount }) {
+  const {
+    title,
+    cause,
+    node,
+    resolved_at: resolvedAt,
+    acknowledged,
+    log,
+    jobs,
+    job_count: count,
+    blocked,
+    actions,
+  } = problem;
+  const renew = useRenewProblems();
+  const [isAcknowledging, setAcknowledging] = useState(false);
+  const [refusal, setRefusal] = useState('');
+  const runbooks = problem.runbooks.filter((url) => /^https?:\/\//i.test(url));
+  return (
+    <>
+      <div className="head wraps">
+        <h1>{title}</h1>
+      </div>
+      <section className="incident" aria-label="Status">
+        <div className="item">
+          <State state={resolvedAt === null ? problemStates[cause?.state ?? 'lost'] : 'succeeded'} iconOnly />
+          <div>
+            <h2>{statusOf(problem)}</h2>
+            <p>{effectOf(problem)}</p>
+            {resolvedAt === null && <p>{workOf(acknowledged)}</p>}
+            {refusal !== '' && (
+              <p className="refused" role="alert">
+                {refusal}
+              </p>
+            )}
+          </div>
+          <div className="do">
+            {resolvedAt === null && acknowledged === null && (
+              <AcknowledgeButton about={title} onClick={() => setAcknowledging(true)} />
+            )}
+            {acknowledged !== null && <ReopenButton cause={problem} renew={renew} />}
+            {runbooks.map((url, at) => (
+              <a key={url} className="button low" href={url} target="_blank" rel="noreferrer">
+                <Icon name="link" />
+                {runbooks.length === 1 ? 'Runbook' : `Runbook ${at + 1}`}
+              </a>
+            ))}
+            {cause !== null && <Solution cause={cause} owner="" renew={renew} onRefusal={setRefusal} />}
+            {cause === null && node !== undefined && (
+              <Link className="button low" href={`/nodes?node=${encodeURIComponent(node)}`}>
+                View node
+              </Link>
+            )}
+          </div>
+        </div>
+      </section>
+      <div className="columns">
+        <div className="stack">
+          {log !== null && (
+            <Section title={`Error of ${log.job}`}>
+              <div className="tail">
+                <pre>{terminalLines(log.lines.join('\n')).map(plainText).join('\n')}</pre>
+                <Link className="link" href={runPath(log.job, log.execution)}>
+                  View log
+                </Link>
+              </div>
+            </Section>
+          )}
+          {jobs.length > 0 && (
+            <Section
+              title="Jobs"
+              note={count > jobs.length ? `${jobs.length} of ${count.toLocaleString(locale)}` : count}
+            >
+              <ul className="problem-jobs">
+                {jobs.map((one) => (
+                  <AffectedJob key={one.problem.job} {...one} />
+                ))}
+              </ul>
+            </Section>
+          )}
+        </div>
+        <div className="stack">
+          {blocked.length > 0 && (
+            <Section title="Blocked jobs" note={blocked.length}>
+              {blocked.map(({ job, after }) => (
+                <p key={job}>
+                  <JobLink job={job} /> will not start until {after} succeeds.
+                </p>
+              ))}
+            </Section>
+          )}
+          <Section title="What happened">
+            <p>
+              <span className="quiet">{timeOfDay(problem.opened_at)}</span> The problem began
+            </p>
+            {actions.map(({ at, by, text, job }) => (
+              <p key={`${at} ${job} ${text}`}>
+                <span className="quiet">{timeOfDay(at)}</span> {job !== undefined && <JobLink job={job} />}
+                {job !== undefined && ': '}
+                {text}
+                {by !== '' && <span className="quiet"> ({by})</span>}
+              </p>
+            ))}
+          </Section>
+        </div>
+      </div>
+      {isAcknowledging && <Acknowledge cause={problem} onClose={() => setAcknowledging(false)} renew={renew} />}
+    </>
+  );
+}
+
+const Section = ({
+  title,
+  note,
+  children,
+}: {
+  readonly title: string;
+  readonly note?: string | number;
+  readonly children: ReactNode;
+}) => (
+  <section aria-label={title}>
+    <div className="section-head">
+      <h2>{title}</h2>
+      <span className="quiet">{note}</span>
+    </div>
+    {children}
+  </section>
+);
+
+const JobLink = ({ job }: { readonly job: string }) => (
+  <Link className="link" href={jobPath(job)}>
+    {job}
+  </Link>
+);
+
+const endLabels = { succeeded: 'Succeeded', cleared: 'Resolved', disabled: 'Disabled', deleted: 'Deleted' } as const;
+
+function AffectedJob({ problem, owner, end }: ProblemAccount['jobs'][number]) {
+  const { job, state, at, execution, running = false } = problem;
+  const isWhy = execution === undefined || state === 'late';
+  const time = end?.at ?? at;
+  return (
+    <li>
+      <Link className="one-line" href={jobPath(job)}>
+        {job}
+      </Link>
+      {end !== null || running ? (
+        <State state={end === null ? 'running' : 'succeeded'} label={end === null ? 'Running' : endLabels[end.how]} />
+      ) : (
+        <span className="quiet one-line only-wide">
+          {[owner, problem.alarm ?? detailOf(problem)].filter((part) => part !== '').join(' · ')}
+        </span>
+      )}
+      <span className="quiet">{time !== undefined && timeOfDay(time)}</span>
+      <Link className="link" href={isWhy ? whyPath(job, problem.scheduled_at ?? at) : runPath(job, execution)}>
+        {isWhy ? 'Why?' : 'Log'}
+        <span className="only-reader">: {job}</span>
+      </Link>
+    </li>
+  );
+}
+
+function statusOf({ opened_at: openedAt, resolved_at: resolvedAt }: ProblemAccount): string {
+  if (resolvedAt === null) return `Open since ${timeOfDay(openedAt)}`;
+  return `Resolved after ${roughly(Date.parse(resolvedAt) - Date.parse(openedAt))}`;
+}
+
+function effectOf({
+  job_count: count,
+  cause,
+  runs: { failed, missed, late },
+  resolved_at: resolvedAt,
+}: ProblemAccount): string {
+  if (count === 0) return resolvedAt === null ? 'No job is affected.' : 'No job was affected.';
+  const open = cause?.job_count ?? 0;
+  const sentences = [
+    open === 0 ? `It affected ${countText(count, 'job')}.` : `It affects ${countText(open, 'job')}.`,
+    open > 0 && open < count && `${countText(count - open, 'other job')} recovered.`,
+    failed > 0 && `${countText(failed, 'run')} did not succeed.`,
+    missed > 0 && `${countText(missed, 'run')} did not start.`,
+    late > 0 && `${countText(late, 'run')} started late.`,
+  ];
+  return sentences.filter((sentence) => sentence !== false).join(' ');
+}
+
+function workOf(acknowledged: ProblemAccount['acknowledged']): string {
+  if (acknowledged === null) return 'Nobody has acknowledged this problem.';
+  const { who, at, until, note } = acknowledged;
+  return `${who} has been working on it since ${timeOfDay(at)}${until === null ? '' : `, until ${timeOfDay(until)}`}${note === '' ? '.' : `: ${note}`}`;
+}

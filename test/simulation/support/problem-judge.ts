@@ -1,0 +1,283 @@
+import { expect } from 'vitest';
+import type { Effect } from '../../../actors/notifier/core/effects.ts';
+import { NotifierCore } from '../../../actors/notifier/core/notifier.ts';
+import { Prng } from '../../../bench/support/prng.ts';
+import { type JobName, nodeName, type Stamp, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
+import type { Notification } from '../../../src/notifications/notification.ts';
+import type { Change } from '../../../src/state/machine/changes.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
+import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
+import { limits } from '../../../src/state/problems/problem-ledger.ts';
+import { isAffected, jobsOf, openProblems, partKey, problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
+import type { AffectedJob, AffectedRun } from '../../../src/state/problems/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { type Entries, Replica } from './replica.ts';
+
+export const problemCases = [
+  'failed run in one problem',
+  'missed run in one problem',
+  'overdue job in one problem',
+  'leader killed with undelivered messages',
+  'last message is an alarm',
+  'last message is an all-clear',
+] as const;
+export type ProblemCase = (typeof problemCases)[number];
+
+const ENTRIES_PER_CHECK = 100;
+const teams = ['ann@example.com', 'bob@example.com'] as const;
+const teamOf = (job: string): string => teams[job.charCodeAt(job.length - 1) % teams.length] ?? '';
+const policyOf = (job: string) => ({ on: ['failure', 'missed', 'recovery'], to: [`mail:${teamOf(job)}`] }) as const;
+
+type Message = Extract<Effect, { type: 'notifyPeople' }>;
+
+/**
+ * Applies a log entry by entry, and plays the notifier of a leader that is sometimes killed. Checks that each failed,
+ * missed or overdue run belongs to exactly one problem, that no problem is open without a cause, and that the last message
+ * to each recipient is true.
+ */
+class ProblemJudge {
+  readonly counts = new Map<ProblemCase, number>();
+  readonly #replica = new Replica();
+  readonly #reader = this.#replica.reader;
+  readonly #random: Prng;
+  #notifier = this.#newLeader();
+  #nowMs = wallMs(0);
+  #sequence = 0;
+  #undelivered: Message[] = [];
+  /** For each problem and recipient. */
+  readonly #lastMessages = new Map<string, Notification>();
+  /** Jobs that have failed, missed a run or become overdue since their last success. This doesn't read the problems. */
+  readonly #troubled = new Set<JobName>();
+  /** Runs with another command than their job. */
+  readonly #trials = new Set<Stamp>();
+
+  constructor(seed: number) {
+    this.#random = new Prng(seed);
+  }
+
+  #newLeader(): NotifierCore {
+    const reader = this.#reader;
+    const reads = {
+      tables: reader,
+      job(name: JobName) {
+        const job = reader.job(name);
+        return job && { ...job, notify: policyOf(name) };
+      },
+      deletedJob: (name: JobName) => ({ ownerEmail: '', notify: policyOf(name) }),
+      latestRuns: (name: JobName) => reader.runs(name, 2),
+      executions: (job: JobName, runStamp: Stamp) => reader.executionsOfRun({ job, runStamp }),
+      output: () => new Uint8Array(0),
+      webhook: () => undefined,
+      hasChannelElsewhere: () => false,
+      waitOf: () => null,
+    };
+    const labelOf = (title: string) => ({ title, times: null });
+    const settings = { mail: null, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
+    return new NotifierCore({ nodeName: nodeName('judge'), reads, labelOf, compareTitles: () => 0 }, settings);
+  }
+
+  #count(what: ProblemCase): void {
+    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  }
+
+  #expect(isTrue: boolean, what: string): void {
+    if (!isTrue) expect.fail(`entry ${this.#replica.index}: ${what}`);
+  }
+
+  take(entry: Uint8Array): void {
+    this.#apply(entry);
+    if (this.#random.below(30) === 0) this.#raiseAlarm();
+    if (this.#random.below(60) === 0) this.#killLeader();
+    if (this.#random.below(4) === 0) this.#passTime(1_000);
+    if (this.#replica.index % ENTRIES_PER_CHECK === 0) this.checkRecords();
+  }
+
+  #propose(command: Command): void {
+    this.#sequence += 1;
+    this.#apply(
+      encodeEntry({ node: nodeName('judge'), actor: 'notifier', epoch: 1, sequence: this.#sequence }, command),
+    );
+  }
+
+  #apply(entry: Uint8Array): void {
+    const changes = this.#replica.apply(entry)?.changes ?? [];
+    this.#nowMs = wallMs(Math.max(this.#nowMs, wallMsOf(wallNs(this.#reader.meta().lastStamp))));
+    for (const change of changes) {
+      this.#follow(change, changes);
+      if (change.type === 'problemChanged') this.#notifier.changed(change, this.#nowMs);
+    }
+  }
+
+  #follow(change: Change, all: readonly Change[]): void {
+    const isEnabled = (job: JobName): boolean => this.#reader.job(job)?.disabled === false;
+    // The problem only stores the latest runs of each job.
+    const isStored = (job: JobName): boolean =>
+      all.filter((one) => (one.type === 'launchNoted' ? one.note.job : one.type === 'launchEnded' && one.job) === job)
+        .length <=
+      limits.runsPerAffectedJob / 2;
+    if (change.type === 'launchBegan') {
+      const input = this.#reader.get('runs', keyOfRun(change.job, change.runStamp))?.input;
+      if ((input?.command ?? input?.env) !== undefined) this.#trials.add(change.runStamp);
+    } else if (change.type === 'launchEnded' && !this.#trials.has(change.runStamp)) {
+      const { job, runStamp, result } = change;
+      if (result === 'succeeded') this.#troubled.delete(job);
+      if (!['failed', 'partially_failed', 'lost'].includes(result ?? '') || change.isCorrection || !isEnabled(job))
+        return;
+      this.#troubled.add(job);
+      if (isStored(job))
+        this.#expectOne(job, 'failed run in one problem', (run) => run.runStamp === runStamp && run.state !== 'late');
+    } else if (change.type === 'launchNoted' && change.note.result === 'missed' && isEnabled(change.note.job)) {
+      const { job, fromMs, toMs, reason } = change.note;
+      this.#troubled.add(job);
+      // Only these reasons are about whole due times. Otherwise, a time can be missed on several nodes, or repeatedly.
+      if (reason.code === 'not_in_time' && isStored(job))
+        this.#expectOne(
+          job,
+          'missed run in one problem',
+          (run) => run.state === 'missed' && run.dueMs === fromMs && run.atMs === toMs,
+        );
+      else this.#expect(change.problem !== undefined, `a missed run of ${job} belongs to no problem`);
+    } else if (change.type === 'jobDeleted') this.#troubled.delete(change.name);
+    else if (change.type === 'jobRenamed') {
+      if (this.#troubled.delete(change.name)) this.#troubled.add(change.to);
+    } else if (change.type === 'jobSet') {
+      const { name } = change.schedule;
+      if (!isEnabled(name)) this.#troubled.delete(name);
+      // Whether the trouble from before is a problem again depends on which runs are still stored.
+      else if (change.how === 'created' || change.how === 'enabled' || change.how === 'updated') {
+        if (
+          problemsOfJob(this.#reader, name).some(
+            ({ affected }) =>
+              affected.awaits === 'success' && affected.revision === 0 && affected.failures + affected.misses > 0,
+          )
+        )
+          this.#troubled.add(name);
+      }
+    }
+  }
+
+  #partsOf(job: JobName): readonly AffectedJob[] {
+    return this.#reader.list('problems').flatMap(({ id }) => this.#reader.get('affectedJobs', partKey(id, job)) ?? []);
+  }
+
+  #expectOne(job: JobName, what: ProblemCase, isRun: (run: AffectedRun) => boolean): void {
+    const found = this.#partsOf(job).filter(({ runs }) => runs.some(isRun)).length;
+    this.#expect(found === 1, `a run of ${job} belongs to ${found} problems (${what})`);
+    this.#count(what);
+  }
+
+  #raiseAlarm(): void {
+    const names = this.#reader.jobNamesAfter('', 100);
+    const job = names[this.#random.below(names.length + 1)];
+    if (job === undefined || this.#reader.job(job)?.disabled !== false) return;
+    const sinceMs = wallMs(this.#nowMs + 3_600_000);
+    const alarm = {
+      event: 'overdue',
+      sinceMs,
+      raisedMs: this.#nowMs,
+      limit: '1h',
+      explanation: '',
+      execution: '',
+    } as const;
+    this.#propose({ type: 'raiseAlarms', alarms: [{ job, alarm }] });
+    const found = this.#partsOf(job).filter(({ alarms }) => alarms.some(({ isOver }) => !isOver)).length;
+    this.#expect(found === 1, `the overdue job ${job} belongs to ${found} problems`);
+    this.#troubled.add(job);
+    this.#count('overdue job in one problem');
+  }
+
+  /** Messages that were on their way are lost, and nobody knows of those that have arrived but weren't recorded. */
+  #killLeader(): void {
+    if (this.#undelivered.length > 0) this.#count('leader killed with undelivered messages');
+    this.#undelivered = [];
+    this.#notifier = this.#newLeader();
+    this.#notifier.problems.begin(this.#nowMs);
+  }
+
+  #passTime(durationMs: number): void {
+    const { problems } = this.#notifier;
+    for (const message of this.#undelivered.splice(0)) {
+      const { recipient, notification } = message;
+      for (const id of notification.problems ?? [])
+        this.#lastMessages.set(`${id} ${'to' in recipient && recipient.to}`, notification);
+      problems.settled(message);
+    }
+    const recipients = problems.unsaved(1_000);
+    if (recipients.length > 0) this.#propose({ type: 'recordTold', recipients });
+    problems.saved(recipients);
+    this.#nowMs = wallMs(this.#nowMs + durationMs);
+    const effects = this.#notifier.check(this.#nowMs, { isLeader: true, isClockSettled: true });
+    this.#undelivered = effects.flatMap((effect) => (effect.type === 'notifyPeople' ? effect : []));
+  }
+
+  checkRecords(): void {
+    const reader = this.#reader;
+    const open = new Set(openProblems(reader).map(({ id }) => id));
+    const linked = new Set<JobName>();
+    for (const { id, jobs, openJobs, resolvedMs, downTags } of reader.list('problems')) {
+      const all = jobsOf(reader, id);
+      const affected = all.filter(({ end }) => end === null);
+      this.#expect(all.length === jobs && affected.length === openJobs, `the counters of problem ${id} are wrong`);
+      this.#expect(
+        (resolvedMs === null) === (openJobs > 0 || downTags !== null),
+        `problem ${id} is open without a cause, or resolved with one`,
+      );
+      this.#expect(open.has(id) === (resolvedMs === null), `the index contradicts problem ${id}`);
+      for (const one of affected) {
+        const { job, awaits, failures, misses, alarms } = one;
+        this.#expect(isAffected(one), `${job} is in problem ${id} without a cause`);
+        this.#expect(reader.get('jobProblems', job)?.includes(id) === true, `the index lacks ${job} in problem ${id}`);
+        if (awaits !== null && failures + misses > 0) linked.add(job);
+        if (
+          (awaits !== null && failures + misses > 0) ||
+          alarms.some(({ alarm, isOver }) => !isOver && alarm.event === 'overdue')
+        )
+          this.#expect(this.#troubled.has(job), `${job} is in problem ${id}, although it has succeeded, or is gone`);
+      }
+    }
+    for (const { name, status, disabled } of reader.jobsAfter('', 1_000)) {
+      const last = reader.runs(name, 1)[0];
+      const isFailing =
+        !disabled && status === 'failed' && last?.result === 'failed' && !this.#trials.has(last.runStamp);
+      if (isFailing && this.#troubled.has(name))
+        this.#expect(linked.has(name), `${name} is failing, but has no problem`);
+    }
+  }
+
+  /** Lets all pauses between messages pass, and compares the last messages with the jobs. */
+  checkMessages(): void {
+    for (let round = 0; round < 40; round += 1) this.#passTime(round < 15 ? 1_000 : 61_000);
+    for (const { id, mergedInto } of this.#reader.list('problems')) {
+      for (const team of mergedInto === null ? teams : []) {
+        const own = jobsOf(this.#reader, id).filter(({ job }) => teamOf(job) === team);
+        const reported = own.filter(
+          ({ failures, misses, revision, alarms }) => (failures + misses > 0 && revision > 0) || alarms.length > 0,
+        );
+        const last = this.#lastMessages.get(`${id} ${team}`);
+        // A message about several problems lists its jobs, and doesn't say which problems are over.
+        if ((last?.problems?.length ?? 1) > 1) continue;
+        const isAllClear = last !== undefined && (last.event === 'recovery' || / succeeded since$/.test(last.summary));
+        if (
+          reported.some(
+            (one) => (one.awaits !== null && one.failures + one.misses > 0) || one.alarms.some(({ isOver }) => !isOver),
+          )
+        ) {
+          this.#expect(last !== undefined && !isAllClear, `${team} doesn't know that problem ${id} is open`);
+          this.#count('last message is an alarm');
+        } else if (last !== undefined && reported.length > 0 && own.every(({ end }) => end?.how === 'succeeded')) {
+          this.#expect(isAllClear, `${team} doesn't know that problem ${id} is over`);
+          this.#count('last message is an all-clear');
+        }
+      }
+    }
+  }
+}
+
+/** Judges the problems that a log causes. Returns how often each case has occurred. */
+export function judgeProblems(entries: Entries, seed: number): ReadonlyMap<ProblemCase, number> {
+  const judge = new ProblemJudge(seed);
+  for (const entry of entries) judge.take(entry);
+  judge.checkRecords();
+  judge.checkMessages();
+  return judge.counts;
+}

@@ -1,0 +1,243 @@
+import { beforeEach, expect, it } from 'vitest';
+import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { problemLimits } from '../../../../../src/state/problems/limits.ts';
+import { effectOf } from '../../../../../src/web/pages/problems/words.ts';
+import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
+import { personWithRoles } from '../../../../support/api/login-provider.ts';
+
+let api: ApiHarness;
+beforeEach(() => {
+  api = new ApiHarness();
+});
+
+function get(target: string) {
+  api.watchProblems();
+  return JSON.parse(textOf(api.send('GET', target)));
+}
+
+const pass = (ms: number): void => {
+  api.state.nowMs = wallMs(api.state.nowMs + ms);
+};
+
+function run(name: string, outcome: 'success' | 'failed' | 'lost', line = 'db-4 refused connections'): void {
+  pass(10_000);
+  api.state.launch(name, 0);
+  for (const record of api.state.running(name)) api.state.finish(record, outcome, `exit status 1\n${line}\n`);
+}
+
+const onlyId = (): string => {
+  const { causes, nodes } = get('/v1/problems');
+  expect(causes.length + nodes.length).toBe(1);
+  return [...causes, ...nodes][0].id;
+};
+const acknowledge = (id: string, body: object = {}) =>
+  api.send('PUT', `/v1/problems/${id}/acknowledgement`, { body: JSON.stringify(body) });
+
+it('the page of a problem has its jobs, log, blocked jobs, runbook and actions, also after its end', () => {
+  api.state.setJob('extract', {
+    owner: 'Data',
+    metadata: { runbook: 'https://wiki/db' },
+    retention: { count: 1, age: null },
+  });
+  api.state.setJob('load', { schedule: '', parentJob: 'extract' });
+  api.state.setJob('report', { schedule: '', parentJob: 'load' });
+  for (const _ of [1, 2, 3]) run('extract', 'failed');
+  const id = onlyId();
+  acknowledge(id, { name: 'Mira', note: 'restarts' });
+  expect(get(`/v1/problems/${id}`)).toMatchObject({
+    kind: 'failure',
+    title: 'db-4 refused connections',
+    opened_at: '2026-11-21T07:05:10Z',
+    resolved_at: null,
+    acknowledged: { who: 'Mira' },
+    cause: { id, job_count: 1 },
+    runs: { failed: 3, missed: 0, late: 0 },
+    log: { job: 'extract', lines: ['exit status 1', 'db-4 refused connections'] },
+    jobs: [
+      {
+        problem: { job: 'extract', failures: 3, since: '2026-11-21T07:05:10Z' },
+        owner: 'Data',
+        end: null,
+        runs: { length: 3 },
+      },
+    ],
+    blocked: [
+      { job: 'load', after: 'extract' },
+      { job: 'report', after: 'load' },
+    ],
+    runbooks: ['https://wiki/db'],
+  });
+  run('extract', 'success');
+  expect(get(`/v1/problems/${id}`)).toMatchObject({
+    resolved_at: expect.stringContaining('07:05:40'),
+    acknowledged: null,
+    cause: null,
+    log: { lines: ['exit status 1', 'db-4 refused connections'] },
+    jobs: [{ end: { how: 'succeeded' } }],
+    blocked: [],
+    actions: [{ by: 'Mira', text: 'Acknowledged the problem: restarts' }, { text: 'The problem was resolved' }],
+  });
+  expect(get('/v1/resolved-problems')).toMatchObject([{ id, job: 'extract' }]);
+  expect(acknowledge(id).status).toBe(404);
+});
+
+it('a relapse soon after the end is the same problem, and a later one is a new problem', () => {
+  api.state.setJob('a');
+  const failAfter = (pauseMs: number): string => {
+    run('a', 'success');
+    pass(pauseMs);
+    run('a', 'failed');
+    return onlyId();
+  };
+  const first = failAfter(0);
+  expect(failAfter(9 * 60_000)).toBe(first);
+  expect(failAfter(problemLimits.relapseMs)).not.toBe(first);
+});
+
+it('an acknowledged job that fails with a new error has the same problem, with the new error', () => {
+  api.state.setJob('a');
+  run('a', 'failed');
+  const id = onlyId();
+  acknowledge(id, { note: 'restarts' });
+  run('a', 'failed', 'disk full');
+  expect(get('/v1/problems').causes).toMatchObject([
+    {
+      id,
+      title: 'disk full',
+      since: '2026-11-21T07:05:10Z',
+      acknowledged: { note: 'restarts', at: '2026-11-21T07:05:10Z' },
+    },
+  ]);
+});
+
+it('a user only sees the problems, and the parts of them, that concern their jobs', () => {
+  for (const name of ['billing-a', 'shop-a', 'shop-b']) api.state.setJob(name);
+  run('shop-b', 'failed', 'secret error');
+  const foreign = onlyId();
+  for (const name of ['billing-a', 'shop-a']) run(name, 'failed');
+  const shared = get('/v1/problems?job=billing-a').causes[0].id;
+  const headers = personWithRoles(api, ['viewer', 'billing-']);
+  expect(api.send('GET', `/v1/problems/${foreign}`, { headers }).status).toBe(404);
+  const text = textOf(api.send('GET', `/v1/problems/${shared}`, { headers }));
+  expect([text.includes('billing-a'), text.includes('shop-')]).toEqual([true, false]);
+  expect(api.send('GET', `/v1/problems/${'x'.repeat(3_000)}`).status).toBe(404);
+});
+
+const gpuNode = { ...testMember, name: nodeName('gpu1'), tags: { gpu: 'yes' } };
+
+it('a dead node is a problem until it is back, even if it affects no job', () => {
+  api.members = [testMember, { ...gpuNode, status: 'failed' }];
+  const id = onlyId();
+  expect(acknowledge(id, { name: 'Mira' }).status).toBe(200);
+  expect(get('/v1/problems').nodes).toMatchObject([{ title: 'Node gpu1 is down', acknowledged: { who: 'Mira' } }]);
+  expect(textOf(api.send('GET', '/metrics'))).toMatch(/^carillon_problems_open\{kind="node"\} 1$/m);
+  api.members = [testMember, gpuNode];
+  expect(get('/v1/problems').nodes).toEqual([]);
+  expect(get(`/v1/problems/${id}`).resolved_at).not.toBeNull();
+});
+
+it.each(['before', 'after'])(
+  'the lost and missed runs of a dead node are one problem, if they are recorded %s its failure',
+  (order) => {
+    const names = ['a', 'b', 'c'];
+    for (const name of names) api.state.setJob(name, { tags: { gpu: 'yes' }, schedule: '@manually' });
+    pass(1_000);
+    api.state.run('a', ['gpu1']);
+    api.members = [testMember, { ...gpuNode, status: 'failed' }];
+    if (order === 'after') api.watchProblems();
+    for (const record of api.state.running('a')) api.state.finish(record, 'lost');
+    api.state.run('b', []);
+    const id = onlyId();
+    acknowledge(id, { note: 'new disk' });
+    pass(60_000);
+    const { causes } = get('/v1/problems');
+    expect(causes).toMatchObject([
+      { id, kind: 'node', title: 'Node gpu1 is down', job_count: 3, acknowledged: { note: 'new disk' } },
+    ]);
+    expect(effectOf(causes[0]).words).toBe('3 jobs were interrupted, or need this node');
+  },
+);
+
+it('an outage of the server is one problem with its missed, late and interrupted runs', () => {
+  for (const name of ['lost', 'often', 'rare', 'late']) api.state.setJob(name);
+  pass(1_000);
+  api.state.launch('lost', 0);
+  const downMs = api.state.nowMs;
+  pass(120_000);
+  const { nowMs } = api.state;
+  for (const record of api.state.running('lost')) api.state.finish({ ...record, startedAtNs: wallNsOf(nowMs) }, 'lost');
+  const missed = (name: string, fromMs: number, toMs: number, count: number) => {
+    const { scheduleRevision } = api.state.job(name);
+    return {
+      name: jobName(name),
+      scheduleRevision,
+      fromMs: wallMs(fromMs),
+      toMs: wallMs(toMs),
+      count,
+      reason: '',
+      next: null,
+    };
+  };
+  const items = [
+    missed('often', downMs + 1_000, downMs + 45_000, 45),
+    missed('rare', downMs + 58_000, downMs + 58_000, 1),
+  ];
+  api.state.apply({ type: 'missed', items, nowMs });
+  pass(-30_000);
+  api.state.launch('late', 0, ['n0'], -30_000);
+  pass(30_000);
+  expect(get(`/v1/problems/${onlyId()}`)).toMatchObject({
+    kind: 'outage',
+    title: 'No server from 07:05 to 07:07',
+    job_count: 4,
+    runs: { failed: 1, missed: 46, late: 1 },
+  });
+});
+
+it('an overdue job is a problem until it succeeds, or belongs to the problem that makes it fail', () => {
+  for (const name of ['idle', 'failing'])
+    api.state.setJob(name, { schedule: '@manually', notify: { on: [], to: [], overdueAfter: '1h' } });
+  api.state.run('failing');
+  for (const record of api.state.running('failing')) api.state.finish(record, 'failed', 'exit status 1\nno route\n');
+  const { nowMs } = api.state;
+  const alarm = {
+    event: 'overdue',
+    sinceMs: nowMs,
+    raisedMs: nowMs,
+    limit: '1h',
+    explanation: '',
+    execution: '',
+  } as const;
+  api.state.apply({ type: 'raiseAlarms', alarms: ['idle', 'failing'].map((job) => ({ job: jobName(job), alarm })) });
+  expect(get('/v1/problems').causes).toMatchObject([
+    { title: 'no route', latest: { alarm: 'it has not succeeded for 1h' } },
+    { kind: 'overdue', title: 'idle has not succeeded for 1h' },
+  ]);
+  api.state.run('idle');
+  for (const record of api.state.running('idle')) api.state.finish(record, 'success');
+  expect(get('/v1/problems').causes).toHaveLength(1);
+});
+
+it('the metrics contain the open problems of each kind, and the last success of each job', () => {
+  for (const name of ['a', 'b']) api.state.setJob(name);
+  run('a', 'success');
+  const successSeconds = Math.floor(api.state.nowMs / 1_000);
+  for (const name of ['a', 'b']) run(name, 'failed');
+  const lines = textOf(api.send('GET', '/metrics')).split('\n');
+  expect(lines).toContain('carillon_problems_open{kind="failure"} 1');
+  expect(lines).toContain('carillon_problems_open{kind="outage"} 0');
+  expect(lines.filter((line) => line.startsWith('carillon_job_last_success'))).toEqual([
+    `carillon_job_last_success_timestamp_seconds{job_name="a"} ${successSeconds}`,
+  ]);
+});
+
+it('the leader writes nothing if its search finds what is already stored', () => {
+  api.members = [testMember, { ...gpuNode, status: 'failed' }];
+  api.state.setJob('waits', { tags: { gpu: 'yes' } });
+  api.state.setJob('typo', { tags: { gpu: 'yse' } });
+  api.watchProblems();
+  const index = api.state.reader.appliedIndex();
+  pass(60_000);
+  api.watchProblems();
+  expect(api.state.reader.appliedIndex()).toBe(index);
+});

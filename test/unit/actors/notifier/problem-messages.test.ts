@@ -1,0 +1,304 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { definition } from '../../../../actors/notifier/actor.ts';
+import { ALL_CLEAR_HOLD_MS } from '../../../../actors/notifier/core/problem-news.ts';
+import type { NotifierCommand } from '../../../../actors/notifier/protocol.ts';
+import { jobName, logIndex, nodeName, term, wallMs, wallNsOf } from '../../../../src/common/units.ts';
+import type { Mail } from '../../../../src/notifications/mail.ts';
+import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.ts';
+import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
+import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import type { NotifyPolicy } from '../../../../src/state/notifications/notify-policy.ts';
+import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
+import { testRules } from '../../../support/api/api-harness.ts';
+import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { NODE, StateHarness, T0 } from '../../../support/state/state-harness.ts';
+
+let notifier: ActorHarness<NotifierCommand>;
+let state: StateHarness;
+let mails: Mail[];
+let chats: string[];
+let isMailServerStuck: boolean;
+/** Whether the cluster refuses new commands, because a server has not been upgraded. */
+let isUpgrading: boolean;
+
+function startLeader(atMs: number): void {
+  notifier = new ActorHarness<NotifierCommand>('notifier', atMs);
+  const senders = {
+    http: async () => undefined,
+    mail: (_: unknown, mail: Mail) =>
+      new Promise<void>((resolve) => isMailServerStuck || (mails.push(mail) && resolve())),
+    fluent: async () => undefined,
+    slack: async (_: unknown, { text }: { readonly text: string }) => void chats.push(text),
+  };
+  const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
+  const settings = {
+    mail: { account, payload: '' },
+    preWebhook: null,
+    webhook: null,
+    cronitorEndpoint: '',
+    slackTeams: {},
+  };
+  notifier.start(
+    definition,
+    { nodeName: NODE, settings, publicUrl: 'https://jobs/' },
+    {
+      store: { open: () => state.store },
+      senders,
+      secretKeys: new SecretKeys({ file: '', keys: newSecretsKey() }),
+      timers: { after: (delayMs, fire) => notifier.after(delayMs, fire).cancel },
+      rules: () => testRules,
+    },
+  );
+  notifier.deliver({
+    type: 'leadership',
+    term: term(1),
+    leader: NODE,
+    isLeader: true,
+    barrier: logIndex(0),
+    readableFrom: logIndex(0),
+  });
+}
+
+function killLeader(): void {
+  state.changes.length = 0;
+  startLeader(notifier.context.wallNow() + 1_000);
+}
+
+function commitProposals(): void {
+  for (const { message } of notifier.sent.splice(0)) {
+    const { type, entry, sequence } = message as {
+      readonly type: string;
+      readonly entry: Uint8Array;
+      readonly sequence: number;
+    };
+    if (type !== 'propose') continue;
+    const { command, origin } = decodeEntry(entry);
+    if (isUpgrading)
+      notifier.deliver({ type: 'proposalRefused', sequence, reason: 'servers_too_old' } as NotifierCommand);
+    else
+      notifier.deliver({
+        type: 'proposalApplied',
+        ...origin,
+        result: state.apply(command),
+        index: logIndex(1),
+      } as NotifierCommand);
+  }
+}
+
+let told = 0;
+
+/** Returns the subjects of the emails that are sent in this time. */
+async function pass(seconds: number): Promise<readonly string[]> {
+  for (let second = 0; second < seconds; second += 1) {
+    const changes = state.changes.splice(0);
+    notifier.deliver({ type: 'changed', after: logIndex(0), appliedIndex: logIndex(1), changes });
+    notifier.advance(1_000);
+    await new Promise((resolve) => setImmediate(resolve));
+    state.nowMs = wallMs(notifier.context.wallNow());
+    commitProposals();
+  }
+  const subjects = mails.slice(told).map(({ subject }) => subject);
+  told = mails.length;
+  return subjects;
+}
+
+beforeEach(async () => {
+  [mails, chats, told, isMailServerStuck, isUpgrading] = [[], [], 0, false, false];
+  state = new StateHarness();
+  startLeader(T0);
+  await pass(60);
+});
+
+const onCall: NotifyPolicy = { on: ['failure', 'missed', 'late', 'recovery'], to: ['mail:ann@b.c'] };
+const REFUSED = 'db-4 refused connections';
+
+function create(count: number, fields: Partial<SubmittedJob> = {}, prefix = 'job'): readonly string[] {
+  const names = Array.from({ length: count }, (_, at) => `${prefix}${at}`);
+  for (const name of names) state.setJob(name, { notify: onCall, timezone: 'UTC', ...fields });
+  return names;
+}
+
+function end(names: readonly string[], outcome: 'failed' | 'success' | 'lost', line = REFUSED): void {
+  for (const name of names) {
+    state.nowMs = wallMs(state.nowMs + 1);
+    state.launch(name, 0);
+    for (const record of state.running(name)) state.finish(record, outcome, `exit status 1\n${line}\n`);
+  }
+}
+
+function acknowledge(untilMs: number | null): void {
+  const [{ id: cause, openJobs: jobs } = { id: '', openJobs: 0 }] = openProblems(state.reader);
+  const value = {
+    cause,
+    who: 'ann',
+    note: '',
+    atMs: state.nowMs,
+    untilMs: untilMs === null ? null : wallMs(untilMs),
+    jobs,
+    prefix: '',
+  };
+  state.apply({ type: 'acknowledge', cause, value });
+}
+
+describe('a database that fails', () => {
+  it('causes one email with the time, the runbook and the page of the problem, and one reply at the end', async () => {
+    const jobs = create(12, { metadata: { runbook: 'https://wiki/db' } });
+    end(jobs, 'failed');
+    const [{ id } = { id: '' }] = openProblems(state.reader);
+    expect(await pass(351)).toEqual([`12 jobs failed: ${REFUSED}`]);
+    expect(mails[0]?.text).toMatch(/The problem began at \d\d:\d\d \(UTC\)\.\nRunbook: https:\/\/wiki\/db\n/);
+    expect(mails[0]?.text).toContain(`acknowledge it or rerun its jobs: https://jobs/ui/problems/${id}\n`);
+    end(jobs.slice(0, 3), 'success');
+    expect(await pass(9)).toEqual([]);
+    end(jobs.slice(3), 'success');
+    expect(await pass(900)).toEqual([`Resolved after 6 min: ${REFUSED} (12 jobs)`]);
+    expect(mails.map(({ thread }) => thread?.references)).toEqual([[], [mails[0]?.thread?.id]]);
+  });
+
+  it('is reported when it fails again, although it was acknowledged until the morning', async () => {
+    const jobs = create(12);
+    end(jobs, 'failed');
+    await pass(5);
+    acknowledge(state.nowMs + 6 * 3_600_000);
+    end(jobs, 'failed');
+    expect(await pass(120)).toEqual([]);
+    end(jobs, 'success');
+    expect(await pass(540)).toEqual([expect.stringMatching(/^Resolved after /)]);
+    end(jobs, 'failed');
+    expect(await pass(3)).toEqual([`12 jobs failed again: ${REFUSED}`]);
+    expect(mails.at(-1)?.thread?.references).toEqual([mails[0]?.thread?.id]);
+  });
+
+  it('is reported immediately when it fails again soon after the all-clear, and the next all-clear waits', async () => {
+    const jobs = create(5);
+    end(jobs, 'failed');
+    await pass(5);
+    end(jobs, 'success');
+    expect(await pass(20)).toHaveLength(1);
+    end(jobs, 'failed');
+    expect(await pass(3)).toEqual([`5 jobs failed again: ${REFUSED}`]);
+    end(jobs, 'success');
+    expect(await pass(ALL_CLEAR_HOLD_MS / 1_000 - 2)).toEqual([]);
+    expect(await pass(5)).toEqual([expect.stringMatching(/^Resolved after /)]);
+  });
+
+  it('causes further messages after increasing pauses', async () => {
+    const [first = '', ...others] = create(3);
+    end([first], 'failed');
+    expect(await pass(3)).toEqual([`job0 failed on n0: exit status 1 (${REFUSED})`]);
+    end(others, 'failed');
+    expect(await pass(57)).toEqual([]);
+    expect(await pass(4)).toEqual([`2 more jobs failed: ${REFUSED}`]);
+    end([first, ...others], 'failed');
+    expect(await pass(295)).toEqual([]);
+    expect(await pass(6)).toEqual([`3 jobs failed again: ${REFUSED}`]);
+  });
+
+  it('causes one message if the jobs report it with different errors', async () => {
+    const jobs = create(5);
+    for (const [at, job] of jobs.entries())
+      end([job], 'failed', ['is down', 'refused', 'no route', 'gone', 'broken'][at]);
+    expect(await pass(5)).toEqual(['5 jobs failed']);
+    end(jobs, 'success');
+    expect(await pass(5)).toEqual(['5 jobs succeeded again']);
+    expect(mails[1]?.thread?.references).toEqual([mails[0]?.thread?.id]);
+  });
+
+  it('gives a team the all-clear for its own jobs while the problem continues for others', async () => {
+    const own = create(2);
+    const others = create(1, { notify: { ...onCall, to: ['mail:bob@b.c'] } }, 'other');
+    end([...own, ...others], 'failed');
+    await pass(5);
+    end(own, 'success');
+    expect(await pass(5)).toEqual([`All 2 jobs succeeded again, but the problem continues: ${REFUSED}`]);
+  });
+});
+
+it('an acknowledged problem causes no messages until its time limit, or until it affects more jobs', async () => {
+  const [first = '', second = ''] = create(2);
+  end([first], 'failed');
+  await pass(5);
+  acknowledge(state.nowMs + 200_000);
+  end([first], 'failed', 'disk full');
+  expect(await pass(195)).toEqual([]);
+  expect(await pass(10)).toEqual(['job0 failed on n0: exit status 1 (disk full)']);
+  acknowledge(null);
+  end([second], 'failed', 'disk full');
+  expect(await pass(310)).toEqual(['job1 failed on n0: exit status 1 (disk full)']);
+});
+
+it('an outage of the server is one message about its interrupted, missed and late runs', async () => {
+  const [lost = '', missed = '', late = ''] = create(3);
+  state.launch(lost, 1);
+  const dueMs = wallMs(state.nowMs + 1_000);
+  await pass(120);
+  for (const record of state.running(lost)) state.finish({ ...record, startedAtNs: wallNsOf(state.nowMs) }, 'lost');
+  const item = { name: jobName(missed), scheduleRevision: state.job(missed).scheduleRevision, next: null };
+  state.apply({
+    type: 'missed',
+    items: [{ ...item, fromMs: dueMs, toMs: dueMs, count: 1, reason: '' }],
+    nowMs: state.nowMs,
+  });
+  state.launch(late, 0, ['n0'], -30_000);
+  expect(await pass(120)).toEqual([
+    expect.stringMatching(
+      /^3 jobs were interrupted, did not run or started late: No server from \d\d:\d\d to \d\d:\d\d$/,
+    ),
+  ]);
+});
+
+it('a node that is down is one message about its interrupted and missed runs', async () => {
+  const [lost = '', missed = ''] = create(2, { tags: { gpu: 'yes' } });
+  end([lost], 'lost');
+  state.apply({
+    type: 'recordFindings',
+    nowMs: state.nowMs,
+    nodes: [{ node: nodeName('n0'), tags: { gpu: 'yes' } }],
+    jobs: [],
+    expired: [],
+  });
+  state.launch(missed, 1, []);
+  expect(await pass(120)).toEqual(['2 jobs were interrupted or did not run: Node n0 is down']);
+});
+
+describe('an overdue job', () => {
+  const overdue = { schedule: '@manually', notify: { on: [], to: ['mail:ann@b.c'], overdueAfter: '1m' } };
+
+  it('is reported once, even if the leader changes, and again when it has succeeded', async () => {
+    const jobs = create(1, overdue);
+    expect(await pass(70)).toEqual(['job0 has not succeeded for 1m']);
+    killLeader();
+    expect(await pass(90)).toEqual([]);
+    end(jobs, 'success');
+    expect(await pass(5)).toEqual(['job0 succeeded again on n0']);
+  });
+
+  it('is reported while older servers prevent storing the problem', async () => {
+    isUpgrading = true;
+    create(1, overdue);
+    expect(await pass(100)).toEqual(['job0 has not succeeded for 1m']);
+  });
+});
+
+it('a restarted notifier sends the email that had not arrived, but not the chat message that had', async () => {
+  const jobs = create(2, { notify: { ...onCall, to: ['mail:ann@b.c', 'slack:http://chat/x'] } });
+  isMailServerStuck = true;
+  end(jobs, 'failed');
+  await pass(5);
+  isMailServerStuck = false;
+  killLeader();
+  expect([await pass(60), chats.length]).toEqual([[`2 jobs failed: ${REFUSED}`], 1]);
+  expect(chats[0]).toMatch(/<https:\/\/jobs\/ui\/problems\/\w{8}\|Open in Carillon>/);
+});
+
+it('a new leader does not repeat what a leader of the previous release has reported', async () => {
+  const [known = '', other = ''] = create(2);
+  end([known], 'failed');
+  state.apply({ type: 'recordNotified', mark: { untilMs: wallMs(state.nowMs + 100), waiting: [] } });
+  state.nowMs = wallMs(state.nowMs + 200);
+  end([other], 'failed', 'disk full');
+  killLeader();
+  expect(await pass(60)).toEqual(['job1 failed on n0: exit status 1 (disk full)']);
+  end([known], 'success');
+  expect(await pass(5)).toEqual(['job0 succeeded again on n0']);
+});
