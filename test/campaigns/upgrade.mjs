@@ -1,5 +1,5 @@
 // `npm run upgrade`: upgrades three servers from an earlier release to this one, one after the other, while jobs start
-// every second. Also checks that both releases compute the same state from the same commands.
+// every second. Also checks that both releases make the same decisions for the same commands.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

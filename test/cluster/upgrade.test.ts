@@ -59,7 +59,7 @@ async function untilAllRun(nodes: readonly NodeProcess[], observer: Observer): P
 }
 
 describe.runIf(earlier !== '')('three servers of an earlier release', () => {
-  it('three servers miss no runs while they are upgraded one by one', {
+  it('three servers miss no runs while they are upgraded one by one, even if the leader is killed', {
     timeout: 900_000,
   }, async () => {
     const folder = new TemporaryFolder();
@@ -77,10 +77,10 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
     });
     const servers = nodes.filter(({ isAgent }) => !isAgent);
     const hits: Hit[] = [];
-    const hit = async (node: NodeProcess, act: () => void = () => undefined): Promise<void> => {
+    const hit = async (node: NodeProcess, act: () => void = () => undefined, isKilled = false): Promise<void> => {
       const begun: Hit = { node: node.name, fromMs: Date.now(), toMs: Number.POSITIVE_INFINITY };
       hits.push(begun);
-      await node.stop();
+      await (isKilled ? node.kill() : node.stop());
       act();
       await node.boot();
       begun.toMs = Date.now();
@@ -106,7 +106,14 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
             (await asked.request({ method: 'GET', path: `/v1/jobs/${name}` })).status === 200;
           await waitUntil(has, { what: `${asked.name} has ${name}`, deadlineMs: 30_000, seen: () => asked.log });
         }
+        // After the last server, this interrupts the copying of the leader's state.
+        if (node !== servers[0]) await hit(await leaderOf(nodes), undefined, true);
       }
+      await waitUntil(() => servers.filter(({ log }) => log.includes('copied the state')).length >= 2, {
+        what: 'the followers have replaced their converted states',
+        deadlineMs: 120_000,
+        seen: () => servers.map(({ log }) => log).join('\n'),
+      });
       for (const agent of nodes.filter(({ isAgent }) => isAgent)) await hit(agent);
       const due = ticksBetween(ticks, fromMs, Date.now() - 1_000);
       const asked = await leaderOf(nodes);
