@@ -5,9 +5,10 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { decodeLogEntry, encodeLogEntry, entryKey } from '../../actors/log/records.ts';
 import { logIndex } from '../../src/common/units.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
-import { decodeJob, encodeJob } from '../../src/state/jobs/job-codec.ts';
+import type { JobSettings } from '../../src/state/jobs/records.ts';
 import { tableKey } from '../../src/state/machine/keys.ts';
 import { decodeEntry } from '../../src/state/machine/log-entries.ts';
+import { rowOf } from '../../src/state/machine/tables.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store, StoreName } from '../../src/store/port.ts';
 import { fewThreads, type NodeProcess } from '../support/processes/node-process.ts';
@@ -52,6 +53,14 @@ async function withStore(node: NodeProcess, name: StoreName, use: (store: Store)
   });
   store.close();
 }
+
+/** Changes the stored job `bad` without a command. The record itself remains intact. */
+const falsifyJob = (node: NodeProcess, changes: Partial<JobSettings>): Promise<void> =>
+  withStore(node, 'state', (state) => {
+    const key = tableKey('jobs', 'bad');
+    const { encode, decode } = rowOf('jobs');
+    state.publish([{ key, value: encode({ ...decode(state.get(key) ?? new Uint8Array(0)), ...changes }) }]);
+  });
 
 /** Returns the index of the log entry that created the job. */
 function creationOf(log: Store, name: string): number {
@@ -157,13 +166,7 @@ describe('carillon recover', { timeout: 90_000 }, () => {
 
   it('rebuilds a corrupted state from the log', async () => {
     await stoppedNode(async (node, dkron) => {
-      await withStore(node, 'state', (state) => {
-        const key = tableKey('jobs', 'bad');
-        const job = decodeJob(state.get(key) ?? new Uint8Array(0));
-        state.publish([
-          { key, value: encodeJob({ ...job, executorConfig: { command: 'rm -rf /tmp/what-nobody-wrote' } }) },
-        ]);
-      });
+      await falsifyJob(node, { executorConfig: { command: 'rm -rf /tmp/what-nobody-wrote' } });
       await untilItStops(node);
       expect(node.log).toContain(`exit code ${exitCodes.stateDiffers}`);
       expect((await recover(node)).text).toContain('carillon recover --rebuild-state');
@@ -206,12 +209,7 @@ describe('carillon recover', { timeout: 90_000 }, () => {
 
   it('carillon recover --accept-state accepts a state that can no longer be rebuilt from the log', async () => {
     await stoppedNode(async (node, dkron) => {
-      await withStore(node, 'state', (state) => {
-        const key = tableKey('jobs', 'bad');
-        state.publish([
-          { key, value: encodeJob({ ...decodeJob(state.get(key) ?? new Uint8Array(0)), owner: 'nobody' }) },
-        ]);
-      });
+      await falsifyJob(node, { owner: 'nobody' });
       await untilItStops(node);
       expect(await recover(node, '--accept-state', '--yes')).toMatchObject({ code: 0 });
       await node.boot();
