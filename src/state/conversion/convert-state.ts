@@ -13,6 +13,7 @@ import {
 } from '../../common/units.ts';
 import { pooledText } from '../../encoding/msgpack.ts';
 import type { Store, StoreWrite } from '../../store/port.ts';
+import type { JobDefinition } from '../jobs/records.ts';
 import { keyText, singleKey } from '../machine/keys.ts';
 import { Overlay } from '../machine/overlay.ts';
 import type { StateMeta } from '../machine/state-meta.ts';
@@ -74,6 +75,13 @@ export function convertNext(store: Store, origin: number): ConversionStep {
     if (table === job) jobs += 1;
   }
   return { writes: step.drain(), jobs };
+}
+
+/** Visits all jobs, whether they have been converted or not. */
+export function visitJobsBeforeConversion(store: Store, visit: (job: JobDefinition) => void): void {
+  const { code, decode } = previousTables.job;
+  store.range({ from: Uint8Array.of(code), to: Uint8Array.of(code + 1) }, (_, value) => void visit(decode(value)));
+  new StateReader(store).eachJob(visit);
 }
 
 class Step {
