@@ -88,9 +88,18 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   handle({ path, body: { at, params }, caller, call }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
     const job = findJob(services, path.job);
     const key = readRunKey(call);
+    if (key.includes('/'))
+      refuse('run_invalid', "the Idempotency-Key of a planned run becomes part of a path, so it can't contain /");
     const input = inputOf(params) ?? null;
     // The time of a repeated request may have passed, and its job may be disabled by now.
     const known = key === '' ? undefined : findPlan(services.state, job.name, key);
+    // Only an absolute time means the same in each request.
+    const statedMs = /^\d{4}-.*(?:Z|[+-]\d\d:\d\d)$/i.test(at) ? Date.parse(at) : Number.NaN;
+    if (known !== undefined && Math.abs(statedMs - known.scheduledAtMs) >= 1_000)
+      refuse(
+        'run_invalid',
+        'this Idempotency-Key belongs to a run at another time: to move a run, cancel it, and use a new key',
+      );
     if (known !== undefined)
       return isSamePlan(known, input) ? plannedRunJson(services, known) : refuse('run_invalid', reusedKeyMessage);
     const nowMs = services.nowMs();

@@ -198,6 +198,7 @@ function beginStep(ledger: Ledger, rerun: Rerun, at: number, step: PlannedStep, 
   const input = inputOfStep(rerun, step) ?? { params: {} };
   const obstacle = findStepObstacle(ledger, job, input);
   if (obstacle !== null) return { type: 'refused', reason: because('refused', obstacle) };
-  const request = { rerun: ref, startedBy: { how: kind, who }, waitsForOthers: kind !== 'plan' };
+  const startedBy = { how: kind, who, ...(step.repeats === undefined ? {} : { repeats: step.repeats }) };
+  const request = { rerun: ref, startedBy, waitsForOthers: kind !== 'plan' };
   return startRequestedRun(ledger, { job, scheduledAtMs, input, ...request }, nowNs, out);
 }

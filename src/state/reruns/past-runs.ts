@@ -1,16 +1,25 @@
-import { instantOfMs, type JobName, type WallMs, wallMs, wallMsOf, wallMsOfInstant } from '../../common/units.ts';
+import {
+  instantOfMs,
+  type JobName,
+  type Stamp,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallMsOfInstant,
+} from '../../common/units.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import type { StateReads } from '../machine/reads.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import type { DueOutcome, RunInput } from '../runs/records.ts';
-import { isRepetition, isTrialRun, type StoredRun } from '../runs/runs.ts';
+import { isRepetition, isRequestedRun, isTrialRun, type StoredRun } from '../runs/runs.ts';
 import { rerunLimits } from './limits.ts';
 import type { RerunCause, RerunRequest } from './records.ts';
 
 export interface PastRunSources {
-  readonly state: OutcomeReads & Pick<StateReads, 'runs'>;
+  readonly state: OutcomeReads & Pick<StateReads, 'runs' | 'single'>;
   readonly rules: Pick<JobRules, 'preview' | 'dueTimes'>;
   /** Called if the due times in a period can't be determined, because the schedule has changed since then. */
   readonly onUnknownTimes: (job: JobName, period: MissedPeriod) => void;
@@ -32,6 +41,10 @@ export interface PastRun {
   readonly scheduledAtMs: WallMs;
   readonly cause: RerunCause;
   readonly input: RunInput | undefined;
+  /** The run, if a user has requested it, and all servers can store this. */
+  readonly repeats: Stamp | undefined;
+  /** Whether a user has requested the run, and its input is unknown, because retention has deleted it. */
+  readonly isInputLost: boolean;
   /** Why the run doesn't have to be repeated. Null if it has to be. */
   readonly settled: string | null;
 }
@@ -47,64 +60,86 @@ const causeOfResult: Readonly<Record<DueOutcome, RerunCause | null>> = {
   skipped: 'skipped',
 };
 
+/** The result of a due time, or that of one of the requested runs at this time. */
+interface Found {
+  readonly atMs: WallMs;
+  readonly result: DueOutcome;
+  readonly runStamp: Stamp | undefined;
+  /** The stored runs that it stands for, including those that have repeated it. */
+  readonly own: readonly StoredRun[];
+}
+
 /** Returns the runs of a job in this period that had one of the requested results, in the order of their due times. */
 export function findPastRuns(sources: PastRunSources, job: PastJob, request: RerunRequest): readonly PastRun[] {
   const { state } = sources;
   const outcomes = new StoredOutcomes(state, job.name, sources.rules);
-  const found = new Map<WallMs, DueOutcome>();
-  for (const range of outcomes.between(request.fromMs, wallMs(request.toMs + 1))) {
-    const cause = causeOfResult[range.kind];
+  const ranges = outcomes.between(request.fromMs, wallMs(request.toMs + 1)).filter(({ kind, isTrial }) => {
+    const cause = causeOfResult[kind];
     // A trial run is only repeated if the request selects a single due time.
-    const isLeftOut = range.isTrial === true && request.fromMs !== request.toMs;
-    if (cause === null || !request.causes.includes(cause) || isLeftOut) continue;
+    return cause !== null && request.causes.includes(cause) && (isTrial !== true || request.fromMs === request.toMs);
+  });
+  if (ranges.length === 0) return [];
+  const runs = state.runs(job.name);
+  const found = new Map<WallMs | Stamp, Found>();
+  for (const range of ranges) {
+    const named = runs.find(({ runStamp }) => runStamp === range.runStamp);
+    const runStamp = named === undefined || isRequestedRun(named) ? range.runStamp : undefined;
     for (const atMs of timesOfRange(sources, job, range, request)) {
       // Another range may contain the final result of this due time.
-      if (range.isEven || outcomes.of(atMs)?.kind === range.kind) found.set(atMs, range.kind);
+      if (!range.isEven && outcomes.of(atMs)?.kind !== range.kind) continue;
+      const own = runs.filter((run) => run.scheduledAtMs === atMs && belongsTo(run, runStamp));
+      found.set(runStamp ?? atMs, { atMs, result: range.kind, runStamp, own });
     }
   }
-  if (found.size === 0) return [];
-  const runs = state.runs(job.name);
-  const repeated = repeatedManually(found, runs);
+  const sorted = [...found.values()].sort((a, b) => a.atMs - b.atMs || Number((a.runStamp ?? 0n) - (b.runStamp ?? 0n)));
+  const repeated = repeatedManually(sorted, runs);
   const lastSuccessMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
-  return [...found]
-    .sort(([a], [b]) => a - b)
-    .map(([scheduledAtMs, result]) => {
-      const own = runs.filter((run) => run.scheduledAtMs === scheduledAtMs);
-      const ends = own.flatMap(({ executions }) => executions).map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
-      const hasRecovered = request.skipsRecovered && lastSuccessMs > Math.max(scheduledAtMs, ...ends);
-      const settled =
-        (outcomes.isRepeated(scheduledAtMs) ? 'has succeeded since' : null) ??
-        (own.some((run) => run.result === null) ? 'is running now' : null) ??
-        (result === 'stopped' ? 'was stopped by a user' : null) ??
-        (result === 'replaced' ? 'was replaced by a newer run' : null) ??
-        (repeated.has(scheduledAtMs) ? 'was repeated manually, and succeeded' : null) ??
-        (hasRecovered ? 'the job has succeeded since' : null);
-      return {
-        scheduledAtMs,
-        cause: causeOfResult[result] ?? 'failed',
-        input: (own.find((run) => run.result === result) ?? own[0])?.input,
-        settled,
-      };
-    });
+  const namesRuns = (state.single('ruleLevel') ?? 0) >= release07Level;
+  return sorted.map((one) => {
+    const { atMs, result, runStamp, own } = one;
+    const ends = own.flatMap(({ executions }) => executions).map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
+    const hasRecovered = request.skipsRecovered && lastSuccessMs > Math.max(atMs, ...ends);
+    const settled =
+      (outcomes.isRepeated(atMs, runStamp) ? 'has succeeded since' : null) ??
+      (own.some((run) => run.result === null) ? 'is running now' : null) ??
+      (result === 'stopped' ? 'was stopped by a user' : null) ??
+      (result === 'replaced' ? 'was replaced by a newer run' : null) ??
+      (repeated.has(one) ? 'was repeated manually, and succeeded' : null) ??
+      (hasRecovered ? 'the job has succeeded since' : null);
+    return {
+      scheduledAtMs: atMs,
+      cause: causeOfResult[result] ?? 'failed',
+      input: inputOf(one),
+      repeats: namesRuns ? runStamp : undefined,
+      isInputLost: runStamp !== undefined && own.length === 0,
+      settled,
+    };
+  });
 }
 
+/** Whether a run is the requested run with this stamp, or repeats it. Without a stamp, the same for a due time. */
+function belongsTo(run: StoredRun, runStamp: Stamp | undefined): boolean {
+  if (!isRequestedRun(run)) return runStamp === undefined || isRepetition(run);
+  return runStamp !== undefined && (run.runStamp === runStamp || run.startedBy?.repeats === runStamp);
+}
+
+const inputOf = ({ own, result }: Found): RunInput | undefined =>
+  (own.find((run) => run.result === result) ?? own[0])?.input;
+
 /**
- * Returns the due times of failed runs that a user has already repeated: the job was started manually with the same
- * parameters later on, and succeeded. Each success only counts for the last failure before it.
+ * Returns the failed runs that a user has already repeated: the job was started manually with the same parameters later
+ * on, and succeeded. Each success only counts for the last failure before it.
  */
-function repeatedManually(found: ReadonlyMap<WallMs, DueOutcome>, runs: readonly StoredRun[]): ReadonlySet<WallMs> {
-  const textOf = (run: StoredRun | undefined): string => JSON.stringify(run?.input ?? { params: {} });
+function repeatedManually(found: readonly Found[], runs: readonly StoredRun[]): ReadonlySet<Found> {
+  const textOf = (input: RunInput | undefined): string => JSON.stringify(input ?? { params: {} });
   const successes = runs.filter(
     (run) => run.cause === 'manual' && run.result === 'succeeded' && !isRepetition(run) && !isTrialRun(run),
   );
-  const repeated = new Set<WallMs>();
-  const open = [...found]
-    .filter(([, result]) => result !== 'skipped')
-    .map(([atMs]) => ({ atMs, text: textOf(runs.find((run) => run.scheduledAtMs === atMs)) }))
-    .sort((a, b) => a.atMs - b.atMs);
-  for (const success of successes) {
-    const at = open.findLastIndex(({ atMs, text }) => atMs < success.scheduledAtMs && text === textOf(success));
-    for (const { atMs } of at < 0 ? [] : open.splice(at, 1)) repeated.add(atMs);
+  const repeated = new Set<Found>();
+  const open = found.filter(({ result }) => result !== 'skipped').map((one) => ({ one, text: textOf(inputOf(one)) }));
+  for (const { scheduledAtMs, input } of successes) {
+    const at = open.findLastIndex(({ one, text }) => one.atMs < scheduledAtMs && text === textOf(input));
+    for (const { one } of at < 0 ? [] : open.splice(at, 1)) repeated.add(one);
   }
   return repeated;
 }

@@ -130,9 +130,10 @@ class PlanDraft {
       const owner = this.#owners.get(name) ?? this.#owners.get(runKey(name, run.scheduledAtMs));
       const ofOther = owner === undefined ? null : `is part of ${owner}`;
       const reason = run.settled ?? ofOther ?? obstacleOf(job, run, this.#planner);
-      const { scheduledAtMs, cause, input } = run;
+      const { scheduledAtMs, cause, input, repeats } = run;
+      const details = { ...(input === undefined ? {} : { input }), ...(repeats === undefined ? {} : { repeats }) };
       if (reason !== null) this.leftOut.add(name, scheduledAtMs, reason);
-      else this.candidates.push({ job: name, scheduledAtMs, cause, ...(input === undefined ? {} : { input }) });
+      else this.candidates.push({ job: name, scheduledAtMs, cause, ...details });
     }
     return runs.length;
   }
@@ -191,7 +192,9 @@ function* jobNames(state: PlanSources['state'], prefix: string): Generator<reado
 const mayHaveRuns = ({ lastError, notesKept }: Pick<JobRecord, 'lastError' | 'notesKept'>, { fromMs }: RerunRequest) =>
   notesKept > 0 || (lastError !== null && wallMsOfInstant(lastError) >= fromMs);
 
-function obstacleOf(job: JobRecord, { input }: PastRun, { mayUseInput }: Planner): string | null {
+function obstacleOf(job: JobRecord, { input, isInputLost }: PastRun, { mayUseInput }: Planner): string | null {
+  if (isInputLost && job.params !== null)
+    return "can't be repeated: its parameters are no longer stored, because of the job's retention";
   if (input !== undefined && !mayUseInput(job, input))
     return "can't be repeated: the run used a different command, environment or node, which requires the operator role for the job and its secrets";
   const obstacle = findStepObstacle({ job: () => job }, job.name, input);
@@ -237,7 +240,11 @@ function completePlan(
     const job = find(name);
     return job === undefined ? 0 : definitionChecksum(job);
   });
-  const checksum = crc32c(new TextEncoder().encode(JSON.stringify([steps, definitions])));
+  const checksum = crc32c(
+    new TextEncoder().encode(
+      JSON.stringify([steps, definitions], (_, value) => (typeof value === 'bigint' ? String(value) : value)),
+    ),
+  );
   return {
     id: checksum.toString(16).padStart(8, '0'),
     steps,

@@ -44,6 +44,8 @@ export const plannedStep = record({
   after: listOf(count()),
   /** The parent runs that would have triggered the job during a pause. Undefined if it was due by its own schedule. */
   follows: later(listOf(parentEnd)),
+  /** See `startedBy`. */
+  repeats: later(long<Stamp>()),
 });
 export type PlannedStep = Static<typeof plannedStep>;
 

@@ -118,6 +118,8 @@ export const startedBy = record({
   who: text(),
   /** The runs of other jobs that have triggered the run. */
   parents: later(listOf(runParent)),
+  /** The manual or planned run that this one repeats. Its time doesn't identify it, because others can have the same. */
+  repeats: later(long<Stamp>()),
 });
 export type StartedBy = Static<typeof startedBy>;
 

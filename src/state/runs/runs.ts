@@ -71,6 +71,10 @@ export function describeStart(trigger: string): string {
 export const isRepetition = ({ cause, startedBy }: Pick<TriggeredRun, 'cause' | 'startedBy'>): boolean =>
   cause === 'manual' && ['rerun', 'backfill', 'pause'].includes(startedBy?.how ?? '');
 
+/** Whether a user has requested this very run, or it repeats such a run. Other runs of the job can have the same time. */
+export const isRequestedRun = (run: Pick<TriggeredRun, 'cause' | 'startedBy'>): boolean =>
+  run.cause === 'manual' && (!isRepetition(run) || run.startedBy?.repeats !== undefined);
+
 /** Whether a run had a different command or environment than the job. */
 export const isTrialRun = ({ input }: WithInput): boolean => (input?.command ?? input?.env) !== undefined;
 

@@ -20,6 +20,7 @@ import { runStatuses } from '../run-schemas.ts';
 import { type JobStates, readJobStates } from './groups.ts';
 import type { GroupedReport } from './reports.ts';
 import { period, reportedRun, reportSummary } from './schemas.ts';
+import { isRequestedRun, isRepetition } from '../../../../src/state/runs/runs.ts';
 
 export const limits = {
   /** Longest period of a report about runs. It has at most one step per day. */
@@ -232,7 +233,7 @@ function* runsJson(
       status,
       ...execution,
       reason: text || undefined,
-      repeated_by: ofJob.of(atMs),
+      repeated_by: ofJob.of(atMs, record !== undefined && isRequestedRun(record) && !isRepetition(record) ? record.runStamp : null),
     });
   }
   return shown;

@@ -34,9 +34,9 @@ export function withUsualForms(job: Values): Values {
 
 /** Converts intervals such as `@every 1d`, which Dkron rejects. */
 function withGoInterval(schedule: string): string {
-  const [, interval = ''] = /^@every (\S+)$/.exec(schedule.trim()) ?? [];
+  const [, interval = '', afterEnd = ''] = /^@every (\S+)( after the last run)?$/.exec(schedule.trim()) ?? [];
   const duration = /[dw]/.test(interval) ? goDurationOf(interval) : null;
-  return duration === null ? schedule : `@every ${duration}`;
+  return duration === null ? schedule : `@every ${duration}${afterEnd}`;
 }
 
 function usualForm(type: FieldType, value: unknown, key: string): unknown {

@@ -12,7 +12,7 @@ export const findRepetition = (runs: readonly StoredRun[], dueMs: WallMs, after:
     (run) =>
       run.scheduledAtMs === dueMs &&
       run.executions.length > 0 &&
-      (after === null || run.runStamp > after) &&
+      (after === null || (run.runStamp > after && (run.startedBy?.repeats ?? after) === after)) &&
       isRepetition(run),
   ) ?? null;
 

@@ -36,7 +36,10 @@ const outcomeRange = record({
   /** Set if the runs had a different command or environment than the job. They don't affect its problems. */
   isTrial: later(constant(true)),
   schedule: later(pastSchedule),
-  /** The run, if it is still stored and wasn't scheduled. Other runs of the job may have the same time. */
+  /**
+   * The run, because others may have the same time. Set for stored runs that weren't scheduled, and for requested runs
+   * that didn't succeed. For `repeated`, it is the run that was repeated.
+   */
   runStamp: later(long<Stamp>()),
 });
 

@@ -1,4 +1,4 @@
-import type { JobName, WallMs } from '../../../common/units.ts';
+import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
 import { runLimits } from '../limits.ts';
@@ -47,14 +47,17 @@ export class HistoryLedger {
 
   /** Called when the record of a run is deleted. */
   add(run: Run): void {
-    if (replacesResult(run)) this.#removeEarlier(run);
+    if (replacesResult(run)) this.#removeEarlier(run, run.startedBy?.repeats);
     this.change(run.job, (ranges) => addRun(ranges, run, false));
   }
 
   /** Replaces the result of a run that was added before. */
   correct(run: Run): void {
     if (!isRepetition(run) && !this.#removeEarlier(run))
-      this.change(run.job, (ranges) => removeResult(ranges, run.scheduledAtMs));
+      this.change(
+        run.job,
+        (ranges) => removeResult(ranges, run.scheduledAtMs, run.runStamp) || removeResult(ranges, run.scheduledAtMs),
+      );
     this.add(run);
   }
 
@@ -76,11 +79,11 @@ export class HistoryLedger {
     });
   }
 
-  #removeEarlier({ job, scheduledAtMs }: Run): boolean {
+  #removeEarlier({ job, scheduledAtMs }: Run, runStamp?: Stamp): boolean {
     let isRemoved = false;
     this.#history.visit(`${job}\0`, (key, record) => {
       const ranges = [...record.ranges];
-      isRemoved = key !== latestKey(job) && removeResult(ranges, scheduledAtMs);
+      isRemoved = key !== latestKey(job) && removeResult(ranges, scheduledAtMs, runStamp);
       if (isRemoved) this.#history.put(key, { ...record, ranges });
       return !isRemoved;
     });

@@ -1,10 +1,10 @@
-import { type WallMs, wallMs } from '../../../common/units.ts';
+import { type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { PastSchedule } from '../../schedules/past-schedules.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
 import { isSameReason } from '../reasons.ts';
 import type { DueOutcome, Run } from '../records.ts';
-import { isFailedResult } from '../run-results.ts';
-import { isRepetition, isTrialRun } from '../runs.ts';
+import { hadNothingToDo, isFailedResult } from '../run-results.ts';
+import { isRepetition, isRequestedRun, isTrialRun } from '../runs.ts';
 import type { OutcomeKind, OutcomeRange } from './history-records.ts';
 
 export const isDueOutcome = (kind: OutcomeKind): kind is DueOutcome => kind !== 'waited' && kind !== 'repeated';
@@ -75,11 +75,17 @@ export function addOutcome(ranges: OutcomeRange[], outcome: Outcome, atMs: WallM
 }
 
 /**
- * Removes the result of one run with this due time. If there are several, it is one that didn't succeed. Returns false if
- * there is none.
+ * Removes the result of one run with this due time. If there are several, it is that of `runStamp`, or else one that
+ * didn't succeed. Returns false if there is none.
  */
-export function removeResult(ranges: OutcomeRange[], atMs: WallMs): boolean {
-  const found = ranges.filter((range) => isDueOutcome(range.kind) && range.isEven && includesTime(range, atMs));
+export function removeResult(ranges: OutcomeRange[], atMs: WallMs, runStamp?: Stamp): boolean {
+  const found = ranges.filter(
+    (range) =>
+      isDueOutcome(range.kind) &&
+      range.isEven &&
+      includesTime(range, atMs) &&
+      (runStamp === undefined || range.runStamp === runStamp),
+  );
   const range = found.findLast(({ kind }) => kind !== 'succeeded') ?? found.at(-1);
   if (range !== undefined) ranges.splice(ranges.indexOf(range), 1, ...partsBeside(range, atMs));
   return range !== undefined;
@@ -161,13 +167,21 @@ export function addRun(ranges: OutcomeRange[], run: Run, isStored: boolean): voi
     }
     return;
   }
+  const repeats = run.startedBy?.repeats;
   if (isRepetition(run) && !replacesResult(run)) {
-    if (kind === 'succeeded' && !isTrialRun(run)) addOutcome(ranges, { kind: 'repeated' }, scheduledAtMs);
+    const repeated: Outcome = repeats === undefined ? { kind: 'repeated' } : { kind: 'repeated', runStamp: repeats };
+    if (kind === 'succeeded' && !isTrialRun(run)) addOutcome(ranges, repeated, scheduledAtMs);
     return;
   }
-  if (replacesResult(run)) removeResult(ranges, scheduledAtMs);
-  const outcome: Outcome = isTrialRun(run) ? { kind, isTrial: true } : { kind };
-  addOutcome(ranges, isStored && run.cause !== 'schedule' ? { ...outcome, runStamp } : outcome, scheduledAtMs);
+  if (replacesResult(run)) removeResult(ranges, scheduledAtMs, repeats);
+  const outcome: Outcome = isTrialRun(run)
+    ? { kind, isTrial: true }
+    : hadNothingToDo(run) && reason
+      ? { kind, reason }
+      : { kind };
+  // A rerun must be able to tell requested runs apart, even after they were deleted.
+  const isNamed = isStored ? run.cause !== 'schedule' : kind !== 'succeeded' && isRequestedRun(run);
+  addOutcome(ranges, isNamed ? { ...outcome, runStamp } : outcome, scheduledAtMs);
 }
 
 /**

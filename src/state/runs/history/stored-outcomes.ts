@@ -12,8 +12,9 @@ import {
   startedRuns,
 } from '../records.ts';
 import { hasSucceeded } from '../run-results.ts';
+import { isRequestedRun } from '../runs.ts';
 import type { OutcomeRange } from './history-records.ts';
-import { addRun, findRange, isDueOutcome, minutesOfRange } from './outcome-ranges.ts';
+import { addRun, findRange, includesTime, isDueOutcome, minutesOfRange } from './outcome-ranges.ts';
 
 /** Several due times with the same result. */
 export type DueRange = OutcomeRange & { readonly kind: DueOutcome };
@@ -68,9 +69,11 @@ export class StoredOutcomes {
     return exact.length === 0 ? null : found;
   }
 
-  /** Whether a backfill or rerun has repeated the run of a due time successfully. */
-  isRepeated(dueMs: WallMs): boolean {
-    return findRange(this.#ranges, dueMs, (kind) => kind === 'repeated') !== null;
+  /** Whether a backfill or rerun has repeated the run of a due time successfully. `runStamp`: the run, if it is known. */
+  isRepeated(dueMs: WallMs, runStamp?: Stamp): boolean {
+    return this.#ranges.some(
+      (range) => range.kind === 'repeated' && includesTime(range, dueMs) && (range.runStamp ?? runStamp) === runStamp,
+    );
   }
 
   /** Returns what the run of a due time had to wait for, or null if it didn't have to wait. */
@@ -118,7 +121,12 @@ export function findExecution(
   let found = runStamp;
   let left = SEARCHED_RUNS;
   const visit = (_: string, run: Run): boolean => {
-    if (run.scheduledAtMs === dueMs && run.result !== null && (run.result === 'succeeded') !== hasFailed)
+    if (
+      run.scheduledAtMs === dueMs &&
+      run.result !== null &&
+      !isRequestedRun(run) &&
+      (run.result === 'succeeded') !== hasFailed
+    )
       found = run.runStamp;
     left -= 1;
     return found === undefined && left > 0;

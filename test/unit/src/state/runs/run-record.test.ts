@@ -1,8 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
 import { runToCompletion } from '../../../../../src/common/time-slices.ts';
 import { epoch, type JobName, jobName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
+import { cronExtensions } from '../../../../../src/schedule/cron-extensions.ts';
+import { IntlZones } from '../../../../../src/schedule/time-zones.ts';
+import { ScheduleRules } from '../../../../../src/state/jobs/definition/schedule-rules.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
+import { planRerun } from '../../../../../src/state/reruns/plan.ts';
 import { dateOfRun } from '../../../../../src/state/runs/fill-run-dates.ts';
 import { OutcomeCache } from '../../../../../src/state/runs/history/outcome-cache.ts';
 import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
@@ -257,4 +261,60 @@ it('cached results of a job are read again when it has run', () => {
   cache.age();
   cache.age();
   expect(read()).not.toBe(before);
+});
+
+describe('a rerun of requested runs with the same time', () => {
+  const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
+
+  const period = { fromMs: wallMs(T0 - 1), toMs: wallMs(T0 + 1) };
+  const request = { ...period, causes: ['failed'], selector: everyJob, skipsRecovered: false } as const;
+
+  function failOrders(count: number): StateHarness {
+    const harness = adopted();
+    const params = [{ name: 'id', default: 'none', choices: null, help: null }];
+    harness.setJob('order', { params, retention: { count, age: null } });
+    for (const id of ['a', 'b', 'c', 'd']) {
+      const run = { name: jobName('order'), nowNs: wallNsOf(harness.nowMs), input: { params: { id } } };
+      harness.apply({ type: 'run', ...run, targets: [{ node: NODE, epoch: epoch(1) }] });
+    }
+    for (const one of harness.running('order'))
+      harness.finish(one, one.input?.params.id === 'd' ? 'success' : 'failed');
+    harness.apply({ type: 'prune', items: [{ job: jobName('order'), endedBeforeMs: null }] });
+    return harness;
+  }
+
+  function planOf({ reader }: StateHarness) {
+    const planner = { prefixes: [''], mayUseInput: () => true };
+    const plan = runToCompletion(planRerun({ state: reader, rules }, request, planner));
+    if (typeof plan === 'string') throw new Error(plan);
+    return plan;
+  }
+
+  it('repeats each failed one with its own parameters, until it has succeeded', () => {
+    const harness = failOrders(100);
+    for (const [failing, left] of [
+      ['b', ['a', 'b', 'c']],
+      ['b', ['b']],
+      ['', ['b']],
+    ] as const) {
+      const { steps } = planOf(harness);
+      expect(steps.map(({ input }) => input?.params.id)).toEqual(left);
+      harness.apply({ type: 'startRerun', nowNs: wallNsOf(harness.nowMs), plan: '', who: '', request, atOnce: 1, steps });
+      for (const _ of steps) {
+        const targets = [{ node: NODE, epoch: epoch(1) }];
+        const items = harness.reader.waitingWork(jobName('order')).map(({ job, stamp }) => ({ job, stamp, targets }));
+        harness.apply({ type: 'assign', nowNs: wallNsOf(harness.nowMs), items });
+        for (const one of harness.running('order'))
+          harness.finish(one, one.input?.params.id === failing ? 'failed' : 'success');
+      }
+    }
+    expect(planOf(harness).steps).toEqual([]);
+    expect(totals(harness)).toMatchObject({ succeeded: 1, failed: 3 });
+  });
+
+  it('does not use other parameters for runs that retention has deleted', () => {
+    const { steps, leftOut } = planOf(failOrders(1));
+    expect(steps).toEqual([]);
+    expect(leftOut).toMatchObject([{ count: 3, reason: expect.stringContaining('parameters are no longer stored') }]);
+  });
 });
