@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import type { KubernetesSettings } from '../../src/config/agent-config.ts';
 import { systemConfigHost } from '../../src/config/host.ts';
-import { Accounts } from '../../src/executors/shell/job.ts';
 import { findInPath } from '../../src/executors/shell/programs.ts';
 import { MachineFiles } from '../../src/importers/crontab/crontab-files.ts';
+import { Accounts } from '../../src/platform/processes/accounts.ts';
 import type { CrontabsConfig, CrontabsPorts } from './actor.ts';
 import { listCronJobs } from './cron-jobs.ts';
 

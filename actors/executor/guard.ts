@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import type { Epoch } from '../../src/common/units.ts';
 import { SHELL_OWNER_VARIABLE } from '../../src/executors/shell/pooled-shell.ts';
 import { bashPaths } from '../../src/executors/shell/shell-pool.ts';
+import { system } from '../../src/platform/system.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { StoreFiles } from '../../src/store/store-files.ts';
 import { executorLimits } from './core/limits.ts';
@@ -80,7 +81,7 @@ export function findGuardShell(): string | null {
  * path of the compiled `stop-leased-jobs.ts`, and `owner` identifies the node: with it, the next process of the node finds and ends the guard.
  */
 export function createGuard(program: string, owner: string, settings: GuardSettings): Guard {
-  const shell = process.platform === 'linux' ? findGuardShell() : null;
+  const shell = system.hasHelperShells ? findGuardShell() : null;
   return shell === null ? noGuard : new GuardProcess(shell, program, owner, settings);
 }
 

@@ -2,7 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ContainerEngine, defaultSockets, labels } from '../../src/executors/container/engine.ts';
 import { executionLimits } from '../../src/executors/limits.ts';
 import { findOrphan, TreeKiller } from '../../src/executors/shell/execution.ts';
-import { CachedProcessTable, openProcessTable } from '../../src/executors/shell/process-table.ts';
+import { jobSystem } from '../../src/platform/processes/job-system.ts';
+import { CachedProcessTable } from '../../src/platform/processes/process-table.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
 import { dataDirectoryKey } from '../../src/store/data-directory.ts';
 import { executorLimits } from './core/limits.ts';
@@ -36,7 +37,7 @@ async function readRunning(directory: string, epoch: number): Promise<readonly J
 }
 
 async function stopProcesses(running: readonly JournalEntry[], nodeKey: string): Promise<void> {
-  const table = new CachedProcessTable(openProcessTable());
+  const table = new CachedProcessTable(jobSystem.openProcessTable());
   const killer = new TreeKiller(systemTimers);
   const trees = running.flatMap(({ id, process }) => findOrphan(table, nodeKey, id, process) ?? []);
   for (const tree of trees) killer.terminate(tree);

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { FileWork } from '../../src/platform/file-work.ts';
+import { system } from '../../src/platform/system.ts';
 import { systemTimers, type Timers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
@@ -93,7 +94,7 @@ interface SyslogProcessorOptions {
  * If this socket doesn't exist, `logger` from util-linux drops all messages and still reports success, so its existence
  * is checked first.
  */
-const defaultSocket = process.platform === 'linux' ? '/dev/log' : null;
+const defaultSocket = system.logSocket;
 
 /** The same severity, facility and tag as in Dkron, so that existing log rules still work. */
 const programArguments = ['-p', 'cron.info', '-t', '[dkron]'];

@@ -3,6 +3,7 @@ import { parse as parseToml, TomlError } from 'smol-toml';
 import { describePastedCharacters } from '../encoding/input-text.ts';
 import { describeJsonError } from '../encoding/json-reader.ts';
 import { type ReadAs, YamlFault, YamlText } from '../encoding/yaml.ts';
+import { inEtc } from '../platform/system.ts';
 import { fileOnlyKeys, flags } from './flag-table.ts';
 import type { ConfigHost } from './host.ts';
 import { ConfigError, type Notice, scalarText } from './values.ts';
@@ -218,8 +219,7 @@ export function candidatePaths(host: ConfigHost): readonly string[] {
 }
 
 export const configPlaces = (host: ConfigHost): readonly string[] => [
-  '/etc/carillon',
-  '/etc/dkron',
+  ...inEtc('carillon', 'dkron'),
   ...homePlaces(host),
   join(host.workingDirectory, 'config'),
 ];

@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { homedir, hostname, networkInterfaces } from 'node:os';
 import { textOf } from '../encoding/input-text.ts';
+import { system } from '../platform/system.ts';
 import { configLimits } from './limits.ts';
 
 export interface InterfaceAddress {
@@ -37,7 +38,8 @@ export function systemConfigHost(): ConfigHost {
     workingDirectory: systemWorkingDirectory(),
     hostName: hostname(),
     readFile: readBoundedFile,
-    isWorldReadable: (path) => ((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o004) !== 0,
+    isWorldReadable: (path) =>
+      system.hasFileModes && ((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o004) !== 0,
     addresses: systemAddresses,
     lookUp: async (host) => {
       const found = await lookup(host, { all: true }).catch(() => []);

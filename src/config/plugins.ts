@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { goDurationMs } from '../encoding/go-text.ts';
 import { pluginLimits } from '../executors/plugins/limits.ts';
 import type { PluginSettings, PluginTable } from '../executors/plugins/types.ts';
+import { inEtc } from '../platform/system.ts';
 import { executorNames, processorNames } from '../state/jobs/executors.ts';
 import { outputLimits } from '../state/outputs/limits.ts';
 import type { AgentConfig } from './agent-config.ts';
@@ -51,8 +52,7 @@ export function readPlugins(file: ConfigFile, kind: PluginKind, problems: string
 export const pluginDirectories = ({ path }: ConfigFile): readonly string[] => [
   ...new Set([
     ...(path === null ? [] : [resolve(dirname(path), 'plugins')]),
-    '/etc/carillon/plugins',
-    '/etc/dkron/plugins',
+    ...inEtc('carillon/plugins', 'dkron/plugins'),
   ]),
 ];
 

@@ -10,11 +10,11 @@ import { type FileWork, UnresponsivePathError } from '../platform/file-work.ts';
 import { openFileLimits } from '../platform/limits.ts';
 import { LookupHelper, limitedLookup } from '../platform/name-lookup.ts';
 import { FileReserve } from '../platform/open-files.ts';
+import { systemRoots } from '../platform/system-roots.ts';
 import { poolShares } from '../platform/thread-pool.ts';
 import { systemTimers } from '../platform/timers.ts';
 import { httpLimits } from './limits.ts';
 import { ResponseCorrector } from './response-corrector.ts';
-import { systemRoots } from './system-roots.ts';
 
 export const limits = {
   /**

@@ -5,8 +5,8 @@ import connect from 'undici/lib/api/api-connect.js';
 import Pool from 'undici/lib/dispatcher/pool.js';
 import ProxyAgent from 'undici/lib/dispatcher/proxy-agent.js';
 import { isLoopback } from '../platform/loopback.ts';
+import { systemRoots } from '../platform/system-roots.ts';
 import { httpLimits } from './limits.ts';
-import { systemRoots } from './system-roots.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

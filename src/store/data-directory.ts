@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import {
   closeSync,
   existsSync,
@@ -16,6 +15,7 @@ import { join, resolve } from 'node:path';
 import { NODE_NAME_FILE } from '../common/servers.ts';
 import { oldestCompatibleRelease, version } from '../common/version.ts';
 import { readBootId } from '../platform/boot-id.ts';
+import { lockFiles, openToLock } from '../platform/file-lock.ts';
 import { flushDirectory } from '../platform/flush-directory.ts';
 import { restoreCheckpoint } from './lmdb-checkpoint.ts';
 import { StoreFull } from './port.ts';
@@ -198,8 +198,13 @@ export function takeDataDirectory(directory: string): () => void {
   const path = join(directory, LOCK_FILE);
   const descriptor = openDirectory(directory);
   const file = openLocked(directory);
+  if (file === 'held') {
+    closeAll(descriptor);
+    throw inUse(directory, read(path));
+  }
   try {
-    const lock = lockDirectory(descriptor, file);
+    // The kernel's lock also works between containers. Without it, only the lock file protects the directory.
+    const lock = lockFiles(descriptor, file);
     if (lock === 'held') throw inUse(directory, read(path));
     takeLockFile(directory, path, lock === 'taken');
     restoreCheckpoint(join(directory, 'state'), readBootId());
@@ -222,14 +227,11 @@ const closeAll = (...descriptors: readonly (number | null)[]): void => {
   for (const descriptor of descriptors) if (descriptor !== null) closeSync(descriptor);
 };
 
-/**
- * Opens the lock file for writing, because on network volumes, other hosts only see locks on files that are open for
- * writing. Returns null if the disk is full.
- */
-function openLocked(directory: string): number | null {
+/** Returns null if the disk is full. */
+function openLocked(directory: string): number | 'held' | null {
   const path = join(directory, LOCKED_FILE);
   try {
-    return openSync(path, 'a', 0o640);
+    return openToLock(path, 0o640);
   } catch (error) {
     if (isLackOfSpace(error)) return null;
     throw new DataDirectoryError(`${path} can't be written: ${reasonOf(error)}; check --data-dir`);
@@ -248,17 +250,6 @@ function openDirectory(directory: string): number {
 }
 
 /**
- * Locks the directory, unless another process has locked it, possibly in another container. The kernel releases the
- * lock when this process ends. Node.js can't lock files, so a child process locks the files that it inherits from this
- * process. If `flock` isn't installed, only the lock file protects the directory.
- */
-function lockDirectory(descriptor: number, file: number | null): 'taken' | 'held' | 'unknown' {
-  const stdio = ['ignore', 'ignore', 'ignore', descriptor, file ?? descriptor] as const;
-  const { status } = spawnSync('sh', ['-c', 'flock -n 3 && flock -n 4'], { stdio: [...stdio], windowsHide: true });
-  return status === 0 ? 'taken' : status === 1 ? 'held' : 'unknown';
-}
-
-/**
  * Writes the lock file with the PID of this process. If `isLocked` is true, the kernel's lock already protects the
  * directory, and the lock file only tells users which process uses the directory.
  */
@@ -266,7 +257,9 @@ function takeLockFile(directory: string, path: string, isLocked: boolean): void 
   const self: Holder = { pid: process.pid, startTicks: startTicksOf(process.pid) ?? '', host: hostname() };
   if (create(path, self, isLocked)) return;
   const holder = read(path);
-  if (holder !== null && isAlive(holder)) throw inUse(directory, holder);
+  // Without a start time, the PID may belong to any later process, so it only counts if there is no other lock.
+  const isStale = holder === null || (isLocked && holder.startTicks === '') || !isAlive(holder);
+  if (!isStale) throw inUse(directory, holder);
   rmSync(path, { force: true });
   if (!create(path, self, isLocked)) throw inUse(directory, read(path));
 }

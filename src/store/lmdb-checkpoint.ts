@@ -3,7 +3,6 @@ import {
   existsSync,
   fdatasync,
   fdatasyncSync,
-  fsyncSync,
   openSync,
   readSync,
   rmSync,
@@ -12,6 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { crc32c } from '../encoding/crc32c.ts';
+import { flushDirectorySync } from '../platform/flush-directory.ts';
 
 /** Prevents LMDB from reusing the pages of a snapshot until it is released. */
 export interface Pin {
@@ -80,7 +80,7 @@ export class Checkpoint {
     // Allocates disk space for both slots now, so that a full disk can't prevent a checkpoint later.
     if (isNew) this.#writeSlot(metas);
     fdatasyncSync(this.#checkpointFd);
-    syncDirectory(path);
+    flushDirectorySync(path);
     rmSync(distrustPath(path), { force: true });
     this.#moved(pin);
   }
@@ -217,14 +217,5 @@ function attempt(action: () => void): Error | null {
     return null;
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
-  }
-}
-
-function syncDirectory(path: string): void {
-  const fd = openSync(path, 'r');
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
   }
 }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { LinuxProcessTable } from '../../src/executors/shell/process-table.ts';
+import { LinuxProcessTable } from '../../src/platform/processes/process-table.ts';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';

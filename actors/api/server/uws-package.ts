@@ -1,11 +1,12 @@
 import { createRequire } from 'node:module';
+import { binaryTarget } from '../../../src/platform/system.ts';
 import type { Uws } from './uws-server.ts';
 
 /** The makers' package is not in the npm registry, so it is only present if the user has installed it. */
 const MAKERS_PACKAGE = 'uWebSockets.js';
 
 /** The repackaged binary for this platform and release of Node.js. package.json lists those that are installed. */
-export const repackagedUws = `@uwsjs/${process.platform}-${process.arch}-${process.versions.node.split('.')[0]}`;
+export const repackagedUws = `@uwsjs/${binaryTarget}-${process.versions.node.split('.')[0]}`;
 
 type LoadedUws =
   | { readonly ok: true; readonly uws: Uws; readonly packageName: string }

@@ -5,7 +5,7 @@ import buildConnector from 'undici/lib/core/connect.js';
 import Agent from 'undici/lib/dispatcher/agent.js';
 import type { EtcdConfig } from '../../../src/config/agent-config.ts';
 import { describeNetworkError } from '../../../src/http/exchange.ts';
-import { systemRoots } from '../../../src/http/system-roots.ts';
+import { systemRoots } from '../../../src/platform/system-roots.ts';
 import type {
   Etcd,
   EtcdChange,

@@ -14,6 +14,7 @@ import { configPath, mergeSettings, type Settings } from '../../config/settings.
 import { isJsonObject, type JsonObject, type KeyOf, memberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { isLoopback } from '../../platform/loopback.ts';
+import { inEtc } from '../../platform/system.ts';
 import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-files.ts';
 import { OWN_TOKEN_FILE } from '../../state/access/access.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
@@ -611,7 +612,7 @@ const example = 'eu: [https://s1.example:8080, https://s2.example:8080]';
 /** Returns the addresses of a cluster's servers. The user's own file takes precedence over /etc/carillon. */
 function serversOf(cluster: string, host: ConfigHost): readonly string[] {
   const folders = host.homeDirectory === null ? [] : [join(host.homeDirectory, '.carillon')];
-  const paths = [...folders, '/etc/carillon'].map((folder) => join(folder, FILE));
+  const paths = [...folders, ...inEtc('carillon')].map((folder) => join(folder, FILE));
   for (const path of paths) {
     const clusters = readClusters(path, host);
     if (clusters === null) continue;

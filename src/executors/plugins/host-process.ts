@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { type Duplex, PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { TailBuffer } from '../../common/tail-buffer.ts';
+import { system } from '../../platform/system.ts';
 import type { ExecutionHandle, ExecutionResult } from '../../state/jobs/executors.ts';
 import { StoreFiles } from '../../store/store-files.ts';
 import { executionLimits } from '../limits.ts';
@@ -109,7 +110,7 @@ export class HostProcess implements PluginRunner {
       stdio: this.#storeFiles.hide(['ignore', 'pipe', 'pipe', 'pipe']),
       env: environment,
       // Ctrl-C in the node's terminal must not end this process, because calls may continue while the node shuts down.
-      detached: true,
+      detached: system.hasProcessGroups,
       windowsHide: true,
     });
     const messages = messagesOf(child);
@@ -213,7 +214,7 @@ function refused(call: PluginCall, events: PluginEvents, { message }: Error): Ho
 function kill({ process: { pid } }: HostRun): void {
   if (pid === undefined) return;
   try {
-    process.kill(globalThis.process.platform === 'win32' ? pid : -pid, 'SIGKILL');
+    process.kill(system.hasProcessGroups ? -pid : pid, 'SIGKILL');
   } catch {
     // This fails if the process has already ended.
   }

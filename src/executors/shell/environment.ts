@@ -1,29 +1,21 @@
 import { userInfo } from 'node:os';
+import { jobSystem } from '../../platform/processes/job-system.ts';
 import type { ExecutionRequest } from '../../state/jobs/executors.ts';
 import { createParamVariables } from '../../state/jobs/params.ts';
 import { createParentVariables } from '../../state/runs/chains/after.ts';
 
 /**
- * The environment variables that jobs inherit from the agent's process. All other variables are removed, because they
- * may contain secrets. This list is documented in docs/reference/executors.md.
- */
-const inheritedNames =
-  /^(?:PATH|HOME|LANG|LANGUAGE|LC_[A-Z]+|TZ|USER|LOGNAME|SHELL|TMPDIR|SystemRoot|SystemDrive|ComSpec|PATHEXT|WINDIR|TEMP|TMP|USERPROFILE|USERNAME)$/i;
-
-/**
- * Returns the environment variables that jobs inherit from the agent. As with cron, `HOME`, `LOGNAME` and `USER` are
- * always set.
+ * Returns the environment variables that jobs inherit from the agent. All other variables are removed, because they may
+ * contain secrets. As with cron, the variables that describe the user are always set.
  */
 export function inheritedEnvironment(own: Readonly<Record<string, string | undefined>>): ReadonlyMap<string, string> {
   const inherited = new Map<string, string>();
   for (const [name, value] of Object.entries(own)) {
-    if (value !== undefined && inheritedNames.test(name)) inherited.set(name, value);
+    if (value !== undefined && jobSystem.inheritedNames.test(name)) inherited.set(name, value);
   }
-  const isComplete = process.platform === 'win32' || userVariables.every((name) => inherited.has(name));
+  const isComplete = jobSystem.userVariables.every((name) => inherited.has(name));
   return isComplete ? inherited : new Map([...variablesOfAgentsUser(), ...inherited]);
 }
-
-const userVariables = ['HOME', 'LOGNAME', 'USER'];
 
 /** The variables that login(1) and cron(8) set for a user. */
 export const variablesOf = (name: string, home: string): readonly (readonly [name: string, value: string])[] => [

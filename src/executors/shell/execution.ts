@@ -1,6 +1,8 @@
 import { assert } from '../../common/assert.ts';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import { formatGoDuration } from '../../encoding/go-text.ts';
+import type { Launch, Launcher, ProcessEnd } from '../../platform/processes/launcher.ts';
+import type { CachedProcessTable, ProcessTable } from '../../platform/processes/process-table.ts';
 import type { Timers } from '../../platform/timers.ts';
 import type {
   ExecutionEvents,
@@ -12,8 +14,7 @@ import type { Measurements } from '../../state/runs/execution-result.ts';
 import { executionLimits } from '../limits.ts';
 import { EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
 import { endText, type ShellJob, startErrorText } from './job.ts';
-import type { Launch, Launcher, ProcessEnd } from './launcher.ts';
-import { type CachedProcessTable, type ProcessTable, ProcessTree } from './process-table.ts';
+import { ProcessTree } from './process-tree.ts';
 import type { Usage, UsageWatch } from './usage-watch.ts';
 
 export const limits = {
@@ -68,7 +69,7 @@ export function findOrphan(
   executionId: string,
   main: ProcessIdentity | null,
 ): ProcessTree | null {
-  if (main !== null && main.bootId !== table.identify(process.pid).bootId) return null;
+  if (main !== null && main.bootId !== table.identify(main.pid).bootId) return null;
   const owner = ownerOf(nodeKey);
   return new ProcessTree(table, { mark: markOf(executionId), owner, root: main, groupOutlivesRoot: false });
 }
@@ -323,6 +324,7 @@ export class ShellExecution {
     this.#isOver = true;
     this.#cancelGrace();
     this.#cancelAll();
+    this.#launch.release?.();
     if (this.#excessText !== '') {
       const isNewLine = this.#output.totalBytes === 0 || this.#output.bytes().at(-1) === NEWLINE;
       this.#output.add(Buffer.from(`${isNewLine ? '' : '\n'}${this.#excessText}`));

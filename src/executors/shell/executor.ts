@@ -1,4 +1,8 @@
 import { FileWork } from '../../platform/file-work.ts';
+import { jobSystem } from '../../platform/processes/job-system.ts';
+import type { Launcher } from '../../platform/processes/launcher.ts';
+import { CachedProcessTable, type ProcessTable, peakBytesOf } from '../../platform/processes/process-table.ts';
+import { system } from '../../platform/system.ts';
 import { systemTimers, type Timers } from '../../platform/timers.ts';
 import type {
   ExecutionEvents,
@@ -16,9 +20,7 @@ import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKille
 import { prepareJob } from './job.ts';
 import { jobOpenFiles, OpenFileLimiter } from './job-open-files.ts';
 import { NamedPipes, OutputPipes, ValueFiles } from './job-output.ts';
-import type { Launcher } from './launcher.ts';
 import { SHELL_OWNER_VARIABLE } from './pooled-shell.ts';
-import { CachedProcessTable, openProcessTable, type ProcessTable, peakBytesOf } from './process-table.ts';
 import { PathChecks } from './programs.ts';
 import { ShellPool } from './shell-pool.ts';
 import { SpawnLauncher, UserGroupSetter } from './spawn-launcher.ts';
@@ -165,8 +167,8 @@ class ShellExecutor implements Executor {
   #closed: (() => void) | null = null;
 
   constructor(options: ShellExecutorOptions) {
-    const { timers = systemTimers, processTable = openProcessTable(), nodeKey = '' } = options;
-    if (nodeKey !== '' && process.platform === 'linux') killLeftoverShells(processTable, nodeKey);
+    const { timers = systemTimers, processTable = jobSystem.openProcessTable(), nodeKey = '' } = options;
+    if (nodeKey !== '' && system.hasHelperShells) killLeftoverShells(processTable, nodeKey);
     this.#inherited = inheritedEnvironment(options.environment ?? process.env);
     this.#pathChecks = new PathChecks(this.#inherited.get('PATH') ?? '', options.files ?? new FileWork(timers));
     this.#pipes = NamedPipes.open(options.scratchDirectory ?? null);
@@ -175,7 +177,7 @@ class ShellExecutor implements Executor {
     this.#table = new CachedProcessTable(processTable);
     this.#killer = new TreeKiller(timers);
     this.#tools = {
-      launcher: this.#openLauncher(options, timers),
+      launcher: jobSystem.openLauncher(processTable) ?? this.#openLauncher(options, timers),
       table: this.#table,
       timers,
       killer: this.#killer,
@@ -277,8 +279,7 @@ class ShellExecutor implements Executor {
       fewerFiles: openFiles === null ? null : new OpenFileLimiter(openFiles, searchPath),
       allGroups: new UserGroupSetter(searchPath),
     });
-    // Pre-forked shells need features that are only known to work on Linux.
-    if (options.mode === 'spawn' || process.platform !== 'linux') return plain;
+    if (options.mode === 'spawn' || !system.hasHelperShells) return plain;
     if (this.#pipes === null || this.#outputs === null) return plain;
     return new ShellPool({
       pipes: this.#pipes,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { openFileLimit } from '../../platform/open-files.ts';
-import type { LaunchPlan } from './launcher.ts';
+import type { LaunchPlan } from '../../platform/processes/launcher.ts';
 import { findInPath, wrapLaunchPlan } from './programs.ts';
 
 /**

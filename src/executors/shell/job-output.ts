@@ -19,9 +19,11 @@ import { join } from 'node:path';
 import { assert } from '../../common/assert.ts';
 import { openFileLimits } from '../../platform/limits.ts';
 import { FileReserve, isTooManyFiles } from '../../platform/open-files.ts';
+import { jobSystem } from '../../platform/processes/job-system.ts';
+import type { Account } from '../../platform/processes/launcher.ts';
+import { system } from '../../platform/system.ts';
 import { type ReadValues, readValues } from '../../state/runs/chains/after.ts';
 import { runLimits } from '../../state/runs/limits.ts';
-import type { Account } from './launcher.ts';
 
 const limits = {
   /**
@@ -29,6 +31,8 @@ const limits = {
    * is closed.
    */
   abandonedPipes: 256,
+  /** Longest interval between checks whether a pipe was closed, on systems that don't report it. */
+  maxPipePollIntervalMs: 1_000,
 } as const;
 
 /** How many pipes a single call of `mkfifo` creates. */
@@ -53,7 +57,7 @@ export class NamedPipes {
    * support pipes either, returns null.
    */
   static open(directory: string | null): NamedPipes | null {
-    if (process.platform === 'win32') return null;
+    if (!system.hasNamedPipes) return null;
     const own = directory === null ? null : NamedPipes.#openIn(directory, () => makeEmpty(directory));
     return own ?? NamedPipes.#openIn(tmpdir(), () => undefined);
   }
@@ -166,6 +170,8 @@ class PipeReader {
   #ended = false;
   /** Whether further output is discarded. */
   #isIgnoring = false;
+  /** Whether a read has found the end of the output. */
+  #isClean = false;
 
   /** `descriptor` must be opened for non-blocking reading. This object closes it. */
   constructor(descriptor: number, events: PipeEvents) {
@@ -186,11 +192,30 @@ class PipeReader {
     });
     // Errors can be ignored, because they are followed by `close`.
     socket.on('error', () => undefined);
-    let clean = false;
     socket.on('end', () => {
-      clean = true;
+      this.#isClean = true;
     });
-    socket.on('close', () => this.#end(clean));
+    socket.on('close', () => this.#end(this.#isClean));
+  }
+
+  /**
+   * Looks for the end of the output at increasing intervals, while the event loop reads the data. Even if the system
+   * doesn't report the end as an event, a read finds it.
+   */
+  pollForEnd(pauseMs = 1): void {
+    const socket = this.#socket;
+    if (socket === null || socket.destroyed) return;
+    for (let read = 0; read < READS_PER_DRAIN && socket.readableLength === 0; read += 1) {
+      const bytes = this.#read();
+      if (bytes === null) break;
+      if (bytes.length === 0) {
+        this.#isClean = true;
+        socket.destroy();
+        return;
+      }
+      if (!this.#isIgnoring) this.#events.chunk(bytes);
+    }
+    setTimeout(() => this.pollForEnd(Math.min(pauseMs * 2, limits.maxPipePollIntervalMs)), pauseMs).unref();
   }
 
   /** Reads the available data immediately. If a process may still write more, the event loop reads the rest. */
@@ -350,6 +375,11 @@ export class JobOutput {
     this.#reader.follow();
   }
 
+  /** Called after `follow`, when the main process has exited. */
+  expectEnd(): void {
+    if (!system.reportsEndOfPipes) this.#reader.pollForEnd();
+  }
+
   /** Reads the remaining output after the main process has exited. */
   drain(): void {
     this.#reader.drain();
@@ -466,7 +496,8 @@ function readOpen(file: number): ReadValues | null {
     if (!fstatSync(file).isFile() || nlink > 1) return { ok: false, error: 'is not a regular file' };
     if (size === 0) return null;
     const bytes = new Uint8Array(runLimits.valuesBytes + 1);
-    return readValues(bytes.subarray(0, readSync(file, bytes, 0, bytes.length, 0)));
+    const read = bytes.subarray(0, readSync(file, bytes, 0, bytes.length, 0));
+    return readValues(read.length > runLimits.valuesBytes ? read : jobSystem.toUtf8(read));
   } catch (error) {
     return unreadable(error);
   } finally {

@@ -1,8 +1,10 @@
-import { spawnSync } from 'node:child_process';
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { decodeBase64 } from '../../encoding/bytes.ts';
 import { parseGoDuration, quoteAsGo } from '../../encoding/go-text.ts';
+import { Accounts } from '../../platform/processes/accounts.ts';
+import { jobSystem } from '../../platform/processes/job-system.ts';
+import type { Account, LaunchPlan, ProcessEnd } from '../../platform/processes/launcher.ts';
 import {
   parseMemoryLimit,
   parseSuccessCodes,
@@ -12,107 +14,7 @@ import {
 } from '../../state/jobs/definition/shell-config.ts';
 import type { ExecutionRequest } from '../../state/jobs/executors.ts';
 import { jobEnvironment, variablesOf } from './environment.ts';
-import type { Account, LaunchPlan, ProcessEnd } from './launcher.ts';
 import { findDirectoryError, findExecutionError, findInPath } from './programs.ts';
-
-type AccountLookup =
-  | { readonly type: 'found'; readonly account: Account }
-  | { readonly type: 'unknownUser' }
-  | { readonly type: 'unknownGroup' }
-  /** The directory service (such as LDAP) didn't respond. */
-  | { readonly type: 'unanswered' };
-
-type Table = 'passwd' | 'group';
-
-/** Longest time that a lookup may block this thread, in ms. */
-const ANSWER_MS = 2_000;
-/**
- * How long results are cached, in ms. If the directory service hasn't responded to a request, no further requests are
- * sent to it for the same time.
- */
-const KNOWN_MS = 10_000;
-const KNOWN_MOST = 256;
-/** Exit code of getent(1) if the name doesn't exist. */
-const NOT_FOUND = 2;
-
-class NoAnswer extends Error {
-  override readonly name = 'NoAnswer';
-}
-
-/** Looks up users and groups by name. */
-export class Accounts {
-  readonly #answerMs: number;
-  readonly #known = new Map<string, { readonly answer: string; readonly untilMs: number }>();
-  #silentUntilMs = 0;
-
-  constructor(answerMs = ANSWER_MS) {
-    this.#answerMs = answerMs;
-  }
-
-  /** Looks up a user and a group. If `group` is null, the user's primary group is used. */
-  find(user: string, group: string | null): AccountLookup {
-    try {
-      const userFields = this.#lookUp('passwd', user);
-      const userId = numberOf(userFields?.[2]);
-      const ownGroupId = numberOf(userFields?.[3]);
-      if (userId === null || ownGroupId === null) return { type: 'unknownUser' };
-      const groupId = group === null ? ownGroupId : numberOf(this.#lookUp('group', group)?.[2]);
-      if (groupId === null) return { type: 'unknownGroup' };
-      const home = userFields?.[5] ?? '';
-      return { type: 'found', account: { name: user, userId, groupId, home: home === '' ? '/' : home } };
-    } catch (error) {
-      if (error instanceof NoAnswer) return { type: 'unanswered' };
-      throw error;
-    }
-  }
-
-  /**
-   * Returns the fields of an entry in /etc/passwd or /etc/group. If there is none, getent(1) looks it up in the
-   * system's directory services.
-   */
-  #lookUp(table: Table, name: string): readonly string[] | null {
-    if (name === '' || /[:\n\0]/.test(name)) return null;
-    return entryOf(readTable(table), name) ?? entryOf(this.#askSystem(table, name), name);
-  }
-
-  #askSystem(table: Table, name: string): string {
-    // If the name is a number, getent would look up an ID instead of a name.
-    if (/^[0-9]+$/.test(name)) return '';
-    const nowMs = performance.now();
-    const key = `${table} ${name}`;
-    const known = this.#known.get(key);
-    if (known !== undefined && nowMs < known.untilMs) return known.answer;
-    if (nowMs < this.#silentUntilMs) throw new NoAnswer();
-    const options = { encoding: 'utf8', windowsHide: true, timeout: this.#answerMs, killSignal: 'SIGKILL' } as const;
-    const { stdout, error, status } = spawnSync('getent', [table, '--', name], options);
-    if (error !== undefined && 'code' in error && error.code === 'ETIMEDOUT') {
-      this.#silentUntilMs = performance.now() + KNOWN_MS;
-      throw new NoAnswer();
-    }
-    const answer = stdout ?? '';
-    if (status !== 0 && status !== NOT_FOUND) return answer;
-    if (this.#known.size >= KNOWN_MOST) this.#known.clear();
-    this.#known.set(key, { answer, untilMs: nowMs + KNOWN_MS });
-    return answer;
-  }
-}
-
-function entryOf(lines: string, name: string): readonly string[] | null {
-  const line = lines.split('\n').find((entry) => entry.startsWith(`${name}:`));
-  return line?.split(':') ?? null;
-}
-
-function readTable(table: Table): string {
-  try {
-    return readFileSync(`/etc/${table}`, 'utf8');
-  } catch {
-    return '';
-  }
-}
-
-const numberOf = (text: string | undefined): number | null => {
-  return text !== undefined && /^[0-9]+$/.test(text) ? Number(text) : null;
-};
 
 /** Go's messages for system errors, which Dkron shows. */
 const errorTexts: ReadonlyMap<string, string> = new Map([
@@ -252,9 +154,9 @@ export function prepareJob(
 
 function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, string>, nodeKey: string): ShellJob {
   const { config } = request;
-  const command = config.command ?? '';
-  const shell = shellWordsOf(config);
-  const words = shell === null ? wordsOf(command) : [...shell, command];
+  const native = jobSystem.readCommand(config, inherited);
+  if (native?.ok === false) throw new BadJob(native.error);
+  const words = native === null ? wordsOf(config) : [native.argumentZero, ...native.args];
   const user = accountOf(config.su ?? '');
   const account = isAgentsOwn(user) ? null : user;
   const input = payloadOf(config.payload ?? '');
@@ -266,7 +168,7 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
   const [name = '', ...args] = words;
   const directory = config.cwd ?? '';
   const workingDirectory = directory === '' ? null : resolve(directory);
-  const program = programOf(name, inherited.get('PATH') ?? '', environment.get('PATH') ?? '');
+  const program = native?.program ?? programOf(name, inherited.get('PATH') ?? '', environment.get('PATH') ?? '');
   if ([...environment].some((entry) => entry.join('').includes('\0'))) {
     throw new BadJob('exec: environment variable contains NUL');
   }
@@ -277,6 +179,7 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
     return { ...job, plan: startedByUser(plan) };
   }
   checkDirectory(directory, program, (config.timeout ?? '') === '' && user === null);
+  if (native !== null) return job;
   const why = hasNul ? 'EINVAL' : whyNotStarted(program, workingDirectory);
   if (why !== null) throw new BadJob(startErrorText(program, why));
   return job;
@@ -285,9 +188,10 @@ function readJob(request: ExecutionRequest, inherited: ReadonlyMap<string, strin
 /** Returns Go's error message for a program that couldn't be started. `code` is a system error such as `ENOENT`. */
 export const startErrorText = (program: string, code: string): string => `fork/exec ${program}: ${errorText(code)}`;
 
-const isWindows = process.platform === 'win32';
-
-function wordsOf(command: string): readonly string[] {
+function wordsOf(config: ExecutionRequest['config']): readonly string[] {
+  const command = config.command ?? '';
+  const shell = shellWordsOf(config);
+  if (shell !== null) return [...shell, command];
   const split = splitCommand(command);
   if (!split.ok) throw new BadJob(split.error);
   if (split.words.length === 0) throw new BadJob('shell: Command missing');
@@ -306,7 +210,7 @@ const isAgentsOwn = (account: Account | null): boolean =>
  * account.
  */
 function accountOf(su: string): Account | null {
-  if (su === '' || isWindows) return null;
+  if (su === '') return null;
   const [user = '', group = null] = su.split(':');
   const found = accounts.find(user, group);
   const isOwnGroup = group === null || group === String(process.getegid?.());
@@ -349,7 +253,7 @@ function successCodesOf(text: string): ReadonlySet<number> {
  */
 function programOf(name: string, agentPath: string, jobPath: string): string {
   if (name === '') throw new BadJob('exec: no command');
-  if (isWindows || name.includes('/')) return name;
+  if (name.includes('/')) return name;
   const inJobPath = jobPath === agentPath ? null : findInPath(name, absoluteOnly(jobPath));
   const found = inJobPath ?? findInPath(name, agentPath);
   if (found === null) throw new BadJob(`exec: ${quoteAsGo(name)}: executable file not found in $PATH`);
@@ -380,5 +284,5 @@ function checkDirectory(directory: string, program: string, isPlain: boolean): v
 }
 
 function whyNotStarted(program: string, workingDirectory: string | null): string | null {
-  return isWindows || program === SHELL ? null : findExecutionError(program, workingDirectory);
+  return program === SHELL ? null : findExecutionError(program, workingDirectory);
 }

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import type { Readable, Writable } from 'node:stream';
 import { assert } from '../../common/assert.ts';
+import type { LaunchEvents, LaunchPlan, ProcessEnd } from '../../platform/processes/launcher.ts';
+import { LinuxProcessTable } from '../../platform/processes/process-table.ts';
 import type { Timers } from '../../platform/timers.ts';
 import type { JobOutput } from './job-output.ts';
-import type { LaunchEvents, LaunchPlan, ProcessEnd } from './launcher.ts';
-import { LinuxProcessTable } from './process-table.ts';
 
 export const limits = {
   /** Delay before a job in a pre-forked shell is monitored (process and output). Most jobs have ended by then. */

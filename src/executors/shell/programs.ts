@@ -2,8 +2,8 @@ import { accessSync, closeSync, constants, openSync, readSync, statSync } from '
 import { open, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { type FileWork, UnresponsivePathError } from '../../platform/file-work.ts';
+import type { LaunchPlan } from '../../platform/processes/launcher.ts';
 import { SHELL, shellWordsOf, splitCommand } from '../../state/jobs/definition/shell-config.ts';
-import type { LaunchPlan } from './launcher.ts';
 
 const limits = {
   /** How long a successful check of a job's working directory is cached, and the maximum number of cached checks. */

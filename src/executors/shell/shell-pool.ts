@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
+import type { Launch, LaunchEvents, Launcher, LaunchPlan, ProcessEnd } from '../../platform/processes/launcher.ts';
 import type { Timers } from '../../platform/timers.ts';
 import { type NamedPipes, type OutputPipes, TooManyFiles } from './job-output.ts';
-import type { Launch, LaunchEvents, Launcher, LaunchPlan, ProcessEnd } from './launcher.ts';
 import { type EnvironmentChanges, isPlainVariable, launchFrame, PooledShell } from './pooled-shell.ts';
 
 export const limits = {

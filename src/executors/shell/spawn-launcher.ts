@@ -3,10 +3,17 @@ import { closeSync, fchownSync, mkdtempSync, openSync, rmSync, writeFileSync } f
 import { constants, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import type {
+  Account,
+  Launch,
+  LaunchEvents,
+  Launcher,
+  LaunchPlan,
+  ProcessEnd,
+} from '../../platform/processes/launcher.ts';
 import type { Stdio, StoreFiles } from '../../store/store-files.ts';
 import type { OpenFileLimiter } from './job-open-files.ts';
 import { type JobOutput, type OutputPipes, openForChildToWrite } from './job-output.ts';
-import type { Account, Launch, LaunchEvents, Launcher, LaunchPlan, ProcessEnd } from './launcher.ts';
 import { findInPath, wrapLaunchPlan } from './programs.ts';
 
 /**
@@ -81,7 +88,7 @@ interface SpawnLauncherOptions {
 }
 
 /**
- * Starts each job with `spawn`. This works on all systems and for all jobs, but blocks the thread for about 1 ms per
+ * Starts each job with `spawn`. This works on all Unix systems and for all jobs, but blocks the thread for about 1 ms per
  * job.
  */
 export class SpawnLauncher implements Launcher {
@@ -146,7 +153,10 @@ class SpawnedProcess implements Launch {
     if (this.#output === null) this.#followSockets(child);
     else this.#output.follow();
     child.once('spawn', () => this.#events.started(pid));
-    child.once('exit', (code, signal) => this.#events.ended(endOf(code, signal), null));
+    child.once('exit', (code, signal) => {
+      this.#output?.expectEnd();
+      this.#events.ended(endOf(code, signal), null);
+    });
   }
 
   #followSockets(child: ChildProcess): void {
@@ -176,7 +186,6 @@ const spawnOptions = (plan: LaunchPlan, stdio: Stdio[]): SpawnOptions => ({
   stdio,
   // The process gets its own session and process group.
   detached: true,
-  windowsHide: true,
   ...(plan.workingDirectory === null ? {} : { cwd: plan.workingDirectory }),
   ...(plan.account === null ? {} : { uid: plan.account.userId, gid: plan.account.groupId }),
 });

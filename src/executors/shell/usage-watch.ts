@@ -1,5 +1,5 @@
+import type { ProcessRow, ProcessTable } from '../../platform/processes/process-table.ts';
 import type { Timers } from '../../platform/timers.ts';
-import type { ProcessRow, ProcessTable } from './process-table.ts';
 
 export const limits = {
   /** Shortest and longest interval at which the resource usage of jobs is measured. */

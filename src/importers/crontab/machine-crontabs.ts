@@ -1,7 +1,7 @@
 import { existsSync, readlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ConfigHost } from '../../config/host.ts';
-import { Accounts } from '../../executors/shell/job.ts';
+import { Accounts } from '../../platform/processes/accounts.ts';
 import { findServerZone, type ServerZone } from '../../schedule/time-zones.ts';
 import {
   type Account,

@@ -35,7 +35,7 @@ async function live(program, directory, [http, gossip, rpc], prepare) {
     process.execPath,
     ['--require', recorder, program, 'agent', ...settings, `--data-dir=${join(directory, 'data')}`],
     // Doesn't pass on the NODE_OPTIONS of the build, because V8 would only use the cache with the same options.
-    { cwd: directory, env: { PATH: process.env.PATH }, stdio: ['ignore', 'ignore', 'pipe'] },
+    { cwd: directory, env: { PATH: process.env.PATH }, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] },
   );
   let errors = '';
   node.stderr.setEncoding('utf8').on('data', (text) => {
@@ -49,7 +49,7 @@ async function live(program, directory, [http, gossip, rpc], prepare) {
     await prepare(api, signal);
     const before = Date.now();
     for (const job of ['shell', 'http']) await until(signal, node, () => hasRun(api, job, before, signal));
-    node.kill('SIGTERM');
+    node.send('stop');
     const [exitCode] = await ended;
     if (exitCode !== 0) throw new Error(`a node ended with exit code ${exitCode}`);
   } catch (error) {

@@ -44,7 +44,8 @@ export async function ensure() {
 function prepareApart() {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [fileURLToPath(import.meta.url), CHILD], {
-      detached: true,
+      // On Windows, the children of a detached process would each open a console window.
+      detached: process.platform !== 'win32',
       windowsHide: true,
       // stdout belongs to the command that runs afterwards.
       stdio: ['ignore', 2, 2, 'ipc'],

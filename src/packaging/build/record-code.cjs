@@ -13,6 +13,9 @@ vm.Script = class extends vm.Script {
   }
 };
 
+// On Windows, a signal from another process would end the node immediately.
+process.on('message', () => process.emit('SIGINT'));
+
 process.on('exit', () => {
   const { cachePath } = require(join(dirname(process.argv[1]), '..', 'src', 'platform', 'code-cache.js'));
   for (const [filename, script] of scripts) {

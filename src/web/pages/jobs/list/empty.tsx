@@ -12,7 +12,7 @@ const hello = {
   name: 'hello',
   schedule: '@every 10s',
   executor: 'shell',
-  executor_config: { command: 'date' },
+  executor_config: { command: 'echo Hello from Carillon' },
 };
 
 const command = `curl ${addressOf('POST /v1/jobs').replace(/^http:\/\//, '')} -d '${JSON.stringify(hello, null, 2)}'`;

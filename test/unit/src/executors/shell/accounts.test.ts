@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Accounts } from '../../../../../src/executors/shell/job.ts';
+import { Accounts } from '../../../../../src/platform/processes/accounts.ts';
 
 let folder: string;
 beforeEach(() => {

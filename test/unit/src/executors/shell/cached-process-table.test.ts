@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { ProcessTree } from '../../../../../src/executors/shell/process-tree.ts';
 import {
   CachedProcessTable,
   type ProcessRow,
   type ProcessTable,
-  ProcessTree,
-} from '../../../../../src/executors/shell/process-table.ts';
+} from '../../../../../src/platform/processes/process-table.ts';
 
 /**
  * Running processes by PID, each with one environment variable. Counts how often the table and environments are read.

@@ -4,7 +4,7 @@ import {
   openProcessTable,
   type ProcessRow,
   type ProcessTable,
-} from '../../../../../src/executors/shell/process-table.ts';
+} from '../../../../../src/platform/processes/process-table.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 

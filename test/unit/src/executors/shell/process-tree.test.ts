@@ -2,12 +2,12 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
+import { ProcessTree } from '../../../../../src/executors/shell/process-tree.ts';
 import {
   LinuxProcessTable,
   type ProcessRow,
   type ProcessTable,
-  ProcessTree,
-} from '../../../../../src/executors/shell/process-table.ts';
+} from '../../../../../src/platform/processes/process-table.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
 /** Returns the processes of a group, except zombies. The test reads them from /proc itself. */

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { LinuxProcessTable } from '../../../../../src/executors/shell/process-table.ts';
+import { LinuxProcessTable } from '../../../../../src/platform/processes/process-table.ts';
 import { modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createShellExecutor } from '../../../../../src/executors/shell/executor.ts';
-import { LinuxProcessTable } from '../../../../../src/executors/shell/process-table.ts';
+import { LinuxProcessTable } from '../../../../../src/platform/processes/process-table.ts';
 import type { ProcessIdentity } from '../../../../../src/state/jobs/executors.ts';
 
 const table = new LinuxProcessTable();

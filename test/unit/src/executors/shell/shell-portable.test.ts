@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { NamedPipes } from '../../../../../src/executors/shell/job-output.ts';
-import { PortableProcessTable, ProcessTree } from '../../../../../src/executors/shell/process-table.ts';
+import { ProcessTree } from '../../../../../src/executors/shell/process-tree.ts';
+import { PortableProcessTable } from '../../../../../src/platform/processes/process-table.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 import { ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 

@@ -3,7 +3,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, watch, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { LinuxProcessTable, ProcessTree } from '../../../../../src/executors/shell/process-table.ts';
+import { ProcessTree } from '../../../../../src/executors/shell/process-tree.ts';
+import { LinuxProcessTable } from '../../../../../src/platform/processes/process-table.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { modes, type RunningJob, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 

@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import type { ProcessRow } from '../../../../../src/executors/shell/process-table.ts';
 import { limits, UsageWatch } from '../../../../../src/executors/shell/usage-watch.ts';
+import type { ProcessRow } from '../../../../../src/platform/processes/process-table.ts';
 import { modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 import { sampleOf } from '../../../../support/sample.ts';
 

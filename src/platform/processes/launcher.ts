@@ -14,6 +14,11 @@ export interface LaunchPlan {
   readonly input: Uint8Array | null;
 }
 
+/** The program and the arguments for the command of a job, or why the job can't run. */
+export type JobCommand =
+  | ({ readonly ok: true } & Pick<LaunchPlan, 'program' | 'argumentZero' | 'args'>)
+  | { readonly ok: false; readonly error: string };
+
 export interface Account {
   readonly name: string;
   readonly userId: number;
@@ -56,6 +61,8 @@ export interface Launch {
   withdraw(): boolean;
   /** Stops reading the output. No `output` and `outputEnded` events follow. */
   abandonOutput(): void;
+  /** Called when the execution is over. Its remaining processes can no longer be stopped. */
+  release?(): void;
 }
 
 /** Starts processes. */

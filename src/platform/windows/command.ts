@@ -1,0 +1,84 @@
+import { win32 } from 'node:path';
+import type { StringMap } from '../../common/string-map.ts';
+import { parseGoBool } from '../../encoding/go-text.ts';
+import type { JobCommand } from '../processes/launcher.ts';
+
+/** The settings of the `shell` executor that need features of Unix, and what to do instead. */
+const unsupported: Readonly<Record<string, string>> = {
+  su: 'Remove it, and run the agent as that user',
+  mem_limit: 'Remove it, or run the job on Linux',
+};
+
+const refuse = (reason: string): JobCommand => ({ ok: false, error: `shell: ${reason}` });
+
+/**
+ * Returns the command line of a job. A program on Windows gets a single line and splits it itself, so the text of the
+ * user is passed on unchanged. `systemRoot` is the folder of Windows.
+ */
+export function windowsCommand(config: StringMap, systemRoot: string): JobCommand {
+  for (const [key, advice] of Object.entries(unsupported))
+    if ((config[key] ?? '') !== '') return refuse(`${key} is not supported on Windows. ${advice}`);
+  const command = (config.command ?? '').trim();
+  const shell = (config.shell ?? '').trim();
+  if (command === '') return refuse('Command missing');
+  if (`${shell}${command}`.includes('\0')) return refuse('the command contains a zero byte');
+  const isWanted = parseGoBool(shell === '' ? 'true' : shell);
+  if (isWanted.ok && !isWanted.value) return withoutShell(command);
+  const { program, rest } = splitProgram(isWanted.ok ? 'cmd' : shell);
+  const name = win32
+    .basename(program)
+    .toLowerCase()
+    .replace(/\.exe$/, '');
+  // Windows would search the job's working directory first, so its own shells are started by their paths.
+  const inSystem = (path: string): string =>
+    win32.basename(program) === program ? win32.join(systemRoot, 'System32', path) : program;
+  if (name === 'cmd') return inCmd(inSystem('cmd.exe'), rest, command);
+  if (name === 'powershell') return inPowerShell(inSystem('WindowsPowerShell/v1.0/powershell.exe'), rest, command);
+  if (name === 'pwsh') return inPowerShell(program, rest, command);
+  return started(program, rest, /(?:^|\s)-[a-z]*c[a-z]*$/.test(rest) ? '' : '-c', quoteArgument(command));
+}
+
+function withoutShell(command: string): JobCommand {
+  const { program, rest } = splitProgram(command);
+  return /\.(?:bat|cmd)$/i.test(program)
+    ? refuse(`${program} is a batch file, which needs cmd. Remove "shell": "false"`)
+    : started(program, rest);
+}
+
+/**
+ * With `/s`, cmd removes the outer quotes and keeps all others. It doesn't understand escaped quotes. `/d` skips the
+ * AutoRun commands of the registry. Everything after a line break would be dropped without an error.
+ */
+const inCmd = (program: string, options: string, command: string): JobCommand =>
+  /[\r\n]/.test(command)
+    ? refuse('cmd only runs one line. Join the lines with &&, use a batch file, or set "shell": "powershell"')
+    : started(program, '/d', options, '/s', '/c', `"${command}"`);
+
+/**
+ * `-Command` must be the last option (about_PowerShell_exe). `-EncodedCommand` would need no quoting, but with it,
+ * PowerShell writes errors as XML. With `-NonInteractive`, a prompt fails instead of waiting forever.
+ */
+const inPowerShell = (program: string, options: string, command: string): JobCommand =>
+  started(program, '-NoProfile', '-NonInteractive', options, '-Command', quoteArgument(command));
+
+const started = (program: string, ...parts: readonly string[]): JobCommand => ({
+  ok: true,
+  program,
+  argumentZero: `"${program}"`,
+  args: parts.filter((part) => part !== ''),
+});
+
+/** As in `CreateProcess`, the program ends at its closing quote or at the first space. Backslashes are plain text. */
+function splitProgram(line: string): { readonly program: string; readonly rest: string } {
+  const [whole = '', quoted, bare = ''] = /^"([^"]*)"?|^(\S*)/.exec(line) ?? [];
+  return { program: quoted ?? bare, rest: line.slice(whole.length).trim() };
+}
+
+/** Quotes a text so that the C runtime reads it as one argument. There, backslashes are only special before a quote. */
+function quoteArgument(text: string): string {
+  const escaped = text.replace(/\\+"?|"/g, (found: string, at: number) => {
+    if (found.endsWith('"')) return `${found.slice(0, -1).repeat(2)}\\"`;
+    return at + found.length === text.length ? found.repeat(2) : found;
+  });
+  return `"${escaped}"`;
+}

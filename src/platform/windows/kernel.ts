@@ -1,0 +1,69 @@
+import { createRequire } from 'node:module';
+import { binaryTarget } from '../system.ts';
+
+/** A handle of a kernel object. 0 means that a call has failed. */
+export type Handle = number;
+
+/** The functions of kernel32.dll that Node.js doesn't provide. Those of the type BOOL return 0 if they fail. */
+export interface Kernel {
+  CreateJobObjectW(attributes: null, name: string): Handle;
+  OpenJobObjectW(access: number, inherits: 0, name: string): Handle;
+  AssignProcessToJobObject(job: Handle, process: Handle): number;
+  SetInformationJobObject(job: Handle, kind: number, data: Buffer, bytes: number): number;
+  QueryInformationJobObject(job: Handle, kind: number, data: Buffer, bytes: number, written: null): number;
+  TerminateJobObject(job: Handle, exitCode: number): number;
+  OpenProcess(access: number, inherits: 0, pid: number): Handle;
+  GetProcessTimes(process: Handle, created: Buffer, exited: Buffer, kernel: Buffer, user: Buffer): number;
+  CreateToolhelp32Snapshot(contents: number, pid: 0): Handle;
+  Process32FirstW(snapshot: Handle, entry: Buffer): number;
+  Process32NextW(snapshot: Handle, entry: Buffer): number;
+  CloseHandle(handle: Handle): number;
+  MultiByteToWideChar(page: number, flags: 0, from: Uint8Array, bytes: number, to: Buffer, units: number): number;
+}
+
+const declarations: Readonly<Record<keyof Kernel, readonly [result: string, parameters: string]>> = {
+  CreateJobObjectW: ['intptr_t', 'void *, str16'],
+  OpenJobObjectW: ['intptr_t', 'uint32_t, int, str16'],
+  AssignProcessToJobObject: ['int', 'intptr_t, intptr_t'],
+  SetInformationJobObject: ['int', 'intptr_t, int, void *, uint32_t'],
+  QueryInformationJobObject: ['int', 'intptr_t, int, void *, uint32_t, void *'],
+  TerminateJobObject: ['int', 'intptr_t, uint32_t'],
+  OpenProcess: ['intptr_t', 'uint32_t, int, uint32_t'],
+  GetProcessTimes: ['int', 'intptr_t, void *, void *, void *, void *'],
+  CreateToolhelp32Snapshot: ['intptr_t', 'uint32_t, uint32_t'],
+  Process32FirstW: ['int', 'intptr_t, void *'],
+  Process32NextW: ['int', 'intptr_t, void *'],
+  CloseHandle: ['int', 'intptr_t'],
+  MultiByteToWideChar: ['int', 'uint32_t, uint32_t, void *, int, void *, int'],
+};
+
+interface Koffi {
+  load(library: string): { func(declaration: string): unknown };
+}
+
+let loaded: Kernel | null = null;
+
+export function kernel(): Kernel {
+  loaded ??= load();
+  return loaded;
+}
+
+function load(): Kernel {
+  const library = loadKoffi().load('kernel32.dll');
+  const functions = Object.entries(declarations).map(([name, [result, parameters]]) => [
+    name,
+    library.func(`${result} ${name}(${parameters})`),
+  ]);
+  return Object.fromEntries(functions) as Kernel;
+}
+
+/** Only the binary of Koffi is used, because its main package has an install script and is installed on all systems. */
+function loadKoffi(): Koffi {
+  const name = `@koromix/koffi-${binaryTarget}`;
+  try {
+    return createRequire(import.meta.url)(name) as Koffi;
+  } catch (cause) {
+    const advice = 'Use a 64-bit Node.js, and install Carillon with its optional dependencies';
+    throw new Error(`the package ${name}, which jobs on Windows need, can't be loaded. ${advice}`, { cause });
+  }
+}
