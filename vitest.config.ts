@@ -28,7 +28,7 @@ if (process.env.TEST_SEED === undefined) {
 const folder = path.join(import.meta.dirname, 'test');
 const files = testFiles()
   .filter((file) => !(isSample && notInSample.includes(file)))
-  .map((file) => path.relative('test', file));
+  .map((file) => path.posix.relative('test', file));
 
 /**
  * The files of a project share a process and its loaded modules, because starting a process and loading the modules

@@ -1,6 +1,7 @@
 // `npm run package`: creates the files that users install: an npm package, and for x64 and ARM64 an archive that
-// includes Node.js, a Debian package and an RPM package. They only depend on the last commit, so the same commit always
-// gives the same bytes. They are written to `packages/`. What this machine can't build is skipped, with the reason.
+// includes Node.js, a Debian package and an RPM package, and a .zip for Windows. They only depend on the last commit, so
+// the same commit always gives the same bytes. They are written to `packages/`. What this machine can't build is
+// skipped, with the reason.
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -23,8 +24,9 @@ const packages = join(root, 'packages');
 const node = {
   version: '24.24.0',
   sha512: {
-    x64: 'xYN4A7XAcYxmqIBttSk7fqc+bJzsZoID7vOkRt0Q15P21Sjc9NdoOQWk94YYs8LQNaCUhN7P0Kz0quC7Q6+/TA==',
-    arm64: 'pxQg6NSyNSbDkc/kp1M+AiVWL5piml+GwA7qVlho/cwdJ/7EHbxWGlyM4rnaDtsSN6opRIRQb3mt0tzoslDotQ==',
+    'linux-x64': 'xYN4A7XAcYxmqIBttSk7fqc+bJzsZoID7vOkRt0Q15P21Sjc9NdoOQWk94YYs8LQNaCUhN7P0Kz0quC7Q6+/TA==',
+    'win-x64': '3ZX45wc1m2tT3N/wBIqR2WlsmrdjJXJmjx99iR8PeYEdf0ZnYdSGPXITCanxm9fWG9fGSvi7YePeBhoiM4lqvw==',
+    'linux-arm64': 'pxQg6NSyNSbDkc/kp1M+AiVWL5piml+GwA7qVlho/cwdJ/7EHbxWGlyM4rnaDtsSN6opRIRQb3mt0tzoslDotQ==',
   },
 };
 const architectures = {
@@ -58,7 +60,7 @@ async function makePackages(work) {
   fs.mkdirSync(packages);
 
   say(`Node.js ${node.version}`);
-  const nodeFolder = await fetchNode(work, process.arch);
+  const nodeFolder = await fetchNode(work, `linux-${process.arch}`);
   const ownNode = join(nodeFolder, 'bin', 'node');
   const [npmProgram, ...npmArgs] = npmCommand();
   const npm = npmArgs.length > 0 ? [ownNode, ...npmArgs] : [npmProgram];
@@ -84,9 +86,11 @@ async function makePackages(work) {
   const carillon = (...args) => run(source, env, 'sh', 'bin/carillon.cjs', ...args);
   const texts = { man: await carillon('doc', '--man'), completion: {} };
   for (const shell of ['bash', 'zsh', 'fish']) texts.completion[shell] = await carillon('completion', shell);
-  const context = { work, source, env, npm, texts, date, version: build.version };
+  const context = { work, source, env, npm, nodeFolder, texts, date, version: build.version };
   const skipped = [];
   for (const arch of Object.keys(architectures)) skipped.push(...(await makeSystemPackages(context, arch)));
+  if (isInstalled('zip')) await makeWindowsArchive(context);
+  else skipped.push('skipped the archive for Windows: zip is not installed');
   for (const file of fs.readdirSync(packages)) process.stdout.write(`packages/${file}\n`);
   for (const text of skipped) say(text);
 }
@@ -94,17 +98,54 @@ async function makePackages(work) {
 const isInstalled = (program) =>
   (process.env.PATH ?? '').split(':').some((folder) => fs.existsSync(join(folder, program)));
 
+/** Unpacks the npm package into a new folder, and returns its path. */
+async function unpackProgram({ work, env, version }, name) {
+  const tree = join(work, name);
+  fs.mkdirSync(tree);
+  await run(work, env, 'tar', '-xzf', join(packages, `carillon-${version}.tgz`), '-C', tree, '--strip-components=1');
+  return tree;
+}
+
+/** Installs the dependencies for another system into a new folder, and returns its path. */
+async function installFor({ work, source, env, npm }, os, arch) {
+  const folder = join(work, `modules-${os}-${arch}`);
+  fs.mkdirSync(folder);
+  for (const file of ['package.json', 'package-lock.json', '.npmrc'])
+    fs.copyFileSync(join(source, file), join(folder, file));
+  const target = [`--os=${os}`, `--cpu=${arch}`, '--libc=glibc'];
+  const quiet = ['--ignore-scripts', '--no-audit', '--no-fund', '--silent'];
+  await run(folder, env, ...npm, 'ci', '--omit=dev', ...target, ...quiet);
+  return folder;
+}
+
+/** The archive has no top folder, so that the path of a service stays the same after an upgrade. */
+async function makeWindowsArchive(context) {
+  const { work, source, env, version, date, nodeFolder } = context;
+  say('archive for Windows');
+  const name = `carillon-${version}-windows-x64`;
+  const tree = await unpackProgram(context, name);
+  fs.renameSync(join(await installFor(context, 'win32', 'x64'), 'node_modules'), join(tree, 'node_modules'));
+  // It only contains symbolic links for Unix.
+  fs.rmSync(join(tree, 'node_modules', '.bin'), { recursive: true, force: true });
+  fs.copyFileSync(join(await fetchNode(work, 'win-x64'), 'bin', 'node.exe'), join(tree, 'bin', 'node.exe'));
+  fs.copyFileSync(join(nodeFolder, 'LICENSE'), join(tree, 'LICENSE.node'));
+  fs.copyFileSync(join(source, 'bin', 'carillon.cmd'), join(tree, 'bin', 'carillon.cmd'));
+  fs.cpSync(join(source, 'src', 'packaging', 'windows'), tree, { recursive: true });
+  const files = fs.readdirSync(tree, { recursive: true }).filter((path) => fs.statSync(join(tree, path)).isFile());
+  for (const path of files) fs.utimesSync(join(tree, path), Number(date), Number(date));
+  fs.writeFileSync(join(work, 'zipped'), files.sort().join('\n'));
+  // A .zip stores local times.
+  await run(tree, { ...env, TZ: 'UTC' }, 'sh', '-c', 'zip -qX -nw "$0" -@ <../zipped', join(packages, `${name}.zip`));
+}
+
 /** Creates the packages that include Node.js, and returns what was skipped. */
 async function makeSystemPackages(context, arch) {
   const { work, source, env, version, date } = context;
   const skipped = [];
   say(`archive for ${arch}`);
   const name = `carillon-${version}-linux-${arch}`;
-  const tree = join(work, name);
-  fs.mkdirSync(tree);
-  const unpack = ['-C', tree, '--strip-components=1'];
-  await run(work, env, 'tar', '-xzf', join(packages, `carillon-${version}.tgz`), ...unpack);
-  const nodeFolder = arch === process.arch ? join(work, `node-${arch}`) : await fetchNode(work, arch);
+  const tree = await unpackProgram(context, name);
+  const nodeFolder = arch === process.arch ? context.nodeFolder : await fetchNode(work, `linux-${arch}`);
   const glibc = await installModules(context, { arch, tree, nodeFolder, skipped });
   fs.copyFileSync(join(source, 'bin', 'carillon'), join(tree, 'bin', 'carillon'));
   fs.copyFileSync(join(nodeFolder, 'bin', 'node'), join(tree, 'bin', 'node'));
@@ -137,14 +178,9 @@ async function makeSystemPackages(context, arch) {
  * Installs the dependencies for an architecture, which may be different from that of this machine. Returns the oldest
  * version of glibc with which they work.
  */
-async function installModules({ work, source, env, npm }, { arch, tree, nodeFolder, skipped }) {
-  const folder = join(work, `modules-${arch}`);
-  fs.mkdirSync(folder);
-  for (const file of ['package.json', 'package-lock.json', '.npmrc'])
-    fs.copyFileSync(join(source, file), join(folder, file));
-  const target = ['--os=linux', `--cpu=${arch}`, '--libc=glibc'];
-  const quiet = ['--ignore-scripts', '--no-audit', '--no-fund', '--silent'];
-  await run(folder, env, ...npm, 'ci', '--omit=dev', ...target, ...quiet);
+async function installModules(context, { arch, tree, nodeFolder, skipped }) {
+  const { work, env, npm } = context;
+  const folder = await installFor(context, 'linux', arch);
   const modules = join(folder, 'node_modules');
   let glibc = prebuiltGlibc;
   if (isInstalled('micromamba')) {
@@ -240,14 +276,14 @@ async function makeRpmPackage({ work, env, version, settings, arch, glibc, files
 }
 
 /** The package from the registry has no install script, and is verified before anything in it runs. */
-async function fetchNode(work, arch) {
+async function fetchNode(work, target) {
   const [npm, ...args] = npmCommand();
-  const spec = `node-linux-${arch}@${node.version}`;
+  const spec = `node-${target}@${node.version}`;
   await run(work, process.env, npm, ...args, 'pack', spec, '--silent', '--pack-destination', work);
-  const file = join(work, `node-linux-${arch}-${node.version}.tgz`);
+  const file = join(work, `node-${target}-${node.version}.tgz`);
   const found = createHash('sha512').update(fs.readFileSync(file)).digest('base64');
-  if (found !== node.sha512[arch]) throw new Error(`${spec} has an unexpected SHA-512: ${found}`);
-  const folder = join(work, `node-${arch}`);
+  if (found !== node.sha512[target]) throw new Error(`${spec} has an unexpected SHA-512: ${found}`);
+  const folder = join(work, `node-${target}`);
   fs.mkdirSync(folder);
   await run(work, process.env, 'tar', '-xzf', file, '-C', folder, '--strip-components=1');
   return folder;

@@ -53,7 +53,7 @@ describe('the npm package', { timeout: 600_000 }, () => {
     const others = names.filter(
       (name) =>
         !/^(?:dist\/(?:actors|bundle|src|web)\/(?!code\/|\.)|docs\/(?!images\/))/.test(name) &&
-        !/^src\/packaging\/(?:ansible|kubernetes|observability)\//.test(name),
+        !/^src\/packaging\/(?:ansible|kubernetes|macos|observability)\//.test(name),
     );
     expect(others.sort()).toEqual(['README.md', 'bin/carillon.cjs', 'package.json']);
     expect(names).toEqual(expect.arrayContaining(['dist/bundle/actors/main.js', 'docs/api/jobs.md']));

@@ -8,17 +8,19 @@ import { runChecks } from './checks.mjs';
 import { failure, isGreen, slowestLines, summaryLines } from './results.mjs';
 import { runTests } from './run-vitest.mjs';
 import { chooseSeed } from './seed.mjs';
-import { testFiles } from './test-files.mjs';
+import { portable, testFiles } from './test-files.mjs';
 
 const options = {
   full: { type: 'boolean', default: false },
   quick: { type: 'boolean', default: false },
+  portable: { type: 'boolean', default: false },
   'no-checks': { type: 'boolean', default: false },
   seed: { type: 'string' },
   // A file for the results, from which `ci.mjs` computes the total of several runs.
   report: { type: 'string' },
 };
-const { values: given, positionals } = parseArgs({ options, allowPositionals: true });
+const { values: given, positionals: named } = parseArgs({ options, allowPositionals: true });
+const positionals = given.portable ? portable : named;
 
 /** The projects in `vitest.config.ts` whose tests start no nodes and browsers, and simulate no whole clusters. */
 const quickProjects = ['programs', 'mocked', 'functions'];

@@ -30,7 +30,21 @@ export const guarantees = filesIn('test/cluster', [
   'crash',
   'launches',
   'policies',
+  'windows',
 ]);
+
+/** The tests below these paths need no programs of Linux. `npm run test:portable` runs them on Windows and macOS. */
+export const portable = [
+  'test/unit/src/common/',
+  'test/unit/src/encoding/',
+  'test/unit/src/platform/windows/',
+  'test/unit/src/security/',
+  'test/unit/actors/log/',
+  'test/unit/actors/membership/',
+  'test/unit/actors/scheduler/',
+  'test/unit/actors/executor/journal',
+  'test/cluster/windows.test.ts',
+];
 
 /** These tests load all cores on purpose, so `.ci/run` runs nothing beside them, and only when they are due. */
 export const runAlone = filesIn('test/cluster', ['heavy', 'overload']);
@@ -94,7 +108,7 @@ export const notInSample = [
 export const testFiles = () =>
   readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.ts'))
-    .map((file) => `test/${file}`);
+    .map((file) => `test/${file.replaceAll('\\', '/')}`);
 
 export const mutantNames = () =>
   readdirSync(join(root, mutantFolder))
