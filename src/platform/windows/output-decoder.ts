@@ -17,6 +17,7 @@ export function fromConsoleCodePage(bytes: Uint8Array): string {
 
 const LF = 0x0a;
 const CR = 0x0d;
+const LOOK_AHEAD_BYTES = 1_024;
 const BYTE_ORDER_MARK = '\ufeff';
 
 /**
@@ -62,14 +63,19 @@ export class OutputDecoder {
     return Buffer.from(text);
   }
 
-  /** Only text in UTF-16 contains zero bytes: they are the second half of each ASCII character, such as a line break. */
+  /** In UTF-16, the second byte of each ASCII character is zero, including that of a line break. */
   #beginsWide(bytes: Buffer): boolean {
     if (bytes[0] === 0xff && bytes[1] === 0xfe) return true;
     const lineFeed = bytes.indexOf(LF);
     if (lineFeed >= 0 && bytes[lineFeed - 1] === CR) return false;
-    if ((lineFeed < 0 ? bytes : bytes.subarray(0, lineFeed + 2)).includes(0)) return true;
-    // The byte of a line feed is also a half of other characters. So after a line in UTF-16, more of it is likely.
-    return this.#wasWide && (wideLineLength(bytes) > 0 || !isUtf8(bytes));
+    if (bytes[1] === 0) return true;
+    if (lineFeed < 0) return this.#wasWide && (bytes.includes(0) || !isUtf8(bytes));
+    if (lineFeed % 2 === 1) return false;
+    if (bytes[lineFeed - 1] === 0 || bytes[lineFeed + 1] === 0) return true;
+    // The byte of a line feed is also the first half of other characters, so the line may end later.
+    const ahead = bytes.subarray(lineFeed, lineFeed + LOOK_AHEAD_BYTES);
+    const restBytes = ahead.includes(0) ? wideLineLength(ahead) : 0;
+    return restBytes > 0 && !ahead.subarray(0, restBytes).some((byte, at) => byte === LF && at % 2 === 1);
   }
 }
 

@@ -11,7 +11,7 @@ const repository = path.resolve(import.meta.dirname, '../../../..');
 
 export const isWine = process.platform !== 'win32';
 /** `.ci/install` puts Node.js for Windows here, with its npm, and the dependencies of Carillon for Windows. */
-const downloads = process.env.WINDOWS_FILES ?? path.join(homedir(), '.cache/carillon/windows');
+const downloads = path.join(homedir(), '.cache/carillon/windows');
 
 export const needsWindows = isWine ? needs('wine', path.join(downloads, 'node/node.exe')) : {};
 
@@ -41,10 +41,16 @@ export class WindowsMachine {
     WINEDLLOVERRIDES: 'mscoree=;mshtml=;winedbg.exe=;winemenubuilder.exe=',
     WINEDEBUG: '-all',
     LC_ALL: 'C.UTF-8',
+    ...(isWine ? { NODE_OPTIONS: '--require=C:/no-keep-alive.cjs' } : {}),
   };
 
   async install(): Promise<void> {
     if (isWine) await this.run('winecfg', '-v', 'win10');
+    // Wine 8 can't set the interval of TCP keep-alive, so each HTTP request would fail. Wine 10 can.
+    this.write(
+      '../no-keep-alive.cjs',
+      "require('node:net').Socket.prototype.setKeepAlive = function () { return this; };",
+    );
     const copy = (from: string, to: string): void => cpSync(from, path.join(this.home, to), { recursive: true });
     for (const name of ['bin', 'dist', 'exec.cmd', 'package.json', 'README.md', 'test/campaigns/quick-start.mjs'])
       copy(path.join(repository, name), name);
@@ -58,7 +64,7 @@ export class WindowsMachine {
     const build = await rolldown({ input: path.join(import.meta.dirname, 'memory-stores.ts'), platform: 'node' });
     await build.write({ file: path.join(this.home, 'dist/src/store/lmdb-store.js') });
     rmSync(path.join(this.home, 'dist/bundle'), { recursive: true });
-    this.write('dist/bundle/actors/main.js', "await import('../../actors/main.js');\n");
+    this.write('dist/bundle/actors/main.js', `await import(${JSON.stringify('../../actors/main.js')});\n`);
     this.write('config/carillon.yml', 'threads: compact\n');
   }
 

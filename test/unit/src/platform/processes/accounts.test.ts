@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Accounts } from '../../../../../src/platform/processes/accounts.ts';
+import { Accounts, dscacheutil } from '../../../../../src/platform/processes/accounts.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -23,6 +23,21 @@ function directoryService(script: string): { readonly asked: () => readonly stri
 }
 
 describe.skipIf(process.platform === 'win32')('user names from a directory service', () => {
+  it('users and groups of macOS are looked up with dscacheutil', () => {
+    const script = `#!/bin/sh
+case "$*" in
+  '-q user -a name mac-ann') printf 'name: mac-ann\\npassword: ********\\nuid: 501\\ngid: 20\\ndir: /Users/ann\\nshell: /bin/zsh\\n\\n' ;;
+  '-q group -a name mac-admin') printf 'name: mac-admin\\npassword: *\\ngid: 80\\nusers: root\\n\\n' ;;
+esac`;
+    writeFileSync(join(folder, 'dscacheutil'), script, { mode: 0o755 });
+    const accounts = new Accounts(20_000, dscacheutil);
+    const account = { name: 'mac-ann', userId: 501, groupId: 20, home: '/Users/ann' };
+    expect(accounts.find('mac-ann', null)).toEqual({ type: 'found', account });
+    expect(accounts.find('mac-ann', 'mac-admin')).toEqual({ type: 'found', account: { ...account, groupId: 80 } });
+    expect(accounts.find('mac-bob', null)).toEqual({ type: 'unknownUser' });
+    expect(accounts.find('mac-ann', 'mac-none')).toEqual({ type: 'unknownGroup' });
+  });
+
   it('user names from a directory service are cached after a lookup', () => {
     const { asked } = directoryService('echo "$3:x:4711:4712::/:/bin/sh"');
     const accounts = new Accounts();
