@@ -21,6 +21,7 @@ const scripts = {
   'orphan.cjs': `require('node:child_process')
     .spawn(process.execPath, ['hold.cjs', process.argv[2]], { detached: true, stdio: 'ignore' }).unref();`,
   'plugin.mjs': "export default ({ config }) => ({ output: 'plugin ' + config.word });",
+  'faults.env': 'CARILLON_TEST_FAULTS=faults',
   'two words.cmd': '@echo batch %1\r\n@exit /b 4\r\n',
 };
 
@@ -45,8 +46,8 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
   const family = () => `node orphan.cjs ${holdPort} && node hold.cjs ${holdPort}`;
   const agentCommand = () => [machine.node, 'bin\\carillon.cjs', 'agent', '--config=carillon.yml'];
 
-  async function startAgent(): Promise<void> {
-    agent = machine.start(...agentCommand());
+  async function startAgent(...nodeOptions: readonly string[]): Promise<void> {
+    agent = machine.start(...agentCommand().toSpliced(1, 0, ...nodeOptions));
     await until('the agent has started', () => {
       if (agent.child.exitCode !== null) throw new Error(`the agent has ended:\n${agent.output()}`);
       return agent.output().includes('nodeStarted');
@@ -180,7 +181,8 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
     expect(await runJob({ word: 'works' }, { executor: 'greet' })).toEqual([true, 'plugin works']);
   });
 
-  it.skipIf(isWine).each(['powershell', 'pwsh'])('runs a script in %s', async (shell) => {
+  // The `powershell` of Wine does nothing.
+  it.each(isWine ? ['pwsh'] : ['pwsh', 'powershell'])('runs a script in %s', async (shell) => {
     const command = `$text = "a ""b"" $env:A"\nWrite-Output $text 'C:\\x y\\'\nexit 3`;
     expect(await runJob({ command, shell, env: 'A=1' })).toEqual([false, 'exit status 3\na "b" 1\nC:\\x y\\']);
   });
@@ -240,13 +242,22 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
     machine.write('carillon.data/carillon.lock', JSON.stringify({ pid, startTicks: '' }));
 
     const before = machine.lines('ticks.txt').length;
-    await startAgent();
+    await startAgent('--env-file=faults.env');
     expect(await resultOf(name)).toEqual([false, expect.stringMatching(/lost|restart/i)]);
     await until('the schedule continues', () => machine.lines('ticks.txt').length >= before + 3);
     await api.deleteAll();
     const ticks = machine.lines('ticks.txt');
     expect(ticks).toEqual([...new Set(ticks)]);
     expect(machine.lines('starts.txt')).toEqual(['started']);
+  });
+
+  it('if the thread of the executor fails, its successor ends the processes of its jobs', async () => {
+    const name = await startJob({ command: family() });
+    await untilHeld(2);
+    machine.write('faults/executor', 'exit');
+    await untilHeld(0);
+    expect((await resultOf(name))[0]).toBe(false);
+    expect(await runJob({ command: 'echo later' })).toEqual([true, 'later']);
   });
 
   it('the journal is rewritten while it is open, and a checkpoint of the state is written', async () => {

@@ -10,10 +10,13 @@ import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 const repository = path.resolve(import.meta.dirname, '../../../..');
 
 export const isWine = process.platform !== 'win32';
-/** `.ci/install` puts Node.js for Windows here, with its npm, and the dependencies of Carillon for Windows. */
+/** `.ci/install` puts Node.js, PowerShell and the dependencies of Carillon for Windows here. */
 const downloads = path.join(homedir(), '.cache/carillon/windows');
+const powerShell = path.join(downloads, 'powershell/powershell');
 
-export const needsWindows = isWine ? needs('wine', path.join(downloads, 'node/node.exe')) : {};
+export const needsWindows = isWine
+  ? needs('wine', path.join(downloads, 'nodejs/node.exe'), path.join(powerShell, 'pwsh.exe'))
+  : {};
 
 export interface WindowsProcess {
   readonly child: ChildProcess;
@@ -36,7 +39,7 @@ export class WindowsMachine {
   readonly #environment = {
     ...process.env,
     WINEPREFIX: path.join(this.#folder.path, 'wine'),
-    WINEPATH: 'C:\\My Carillon\\bin',
+    WINEPATH: `C:\\My Carillon\\bin;Z:${powerShell.replaceAll('/', '\\')}`,
     // Wine would otherwise offer to download .NET and a browser, and start a debugger after a crash.
     WINEDLLOVERRIDES: 'mscoree=;mshtml=;winedbg.exe=;winemenubuilder.exe=',
     WINEDEBUG: '-all',
@@ -46,6 +49,8 @@ export class WindowsMachine {
 
   async install(): Promise<void> {
     if (isWine) await this.run('winecfg', '-v', 'win10');
+    // Wine only offers .NET when it creates its folder. PowerShell needs mscoree.
+    this.#environment.WINEDLLOVERRIDES = this.#environment.WINEDLLOVERRIDES.replace('mscoree=;', '');
     // Wine 8 can't set the interval of TCP keep-alive, so each HTTP request would fail. Wine 10 can.
     this.write(
       '../no-keep-alive.cjs',
@@ -54,7 +59,7 @@ export class WindowsMachine {
     const copy = (from: string, to: string): void => cpSync(from, path.join(this.home, to), { recursive: true });
     for (const name of ['bin', 'dist', 'exec.cmd', 'package.json', 'README.md', 'test/campaigns/quick-start.mjs'])
       copy(path.join(repository, name), name);
-    if (isWine) copy(path.join(downloads, 'node'), 'bin');
+    if (isWine) copy(path.join(downloads, 'nodejs'), 'bin');
     else copy(process.execPath, 'bin/node.exe');
     copy(path.join(isWine ? downloads : repository, 'node_modules'), 'node_modules');
   }
