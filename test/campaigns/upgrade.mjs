@@ -10,7 +10,7 @@ import { readOptions, runTestsOnce } from './campaign.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { from } = readOptions('npm run upgrade -- [options]', {
   from: {
-    default: 'd773806,c2391537,09219287',
+    default: '09219287',
     pattern: /^[^,]+(,[^,]+)*$/,
     about:
       'commits of earlier releases, which are built first. The default is all releases that can belong to the cluster',
@@ -30,7 +30,7 @@ for (const commit of from.split(',')) {
   run(release, 'git', 'checkout', '--quiet', '--detach', commit);
   run(release, 'npm', 'run', 'build');
   const program = join(release, 'dist/bundle/actors/main.js');
-  const tests = ['test/unit/src/state/machine/earlier-rules.test.ts', 'test/cluster/upgrade.test.ts'];
+  const tests = ['test/simulation/previous-release.test.ts', 'test/cluster/upgrade.test.ts'];
   const status = await runTestsOnce(tests, { UPGRADE_FROM: program });
   if (status !== 0) process.exit(status);
 }

@@ -9,7 +9,7 @@ import {
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
 import { decompressGzip, InputError, isGzip, utf8Of } from '../../../src/encoding/input-text.ts';
-import { text } from '../../../src/encoding/json-schema.ts';
+import { oneOf, text } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import {
@@ -62,10 +62,13 @@ const backup = route('GET /v1/backup', {
   summary: 'Create a backup of all jobs, their history and all settings of the cluster (docs/api/backup.md).',
   access: 'admin',
   needsLatestState: () => true,
+  query: {
+    format: { ...oneOf(['current', 'previous']), description: '`previous`: the previous release can restore it.' },
+  },
   responses: answered(200, 'The backup file, streamed.', { 'application/octet-stream': {} }),
-  errors: ['overloaded'],
+  errors: ['overloaded', 'query_invalid'],
   handle(
-    { caller, call },
+    { caller, call, query },
     services: Pick<Services, 'running' | 'node' | 'cluster' | 'state' | 'writes' | 'nowMs' | 'after' | 'warn'>,
   ) {
     const { running, cluster, state, writes, nowMs, warn } = services;
@@ -81,6 +84,7 @@ const backup = route('GET /v1/backup', {
       clusterId: cluster.id(),
       defaultUntagged: cluster.defaultUntagged(),
       agents: agents.map(({ name }) => name),
+      hasPreviousFormat: query.format === 'previous',
     });
     running.backups += 1;
     const finished = (cutOff: string | null): void => {
@@ -352,9 +356,9 @@ export class BackupRestore {
       this.#failed.push({ job: job.name, code: 'job_invalid', message });
       return null;
     }
-    const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow } = job;
+    const { effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow, skipsNext } = job;
     const submitted: SubmittedJob = { ...job, id: '', next: this.#nextOf(job) };
-    const failures = failuresInRow === 0 ? {} : { failuresInRow };
+    const failures = { ...(failuresInRow === 0 ? {} : { failuresInRow }), ...(skipsNext && { skipsNext }) };
     return { ...attachments, job: submitted, effectiveFromMs, anchorMs, highWaterMs, quarantine, ...failures };
   }
 

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { afterEndWords } from '../../schedule/after-end.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import type { AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, listOf, objectIn, parentsIn, refusalOf, withApi } from '../client/api-client.ts';
@@ -8,6 +9,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { shownTime } from '../show/table.ts';
+import type { TimeFormat } from '../show/time-zone.ts';
 
 interface NextOptions extends ApiOptions {
   readonly count: number;
@@ -15,6 +17,14 @@ interface NextOptions extends ApiOptions {
 
 /** The maximum number of due times that the server returns in a preview. */
 const maxTimes = jobLimits.previewedDueTimes;
+
+const skippedMark = ' (skipped)';
+
+/** Like `shownNext`, but marks a run that a user has skipped. */
+export function markedNext(job: AnyJob, time: TimeFormat): string {
+  const next = time(shownNext(job));
+  return next !== '' && job.skips_next === true ? next + skippedMark : next;
+}
 
 export function addNextCommand(jobs: Command, host: CliHost): void {
   const next = jobs
@@ -37,20 +47,20 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
   await withApi(api, host, async (client) => {
     const job = objectIn(await client.ask({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` }));
     const idle = reasonWithoutTimes(job);
-    const times = idle === null ? await dueTimes(client, job, count, host) : [];
-    if (json) host.output.out(`${JSON.stringify({ next: times })}\n`);
-    else if (times.length > 0) host.output.out(times.map((time) => `${time}\n`).join(''));
+    const due = idle === null ? await dueTimes(client, job, count, host) : [];
+    const [skipped, times] = job.skips_next === true ? [due[0], due.slice(1)] : [undefined, due];
+    if (json) host.output.out(`${JSON.stringify({ next: times, skipped })}\n`);
+    else if (due.length > 0) host.output.out(due.map((at) => `${at}${at === skipped ? skippedMark : ''}\n`).join(''));
     else host.output.error(`${visible(name)} ${idle ?? expiryText(job)}\n`);
   });
 }
 
 /** Says when the job runs next, or why it doesn't. */
-export async function nextText(client: ApiClient, job: AnyJob): Promise<string> {
+export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat): Promise<string> {
   const name = textOf(job, 'name');
   const idle = reasonWithoutTimes(job);
   if (idle !== null) return `${name} ${idle}`;
-  // The other times are also in UTC.
-  const query = new URLSearchParams({ at: textOf(job, 'next'), timezone: 'UTC' });
+  const query = new URLSearchParams({ at: textOf(job, 'next') });
   const answer = await client.ask({
     method: 'GET',
     path: jobPath(name, `/why?${query}`),
@@ -59,18 +69,20 @@ export async function nextText(client: ApiClient, job: AnyJob): Promise<string> 
   const explanation = objectIn(answer);
   // The job is due, but can't run, for example because of a pause.
   const isPrevented = ['leader', 'nodes', 'pause'].includes(textOf(explanation, 'decided_by'));
-  return `Next run: ${isPrevented ? textOf(explanation, 'answer') : shownNext(job)}`;
+  return `Next run: ${isPrevented ? textOf(explanation, 'answer') : time(shownNext(job))}`;
 }
 
 /** Returns why the job has no due times. Null if it has some. */
 function reasonWithoutTimes(job: AnyJob): string | null {
-  if (job.disabled === true) return "is disabled. To enable it, run 'carillon jobs toggle'";
+  if (job.disabled === true) return `is disabled. To enable it: carillon jobs enable ${visible(textOf(job, 'name'))}`;
   if (isPaused(job)) return `is paused ${pausedText(job)}`;
   const parent = textOf(job, 'parent_job');
   if (isJsonObject(job.after)) return `has no schedule: it runs ${visible(afterText(job))}`;
   if (parent !== '') return `has no schedule: it runs after each success of ${visible(parent)}`;
   const schedule = textOf(job, 'schedule');
   if (schedule === '@manually') return 'has no schedule: it only runs when it is started manually';
+  if (shownTime(textOf(job, 'next')) === '' && schedule.endsWith(afterEndWords))
+    return `is running, and its next interval begins when this run ends: ${visible(schedule)}`;
   if (shownTime(textOf(job, 'next')) === '') return `will not run again: its schedule is ${visible(schedule)}`;
   return isBefore(textOf(job, 'next'), textOf(job, 'expires_at')) ? null : expiryText(job);
 }

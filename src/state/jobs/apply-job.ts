@@ -12,8 +12,10 @@ import {
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
+import { intervalAfterEndSeconds, openAnchorMs } from '../../schedule/after-end.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
@@ -22,6 +24,7 @@ import { retainParentEnds } from '../runs/chains/apply-after.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
 import { isExclusive, placementOf } from '../runs/launch-rules.ts';
+import { guessRepetitions } from '../runs/previous-rules.ts';
 import type { ExecutionRecord, StopReason, UnplacedWork } from '../runs/records.ts';
 import { forgetRunKeys } from '../runs/run-keys.ts';
 import { lastAttempts } from '../runs/run-results.ts';
@@ -166,17 +169,21 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     (isActive(job) && !isActive(stored)) ||
     (hasExpired(stored, command.nowMs) && !sameInstant(job.expiresAt, stored.expiresAt));
   const recompute = timingChanged || (starts && stored !== undefined && job.schedule !== '');
+  const awaitsEnd = (stored?.openRuns ?? 0) > 0 && intervalAfterEndSeconds(job.schedule) !== null;
   return {
     scheduleRevision: starts || stored === undefined ? index : stored.scheduleRevision,
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
-    anchorMs: textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
+    anchorMs: awaitsEnd ? openAnchorMs : textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
     highWaterMs: stored?.highWaterMs ?? wallMs(0),
     recordedAhead: stored?.recordedAhead ?? [],
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
+    skipsNext: stored?.skipsNext === true && job.parentJob === '',
     parentEnds: retainParentEnds(job.after, stored),
-    next: recompute
-      ? (command.next ?? ZERO_INSTANT)
-      : (laterOf(job.next, stored?.next ?? EPOCH_INSTANT) ?? ZERO_INSTANT),
+    next: awaitsEnd
+      ? ZERO_INSTANT
+      : recompute
+        ? (command.next ?? ZERO_INSTANT)
+        : (laterOf(job.next, stored?.next ?? EPOCH_INSTANT) ?? ZERO_INSTANT),
   };
 }
 
@@ -273,7 +280,9 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   const executions = ledger.runs.executions(name);
   for (const runStamp of new Set(executions.flatMap((one) => (one.outcome === 'lost' ? one.runStamp : [])))) {
     const run = ledger.runs.get({ job: name, runStamp });
-    if (run !== undefined) keepLost(ledger, run, lastAttempts(ledger.runs.executionsOf(run)));
+    if (run === undefined) continue;
+    const attempts = ledger.runs.executionsOf(run);
+    keepLost(ledger, run, lastAttempts(ledger.hasRules(release07Level) ? attempts : guessRepetitions(attempts)));
   }
   for (const execution of executions) {
     const isRunning = execution.outcome === 'running';

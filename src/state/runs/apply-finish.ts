@@ -19,6 +19,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
 import { hasStarted, type PauseRule, pauseRuleAfter, skipIfPaused, waitingWorkOf } from '../pauses/pause-rules.ts';
 import { addSuccess } from '../reruns/run-series.ts';
+import { restartInterval } from '../schedules/interval-after-end.ts';
 import { recordAbsence, recordDroppedWork, recordSkippedRun, skippedAt } from './absences.ts';
 import { type Begun, type NewRun, openUnplacedRun, openUnplacedWork, startedByParents } from './begin-launch.ts';
 import { parentsOf } from './chains/after.ts';
@@ -32,13 +33,21 @@ import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { defaultInput, findRunObstacle, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { isRepeatedAsBefore, statusAsBefore } from './previous-rules.ts';
+import {
+  countLateSuccessAsBefore,
+  droppedRetryAsBefore,
+  isRepeatedAsBefore,
+  mayRepeat,
+  statusAsBefore,
+  stepAsBefore,
+} from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
 import { isEarlier } from './run-ledger.ts';
 import {
   countLateSuccess,
   countNode,
+  hadNothingToDo,
   isFailedResult,
   isRunResult,
   isStoppedResult,
@@ -65,10 +74,10 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   const isTrial = isTrialRun(run);
   const keepsStatus = status === null || isTrial;
   const job = changedJob(stored, { openRuns: stored.openRuns - 1, status: keepsStatus ? stored.status : status });
-  ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
+  ledger.reruns.runEnded(ledger.hasRules(release07Level) ? run : stepAsBefore(open), job.openRuns === 0, atNs);
   ledger.stats.add(statsOfRun(run));
-  ledger.putJob(countFailure(job, result, isTrial));
-  const isReported = status === 'success' && hasNotificationFor(job.notify, 'success');
+  restartInterval(ledger, ledger.putJob(countFailure(job, result, isTrial)), wallMsOf(atNs), out);
+  const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
   out.push({
     type: 'launchEnded',
     job: name,
@@ -78,7 +87,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
     result,
     ...(isReported ? { isReported } : {}),
   });
-  if (status === null) return;
+  if (status === null || hadNothingToDo(run)) return;
   if (job.dependentJobs !== null) {
     const end: ParentEnd = { job: name, runStamp, status, endedAtMs: wallMsOf(atNs), origins: originsOf(run) };
     const start = { atNs, ...pauseRuleAfter(ledger, run) };
@@ -177,7 +186,9 @@ function replaceOpen(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallN
     ledger.deleteWork(work);
     if (isFirstAttempt(work.reason)) recordDroppedWork(ledger, work, because('replaced'), nowNs, out);
     // Marks the previous attempt as replaced, to explain why it wasn't retried.
-    const before = repeatedBy(ledger, work);
+    const before = ledger.hasRules(release07Level)
+      ? repeatedBy(ledger, work)
+      : ledger.runs.executionsOf(work).find((attempt) => mayRepeat(work, attempt));
     if (before !== undefined) ledger.runs.putExecution({ ...before, stop: 'replaced' });
     ledger.runs.change(work, (run) => withStop(run, 'replaced'));
     dropUnplacedWork(ledger, work, nowNs, out);
@@ -202,8 +213,7 @@ export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallN
       late: null,
       stop: null,
     };
-    // Release 0.6 counts a lost attempt as failed here, even if its node has reported a success in the meantime.
-    nodeEnded(ledger, run, ledger.hasRules(release07Level) ? last : { ...last, late: null }, out);
+    nodeEnded(ledger, run, ledger.hasRules(release07Level) ? last : droppedRetryAsBefore(last), out);
   }
   settleRun(ledger, work, atNs, out);
 }
@@ -310,7 +320,7 @@ function correctLostExecution(
   const before = ledger.runs.get(corrected);
   if (before === undefined || isRepeated(ledger, corrected)) return;
   if (before.result === null) {
-    ledger.runs.put(countLateSuccess(before));
+    ledger.runs.put(ledger.hasRules(release07Level) ? countLateSuccess(before) : countLateSuccessAsBefore(before));
     return;
   }
   const { result, runStamp } = endRun(ledger, countLateSuccess(before), before.endedAtMs);

@@ -3,6 +3,7 @@ import type { Change } from '../machine/changes.ts';
 import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { findStepObstacle } from '../reruns/apply-rerun.ts';
 import { recordNotRepeated } from './absences.ts';
 import type { Begun } from './begin-launch.ts';
 import { runLimits } from './limits.ts';
@@ -58,8 +59,9 @@ function findDue({ runs }: Ledger, ref: PlannedRunRef): PlannedRecord | undefine
 
 export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef): CommandResult {
   const { plans } = ledger.runs;
-  // The run may have been put off since the client read it.
-  const run = findDue(ledger, ref) ?? findPlan(plans.reads, ref.job, ref.id);
+  // The run may have been put off since the client read it. Release 0.6 only finds runs that are still planned.
+  const run =
+    findDue(ledger, ref) ?? (ledger.hasRules(release07Level) ? findPlan(plans.reads, ref.job, ref.id) : undefined);
   if (run === undefined) return refused('planned_run_not_found', '');
   if (run.reason?.code === 'cancelled') return DONE;
   if (run.result !== null || run.runStamp !== 0n) return refused('planned_run_started', '');
@@ -96,9 +98,11 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
     return;
   }
   const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
-  const begun: Begun = isCurrent
-    ? startRequestedRun(ledger, request, nowNs, out)
-    : { type: 'refused', reason: because('job_deleted') };
+  const obstacle = isCurrent ? findStepObstacle(ledger, job, input) : null;
+  const begun: Begun =
+    isCurrent && obstacle === null
+      ? startRequestedRun(ledger, request, nowNs, out)
+      : { type: 'refused', reason: obstacle === null ? because('job_deleted') : because('refused', obstacle) };
   if (!hasRules) listPlanAsBefore(ledger, run, begun, nowNs);
   if (begun.type !== 'refused') return;
   plans.addEnded(withoutStart(run, begun.reason, nowMs));

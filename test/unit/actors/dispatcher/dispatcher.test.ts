@@ -19,7 +19,6 @@ import {
 } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
-import { decodeJob, encodeJob } from '../../../../src/state/jobs/job-codec.ts';
 import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
 import type { Origin } from '../../../../src/state/machine/command-results.ts';
 import { tableKey } from '../../../../src/state/machine/keys.ts';
@@ -61,8 +60,6 @@ describe('the dispatcher actor', () => {
       ...fields,
     });
   const follow = (): void => {
-    state.store.commit([...missingRecordHashes(state.store)], () => undefined);
-    state.store.settle();
     dispatcher.deliver({ type: 'following', appliedIndex: state.reader.appliedIndex() });
   };
   const report = (running: readonly ExecutionId[] = []): void =>
@@ -235,8 +232,8 @@ describe('the dispatcher actor', () => {
     state.apply({ type: 'run', nowNs: wallNs(1n), name: jobName('job1'), targets });
     follow();
     const key = tableKey('jobs', 'job1');
-    const job = decodeJob(state.store.get(key) ?? new Uint8Array(0));
-    const value = encodeJob({ ...job, executorConfig: { command: 'nobody wrote this' } });
+    const stored = Buffer.from(state.store.get(key) ?? []).toString('latin1');
+    const value = Buffer.from(stored.replace('true', 'halt'), 'latin1');
     state.store.commit([{ key, value }], () => undefined);
     state.store.settle();
     lead();
@@ -331,7 +328,7 @@ describe('the dispatcher actor', () => {
     it('the real end of a lost execution is recorded if its job was deleted, and then acknowledged', () => {
       state.adoptRules();
       const id = oneLost(() => state.apply({ type: 'deleteJob', name: jobName('job1'), running: 'kept' }));
-      const results = () => state.reader.list('outcomes').flatMap(({ ranges }) => ranges.map(({ kind }) => kind));
+      const results = () => state.reader.list('history').flatMap(({ ranges }) => ranges.map(({ kind }) => kind));
       expect(results()).toEqual(['lost']);
       ended(id);
       dispatcher.advance(5);

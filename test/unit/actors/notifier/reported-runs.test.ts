@@ -38,7 +38,7 @@ function createNotifier(reads: Partial<Options['reads']> = {}): Notifier {
   const stored = {
     job: reader.job.bind(reader),
     deletedJob: (name: JobName) => readVersion(reader.deletedJob(name)?.former ?? '{}'),
-    latestExecutions: (name: JobName) => reader.executions(name),
+    latestRuns: (name: JobName) => reader.runs(name),
     executions,
     output: reader.output.bind(reader),
     untagged: () => 'all' as const,
@@ -130,11 +130,11 @@ const nodes = ['n0', 'n1', 'n2'];
 
 /** Starts the attempt that waits for this node. */
 function assignTo(wanted: string): void {
-  state.reader.eachWork(({ job, stamp: at, node }) => {
-    if (node !== wanted) return;
+  for (const { job, stamp: at, node } of state.reader.list('work')) {
+    if (node !== wanted) continue;
     const items = [{ job, stamp: at, targets: [{ node, epoch: epoch(1) }] }];
     state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
-  });
+  }
 }
 
 it('all failed executions are reported to the general webhook if their retries are dropped, and the launch once', () => {
@@ -250,7 +250,11 @@ const numbers = Array.from({ length: 1_100 }, (_, at) => at);
 it('with `repeat: once`, each job is reported once, however many jobs fail', () => {
   const { changes, record } = failedRun('once');
   const job = state.job('job');
-  const notifier = createNotifier({ job: () => job, executions: (name) => [{ ...record, job: name }] });
+  const notifier = createNotifier({
+    job: () => job,
+    latestRuns: () => state.reader.runs(job.name).slice(-1),
+    executions: (name) => [{ ...record, job: name }],
+  });
   const [ended] = changes.filter((change) => change.type === 'launchEnded');
   if (ended === undefined) throw new Error('the run has not ended');
   const failAll = (): number => {
@@ -258,7 +262,7 @@ it('with `repeat: once`, each job is reported once, however many jobs fail', () 
     notifier.flush();
     const counts = sent
       .splice(0)
-      .map((message) => Number(/: (\d+) jobs failed$/.exec(message)?.[1] ?? / failed on /.test(message)));
+      .map((message) => Number(/: (\d+) more jobs failed$/.exec(message)?.[1] ?? / failed on /.test(message)));
     return counts.reduce((sum, count) => sum + count, 0);
   };
   expect([failAll(), failAll()]).toEqual([numbers.length, 0]);

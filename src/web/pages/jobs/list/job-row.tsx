@@ -196,7 +196,7 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
   if (next.type === 'never') return <span className="quiet">{whyNever(job)}</span>;
   return (
     <>
-      {next.type === 'starts' && 'starts '}
+      {job.skips_next === true ? 'skips run ' : next.type === 'starts' && 'starts '}
       <FromNow at={next.at} zone={job.timezone} isDue />
     </>
   );
@@ -204,5 +204,6 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
 
 function whyNever({ schedule, expires_at: end }: ListedJob): string {
   if (schedule === '@manually') return 'manual';
+  if (end === null && schedule.endsWith(' after the last run')) return 'after this run';
   return end !== null && Date.parse(end) < Date.now() ? 'expired' : 'no next run';
 }

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { jobListLimits } from '../../../../../actors/api/jobs/limits.ts';
 import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { noProblems } from '../../../../../actors/api/problems/problems.ts';
-import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { instantOfMs, jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
@@ -472,7 +472,7 @@ describe('job problems', () => {
         scheduled_at: '2026-11-21T07:05:20.001Z',
         since: '2026-11-21T07:05:10Z',
         count: 5,
-        error: 'no leader',
+        error: 'not launched in time (catchup all, 60s, at most 100)',
       },
     ]);
     run('a', 'success');
@@ -618,10 +618,17 @@ describe('job problems', () => {
     const ledger = new Ledger(api.state.reader);
     ledger.putJob({ ...api.state.job('a'), openRuns: -1 });
     api.state.store.publish(stateWrites(ledger.drain(), api.state.reader.appliedIndex()));
+    api.state.restart();
     expect(titles()).toEqual(['Disabled because of an internal error: a']);
     expect(get('/v1/problems').problems).toMatchObject([{ error: expect.stringContaining('openLaunches') }]);
     const { nowMs } = api.state;
-    api.state.apply({ type: 'setDisabled', nowMs, name: jobName('a'), disabled: false, next: null });
+    api.state.apply({
+      type: 'setDisabled',
+      nowMs,
+      name: jobName('a'),
+      disabled: false,
+      next: instantOfMs(wallMs(nowMs + 10_000)),
+    });
     expect(titles()).toEqual([]);
   });
 

@@ -181,6 +181,11 @@ const failing = (ask: string, codes: readonly string[], sent: SentRequest = {}):
     },
   }));
 /** Adds a preparation that runs before the one of the case. */
+const withSchedule =
+  (schedule: string) =>
+  ({ state }: ApiHarness): void =>
+    void state.setJob('ended', { schedule });
+
 const withGiven =
   (first: (api: ApiHarness) => void) =>
   ({ given, changesNothing: _, ...one }: Case): Case => ({
@@ -391,6 +396,12 @@ const nodeCases: Case[] = [
   ...failing('POST /v1/bulk-changes/1de66b1e/undo', ['limit_reached', 'servers_too_old', ...writes]).map(
     withGiven(withBulkChange),
   ),
+  ...['POST', 'DELETE'].flatMap((method) => [
+    { ask: `${method} /v1/jobs/ended/skip`, given: withSchedule('@daily') },
+    { ask: `${method} /v1/jobs/none/skip`, code: 'job_not_found' },
+    ...failing(`${method} /v1/jobs/ended/skip`, ['servers_too_old', ...writes]).map(withGiven(withSchedule('@daily'))),
+  ]),
+  { ask: 'POST /v1/jobs/ended/skip', given: withSchedule('@manually'), code: 'no_next_run' },
   { ask: 'POST /v1/jobs/ended/resume' },
   { ask: 'POST /v1/jobs/none/resume', code: 'job_not_found' },
   ...failing('POST /v1/jobs/ended/resume', ['servers_too_old', ...writes]),
@@ -500,6 +511,7 @@ const nodeCases: Case[] = [
   { ask: 'GET /v1/openapi.json' },
   { ask: 'POST /v1/restore', ...multipart(`[${minimal}]`) },
   { ask: 'GET /v1/backup' },
+  { ask: 'GET /v1/backup?format=x', code: 'query_invalid' },
   {
     ask: 'GET /v1/backup',
     given: ({ services }) => {
@@ -718,6 +730,11 @@ const withPlannedRun = (api: ApiHarness): void => {
   api.send('POST', '/v1/jobs/ended/planned-runs', { body: later });
 };
 
+function withStartedPlan(api: ApiHarness): void {
+  withPlannedRun(api);
+  api.state.startPlans(Number.POSITIVE_INFINITY);
+}
+
 const plannedCases: Case[] = [
   { ask: 'GET /v1/planned-runs', given: withPlannedRun },
   { ask: 'GET /v1/jobs/ended/planned-runs', given: withPlannedRun },
@@ -727,9 +744,14 @@ const plannedCases: Case[] = [
   { ask: 'POST /v1/jobs/none/planned-runs', body: later, code: 'job_not_found' },
   { ask: 'POST /v1/jobs/off/planned-runs', body: later, code: 'job_disabled' },
   ...failing('POST /v1/jobs/ended/planned-runs', ['limit_reached', 'servers_too_old', ...writes], { body: later }),
-  { ask: 'DELETE /v1/jobs/ended/planned-runs/1de66b1e', given: withPlannedRun },
+  { ask: 'DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withPlannedRun },
+  { ask: 'GET /v1/planned-runs?from=x', code: 'query_invalid' },
+  { ask: 'GET /v1/jobs/ended/planned-runs?from=x', code: 'query_invalid' },
+  { ask: 'GET /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withStartedPlan },
+  { ask: 'GET /v1/jobs/ended/planned-runs/none', code: 'planned_run_not_found' },
+  { ask: 'DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withStartedPlan, code: 'planned_run_started' },
   { ask: 'DELETE /v1/jobs/ended/planned-runs/none', code: 'planned_run_not_found' },
-  ...failing('DELETE /v1/jobs/ended/planned-runs/1de66b1e', ['servers_too_old', ...writes]).map(
+  ...failing('DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', ['servers_too_old', ...writes]).map(
     withGiven(withPlannedRun),
   ),
 ];
@@ -805,13 +827,6 @@ const executionCases: Case[] = [
   { ask: 'GET /v1/jobs/ended/executions/1-n0/output', code: 'execution_not_found' },
   { ask: 'GET /v1/executions/matches?text=e' },
   { ask: 'GET /v1/executions/matches', code: 'query_invalid' },
-  {
-    ask: 'GET /v1/executions/matches?text=e',
-    given: ({ state }) => {
-      state.reader.hasRunIndex = () => false;
-    },
-    code: 'not_ready',
-  },
   {
     ask: 'GET /v1/executions/matches?text=e',
     given: ({ services }) => {
@@ -1113,9 +1128,9 @@ describe('GET /v1/openapi.json', () => {
   it('documents every key of a job', () => {
     const { Job, SubmittedJob } = openApi.components.schemas;
     expect(Object.keys(SubmittedJob?.properties ?? {})).toEqual(namedFields.map(({ key }) => key));
-    const { waits_for: awaited, paused_after_failures: failures, ...kept } = Job?.properties ?? {};
+    const { waits_for: awaited, paused_after_failures: failures, skips_next: skips, ...kept } = Job?.properties ?? {};
     expect(kept).toEqual(SubmittedJob?.properties);
-    expect([awaited, failures]).not.toContain(undefined);
+    expect([awaited, failures, skips]).not.toContain(undefined);
     expect(errorsOf(SubmittedJob ?? {}, richJob)).toEqual([]);
     expect(errorsOf(SubmittedJob ?? {}, { ...richJob, name: 1, retries: -1 })).toHaveLength(2);
   });
