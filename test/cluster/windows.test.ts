@@ -47,15 +47,15 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
   const agentCommand = () => [machine.node, 'bin\\carillon.cjs', 'agent', '--config=carillon.yml'];
 
   async function startAgent(...nodeOptions: readonly string[]): Promise<void> {
+    const probes = machine.lines('probe.txt').length;
     agent = machine.start(...agentCommand().toSpliced(1, 0, ...nodeOptions));
     await until('the agent has started', () => {
       if (agent.child.exitCode !== null) throw new Error(`the agent has ended:\n${agent.output()}`);
       return agent.output().includes('nodeStarted');
     });
-    await until('the agent is a member', async () => {
-      const { text } = await server.request({ method: 'GET', path: '/v1/members' });
-      const members: readonly { Name: string; Status: number }[] = JSON.parse(text);
-      return members.some(({ Name, Status }) => Name === 'w1' && Status === 1);
+    await until('the agent runs jobs', async () => {
+      const { status } = await server.request({ method: 'POST', path: '/v1/jobs/probe/run?wait' });
+      return status === 200 && machine.lines('probe.txt').length > probes;
     });
   }
 
@@ -89,6 +89,11 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
     const flags = [fewThreads, `--join-token-file=${path.join(machine.home, 's1.join')}`];
     server = await NodeProcess.start({ name: 's1', flags });
     api = new DkronClient(server);
+    await api.create({
+      name: 'probe',
+      tags: { os: 'windows:1' },
+      executor_config: { command: 'echo ran>> probe.txt' },
+    });
     const settings = {
       'join-token-file': 'w1.join',
       'retry-join': [server.gossipAddress],
