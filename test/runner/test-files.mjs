@@ -39,7 +39,6 @@ export const portable = [
   'test/unit/src/encoding/',
   'test/unit/src/platform/windows/',
   'test/unit/src/security/',
-  'test/unit/actors/log/',
   'test/unit/actors/membership/',
   'test/unit/actors/scheduler/',
   'test/unit/actors/executor/journal',

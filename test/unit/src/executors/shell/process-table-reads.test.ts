@@ -1,14 +1,11 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { limits } from '../../../../../src/executors/shell/execution.ts';
-import {
-  openProcessTable,
-  type ProcessRow,
-  type ProcessTable,
-} from '../../../../../src/platform/processes/process-table.ts';
+import { jobSystem } from '../../../../../src/platform/processes/job-system.ts';
+import type { ProcessRow, ProcessTable } from '../../../../../src/platform/processes/process-table.ts';
 import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 
-const system = openProcessTable();
+const system = jobSystem.openProcessTable();
 let looks = 0;
 const processTable: ProcessTable = {
   identify: (pid) => system.identify(pid),
