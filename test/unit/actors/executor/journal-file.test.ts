@@ -2,6 +2,7 @@ import { readdirSync, readlinkSync, realpathSync, renameSync, rmSync, statSync }
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { DiskJournalFile, limits } from '../../../../actors/executor/journal-file.ts';
+import { system } from '../../../../src/platform/system.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
@@ -38,7 +39,8 @@ it('contains what was appended before, during and after a replacement at any tim
   expect(await replaced).toBeNull();
   append(' c');
   expect([await flush(), content()]).toEqual([null, 'second b c']);
-  expect([statSync(path).mode & 0o077, statSync(`${path}.next`).size]).toEqual([0, limits.journalReserveBytes]);
+  expect(statSync(`${path}.next`).size).toBe(limits.journalReserveBytes);
+  if (system.hasFileModes) expect(statSync(path).mode & 0o077).toBe(0);
 });
 
 it('continues at the place where it was truncated', async () => {
