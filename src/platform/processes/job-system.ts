@@ -47,7 +47,7 @@ const windows: JobSystem = {
     const [, systemRoot = 'C:\\Windows'] = [...inherited].find(([name]) => /^SystemRoot$/i.test(name)) ?? [];
     return windowsCommand(config, systemRoot);
   },
-  // The redirections of Windows PowerShell write UTF-16 (about_Character_Encoding), and those of cmd the code page.
+  // The redirections of Windows PowerShell write UTF-16, and those of cmd the code page.
   toUtf8(file) {
     const decoder = new OutputDecoder(fromConsoleCodePage);
     return Buffer.concat([decoder.add(file), decoder.end()]);
