@@ -2,7 +2,7 @@ import { type WallMs, wallMsOf } from '../../common/units.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { Overlay } from '../machine/overlay.ts';
-import { hadId, kindOf } from './causes.ts';
+import { hadId } from './causes.ts';
 import { problemLimits } from './limits.ts';
 import { limits, withEvent } from './problem-ledger.ts';
 import { findProblem, jobsOf, openProblems } from './problem-reads.ts';
@@ -21,6 +21,18 @@ export function restoreAcknowledgement(overlay: Overlay, value: Acknowledgement)
   overlay.setSingle('acknowledged', [...known, value].slice(-limits.acknowledgements));
 }
 
+function keepForLater(overlay: Overlay, id: string, value: Acknowledgement | null): void {
+  const known = overlay.single('acknowledged') ?? [];
+  const own = replaceIn(
+    known.filter(({ cause }) => cause === id),
+    value,
+  );
+  overlay.setSingle(
+    'acknowledged',
+    [...known.filter(({ cause }) => cause !== id), ...own].slice(-limits.acknowledgements),
+  );
+}
+
 /**
  * Returns the open problem that a user means. During an upgrade, the ID can be from a server of the previous release, or
  * from one that has converted its state at another time. The jobs then show which problem is meant.
@@ -35,7 +47,7 @@ function findMeant({ problems }: Ledger, id: string, value: Acknowledgement | nu
     );
   const own = problems.ofJob(name);
   const same = own.find(({ affected }) => (affected.condition ?? affected.latest?.run)?.state === value?.state);
-  return (same ?? own.find(({ problem }) => kindOf(problem.cause) === 'failure'))?.problem;
+  return same?.problem;
 }
 
 /** Stores the acknowledgement of a problem, or removes it if `value` is null. */
@@ -46,7 +58,11 @@ export function applyAcknowledge(
   requestedMs?: WallMs,
 ): void {
   const problem = findMeant(ledger, id, value);
-  if (problem === undefined) return;
+  if (problem === undefined) {
+    // The previous release also shows problems that can only be stored after the upgrade, such as jobs that can't run.
+    if (findProblem(ledger.problems.reads, id) === undefined) keepForLater(ledger.overlay, id, value);
+    return;
+  }
   const isRemoved = value === null || value.jobs === 0;
   const atMs = isRemoved ? (requestedMs ?? wallMsOf(ledger.lastStampNs)) : value.atMs;
   const prefix = value?.prefix ?? '';
@@ -63,7 +79,10 @@ export function jobsOfCause(ledger: Ledger, id: string, value: Acknowledgement |
   const problem = value === null ? findMeant(ledger, id, value) : undefined;
   const affected =
     problem === undefined ? [] : jobsOf(ledger.problems.reads, problem.id, problemLimits.acknowledgedJobs);
-  const names = value?.names ?? affected.flatMap(({ job, end }) => (end === null ? job : []));
-  const jobs = value?.jobs ?? problem?.openJobs ?? 0;
+  const known =
+    value ??
+    (problem === undefined ? ledger.overlay.single('acknowledged')?.findLast(({ cause }) => cause === id) : undefined);
+  const names = known?.names ?? affected.flatMap(({ job, end }) => (end === null ? job : []));
+  const jobs = known?.jobs ?? problem?.openJobs ?? 0;
   return auditedJobs(names.length > 0 && names.length >= jobs ? nameJobs(names) : jobs > 0 ? `${jobs} jobs` : '');
 }

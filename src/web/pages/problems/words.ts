@@ -37,7 +37,7 @@ const isUnstarted = ({ state, execution }: Problem): boolean => state === 'late'
 
 /** The headline of a problem: the error, or what is wrong with a single job. */
 export function titleOf(cause: Cause): Sentence {
-  const { kind, state, title, latest, since, until } = cause;
+  const { kind, title, latest, since, until } = cause;
   const limit = exceededTime(cause);
   if (limit !== null) return { job: latest.job, words: `timed out after ${limit}` };
   if (kind === 'slow') return { job: latest.job, words: 'is taking longer than usual' };

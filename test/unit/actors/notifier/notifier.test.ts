@@ -131,7 +131,6 @@ describe('the notifier', () => {
     state.apply({ type: 'setWebhook', webhook: { name: 'ops', ...templates, body } });
     state.setJob('backup', { notify: { on: ['failure'], to: ['webhook:ops', 'webhook:none'] } });
     state.launch('backup', 10);
-    const [record] = state.running('backup');
     end('backup', 'failed', 'exit status 2\n${secret.chat}{{.Title}}\n');
     expect(await told()).toEqual([
       `http://chat/\${secret.chat}{{.Output}} Failed: backup, https://jobs/ui/problems/${openProblems(state.reader)[0]?.id} ` +

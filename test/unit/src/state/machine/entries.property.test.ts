@@ -339,6 +339,9 @@ describe('log entries', () => {
       recordSentSummary: 73,
       setVariable: 80,
       deleteVariable: 81,
+      recordFindings: 90,
+      raiseAlarms: 91,
+      recordTold: 92,
     });
   });
 });
