@@ -21,7 +21,7 @@ import { hasStarted, type PauseRule, pauseRuleAfter, skipIfPaused, waitingWorkOf
 import { addSuccess } from '../reruns/run-series.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { recordAbsence, recordDroppedWork, recordSkippedRun, skippedAt } from './absences.ts';
-import { type Begun, type NewRun, openUnplacedRun, openUnplacedWork, startedByParents } from './begin-launch.ts';
+import { type NewRun, openUnplacedRun, openUnplacedWork, startedByParents } from './begin-launch.ts';
 import { parentsOf } from './chains/after.ts';
 import { takeParentEnds } from './chains/apply-after.ts';
 import { originsOf } from './chains/parent-cycles.ts';
@@ -42,7 +42,7 @@ import {
   stepAsBefore,
 } from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
-import type { ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
+import type { Begun, ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
 import { isEarlier } from './run-ledger.ts';
 import {
   countLateSuccess,

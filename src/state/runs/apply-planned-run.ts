@@ -5,12 +5,11 @@ import { type CommandResult, DONE, refused } from '../machine/command-results.ts
 import type { Ledger } from '../machine/ledger.ts';
 import { findStepObstacle } from '../reruns/apply-rerun.ts';
 import { recordNotRepeated } from './absences.ts';
-import type { Begun } from './begin-launch.ts';
 import { runLimits } from './limits.ts';
 import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
 import { limitPlansAsBefore, listPlanAsBefore } from './previous-rules.ts';
 import { because } from './reasons.ts';
-import type { PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
+import type { Begun, PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
 import { reusedKeyMessage } from './run-keys.ts';
 

@@ -11,7 +11,6 @@ import { awaitsPool } from './capacity.ts';
 import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
 import { isPlanned } from './plan-ledger.ts';
-import type { Reason } from './reasons.ts';
 import {
   type Cause,
   type LateStartCause,
@@ -26,13 +25,6 @@ import {
   type UnplacedWork,
   type WaitCause,
 } from './records.ts';
-
-/** What has become of a run that should start now. */
-export type Begun =
-  | { readonly type: 'started'; readonly runStamp: Stamp }
-  /** Another run of the job has to end first. */
-  | { readonly type: 'blocked' }
-  | { readonly type: 'refused'; readonly reason: Reason };
 
 /** A run that is about to begin. */
 export interface NewRun {

@@ -2,10 +2,9 @@ import { executionId, type WallNs, wallMsOf } from '../../common/units.ts';
 import { type Refused, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { PlannedStep } from '../reruns/records.ts';
-import type { Begun } from './begin-launch.ts';
 import { hasJob, type PlannedRecord, withoutStart } from './plan-ledger.ts';
 import { because } from './reasons.ts';
-import type { ExecutionRecord, endedStatuses, Run, UnplacedWork } from './records.ts';
+import type { Begun, ExecutionRecord, endedStatuses, Run, UnplacedWork } from './records.ts';
 import { countLateSuccess, countNode, lastAttempts } from './run-results.ts';
 
 /*

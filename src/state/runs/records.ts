@@ -293,6 +293,13 @@ export interface Run extends StaticFields<typeof rareRunFields> {
 
 export type EndedRun = Run & { readonly result: DueOutcome };
 
+/** What has become of a run that should start now. */
+export type Begun =
+  | { readonly type: 'started'; readonly runStamp: Stamp }
+  /** Another run of the job has to end first. */
+  | { readonly type: 'blocked' }
+  | { readonly type: 'refused'; readonly reason: Reason };
+
 /** Returns a run that has no attempts yet. */
 export const newRun = (job: JobName, runStamp: Stamp, scheduledAtMs: WallMs, cause: Cause, pending: number): Run => ({
   job,

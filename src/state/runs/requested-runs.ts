@@ -6,10 +6,10 @@ import type { Ledger } from '../machine/ledger.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { startByRules } from './apply-finish.ts';
 import { type CheckedRun, checkRun, earlyLaunchDueMs, type RunReads } from './apply-launch.ts';
-import { type Begun, type NewRun, openUnplacedRun, startedByParents } from './begin-launch.ts';
+import { type NewRun, openUnplacedRun, startedByParents } from './begin-launch.ts';
 import { hasTooManyRuns, isExclusive } from './launch-rules.ts';
 import { because } from './reasons.ts';
-import type { RerunRef, RunInput } from './records.ts';
+import type { Begun, RerunRef, RunInput } from './records.ts';
 
 /** A run that a user has requested in advance or together with others. `rerun` and `plan`: the request. */
 interface RequestedRun extends Pick<NewRun, 'rerun' | 'plan' | 'startedBy'> {

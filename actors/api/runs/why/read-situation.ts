@@ -25,6 +25,7 @@ import { awaitedParents, parentsOf } from '../../../../src/state/runs/chains/aft
 import { findLastRun, findParentDelay, type LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import type { OutcomeRange } from '../../../../src/state/runs/history/history-records.ts';
+import { replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import { isEarlier } from '../../../../src/state/runs/run-ledger.ts';
@@ -354,7 +355,10 @@ export class JobTimes {
   /** Returns the scheduled run at the given time. If there was none, returns one that a user or another job started then. */
   #runAt(atMs: WallMs): StoredRun | null {
     const runs = this.#runs.filter(({ scheduledAtMs, executions }) => scheduledAtMs === atMs && executions.length > 0);
-    return runs.find(({ cause }) => cause === 'schedule') ?? runs[0] ?? null;
+    const first = runs.find(({ cause }) => cause === 'schedule') ?? runs[0] ?? null;
+    // As in all lists, a repetition that didn't succeed determines the result.
+    const repetition = runs.findLast(replacesResult);
+    return repetition === undefined || repetition.result === first?.result ? first : repetition;
   }
 
   /**

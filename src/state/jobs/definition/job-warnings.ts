@@ -23,6 +23,7 @@ import {
   detectShellOperators,
   findExpansion,
   isUnknownShell,
+  isWindowsShell,
   shellWordsOf,
   splitCommand,
   withoutQuotedText,
@@ -279,7 +280,7 @@ function* commandWarnings(config: StringMap): Generator<string> {
   if (isUnknownShell(shell)) {
     yield `executor_config.shell ${JSON.stringify(shell)} is not a known shell, so the command runs without a shell: use "true", the name of a shell such as bash, or a path`;
   }
-  if (shellWordsOf(config) === null) {
+  if (shellWordsOf(config) === null && !isWindowsShell(shell)) {
     if (signs.test(command)) yield* splitWarnings(command);
     if (shell === '') yield* expansionWarnings(command);
   } else if (

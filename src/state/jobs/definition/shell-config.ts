@@ -144,9 +144,8 @@ class Splitter {
 
 const invalid: CommandWords = { ok: false, error: 'invalid command line string' };
 
-const isWindows = process.platform === 'win32';
-export const SHELL = isWindows ? 'cmd' : '/bin/sh';
-const systemShell: readonly string[] = [SHELL, isWindows ? '/C' : '-c'];
+export const SHELL = '/bin/sh';
+const systemShell: readonly string[] = [SHELL, '-c'];
 
 /**
  * Shells that accept a command after `-c` and that jobs can specify by name. A list is needed because other values,
@@ -185,9 +184,13 @@ function namedShell(text: string): readonly string[] | null {
   return [program, ...args, ...(commandFlag.test(args.at(-1) ?? '') ? [] : ['-c'])];
 }
 
+/** Whether a job's `shell` setting names a shell of Windows, where commands follow other rules. */
+export const isWindowsShell = (shell: string): boolean =>
+  /^"?(?:[a-z]:[\\/]|(?:cmd|powershell|pwsh\.exe)(?:\.exe)?(?:[\s"]|$))/i.test(shell);
+
 /** Whether a job's `shell` setting is invalid. Such a job runs without a shell, as in Dkron. */
 export const isUnknownShell = (shell: string): boolean =>
-  shell !== '' && !parseGoBool(shell).ok && namedShell(shell) === null;
+  shell !== '' && !parseGoBool(shell).ok && !isWindowsShell(shell) && namedShell(shell) === null;
 
 const quotedText = /\\.|'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`/gs;
 

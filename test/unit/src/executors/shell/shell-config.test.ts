@@ -2,6 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isUnknownShell } from '../../../../../src/state/jobs/definition/shell-config.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { type Config, modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 
@@ -284,4 +285,8 @@ describe.each(modes)('the environment of a shell job in %s mode', (mode) => {
       ['ENV_JOB_NAME', 'HOME', 'LANG', 'LC_ALL', 'LOGNAME', 'MINE', 'PATH', 'TZ', 'USER'].sort(),
     );
   });
+});
+
+it.each(['cmd /v:on', 'powershell', 'PowerShell.exe', '"C:\\P 7\\pwsh.exe"'])('%s is a known shell', (shell) => {
+  expect(isUnknownShell(shell)).toBe(false);
 });
