@@ -154,7 +154,7 @@ describe('the Problems page', needsBrowser, () => {
     });
   });
 
-  it('a problem is not shown as resolved if its job fails again with a different error', async () => {
+  it('a problem shows the new error if its job fails again with a different one', async () => {
     const flag = `${node().dataDir}/has-route`;
     const command = `if [ -e ${flag} ]; then echo 'disk is full'; else touch ${flag}; echo 'no route to host'; fi; exit 1`;
     await create({ name: 'moody', executor_config: { shell: 'true', command } });
@@ -163,7 +163,7 @@ describe('the Problems page', needsBrowser, () => {
       const before = problem(page, 'no route to host');
       await before.getByRole('button', { name: 'Rerun' }).click();
       await problem(page, 'disk is full').waitFor();
-      await before.getByText('New error').last().waitFor();
+      await before.waitFor({ state: 'detached' });
     });
   });
 
@@ -254,7 +254,7 @@ describe('the Problems page', needsBrowser, () => {
   it('shows a failure that happened while another team was selected', async () => {
     await create(job('payroll', 'echo error: no rates; exit 1', 'Payroll'), job('of-audit', 'true', 'Audit'));
     await visit('/ui/problems?owner=Payroll', async (page) => {
-      const loaded = (team: string) => page.waitForResponse((response) => response.url().endsWith(`?owner=${team}`));
+      const loaded = (team: string) => page.waitForResponse((response) => response.url().endsWith(`/problems?owner=${team}`));
       await page.getByText('No problems').waitFor();
       await Promise.all([loaded('Audit'), selectTeam(page, 'Audit', 'Payroll')]);
       // The page only loads the problems of the selected team again when the run has ended.

@@ -64,6 +64,11 @@ import type { JobText } from './job-json-cache.ts';
 import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts';
 import { jobListLimits } from './limits.ts';
 
+const limits = {
+  /** Maximum number of latest executions per job in a list of jobs. */
+  runsPerListedJob: 50,
+} as const;
+
 /**
  * The values that Dkron accepts for the parameter `_sort`. An empty value and the last three, which are meant for
  * executions, sort jobs by name.
@@ -87,7 +92,7 @@ function checkSecretsWanted(caller: Caller | null, wantsSecrets: boolean): void 
 /** The parameters that decide which data of a job is included. */
 const shownData = unchecked({
   runs: {
-    ...integer(0, jobListLimits.runsPerListedJob),
+    ...integer(0, limits.runsPerListedJob),
     description: 'Include this number of latest executions, newest first.',
   },
   secrets: {
@@ -207,7 +212,7 @@ class JobTexts {
   constructor(services: Listed, { runs = '', secrets }: QueryValues<typeof shownData>) {
     this.#services = services;
     this.#wantsSecrets = secrets === 'shown';
-    this.#runs = Math.min(parseLenientInteger(runs), jobListLimits.runsPerListedJob);
+    this.#runs = Math.min(parseLenientInteger(runs), limits.runsPerListedJob);
   }
 
   /** Whether a secret was hidden in one of the jobs that were written so far. */

@@ -2,7 +2,11 @@ import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts'
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { RunNote } from '../../../src/state/runs/records.ts';
-import { problemListLimits } from './limits.ts';
+
+export const limits = {
+  /** Number of latest skipped runs that are examined to find jobs that an earlier run blocks. */
+  examinedSkips: 1_000,
+} as const;
 
 /** A job is blocked if it was skipped at least this many times in a row because of an earlier run. */
 const BLOCKED_TIMES = 3;
@@ -23,7 +27,7 @@ export function findBlockedRuns(state: Reads, nowMs: WallMs): readonly RunNote[]
   const { records: skipped } = state.recentNotes('skipped', {
     job: null,
     start: 0,
-    end: problemListLimits.examinedSkips,
+    end: limits.examinedSkips,
     fromMs,
   });
   return skipped.filter(({ job, reason }) => reason.code === 'overlap' && isBlocked(job));

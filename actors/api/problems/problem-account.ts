@@ -17,25 +17,22 @@ import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import { problemListLimits } from './limits.ts';
 import { type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
-import { accountSchema, problemHeadSchema } from './problem-schemas.ts';
+import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { acknowledgementJson, causeJson, jobProblemJson, leadingJob, type Situation } from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
 
 export const limits = {
   /** Maximum number of jobs, of blocked jobs and of actions on the page of a problem. */
   entriesOfProblem: 100,
+  /** Maximum number of resolved problems in a response. */
+  listedResolved: 50,
 } as const;
-
-const timezone = {
-  ...text,
-  description: 'Time zone for the texts, such as `Europe/Berlin`. Default: the time zone of the cluster.',
-};
 
 const getProblem = route('GET /v1/problems/:problem', {
   id: 'getProblem',
   summary: 'Get an open or resolved problem: what happened, to which jobs, what it blocks, and what was done.',
   access: 'viewer of their jobs',
-  query: { timezone },
+  query: { timezone: timezoneOfTexts },
   answers: { 200: ['The problem. If another one has turned out to be its cause, that problem.', accountSchema] },
   errors: ['query_invalid', 'problem_not_found'],
   handle({ path, query, caller, call }, services: ProblemServices) {
@@ -61,8 +58,8 @@ const listResolved = route('GET /v1/resolved-problems', {
   id: 'getResolvedProblems',
   summary: 'List the problems that were resolved most recently.',
   access: 'viewer of their jobs',
-  query: { owner: { ...text, default: '', description: 'Only list problems of jobs of this owner.' }, timezone },
-  answers: { 200: [`Up to ${problemListLimits.listedResolved} problems, latest first.`, listOf(problemHeadSchema)] },
+  query: { owner: { ...text, default: '', description: 'Only list problems of jobs of this owner.' }, timezone: timezoneOfTexts },
+  answers: { 200: [`Up to ${limits.listedResolved} problems, latest first.`, listOf(problemHeadSchema)] },
   errors: ['query_invalid'],
   handle({ query, caller, call }, { state, rules, nowMs, after }: ProblemServices) {
     const prefix = visibleJobs(caller, call.request.headers);
@@ -74,7 +71,7 @@ const listResolved = route('GET /v1/resolved-problems', {
         const jobs = visible.filter(({ owner }) => query.owner === '' || owner === query.owner);
         if (jobs.length > 0 || (query.owner === '' && isOfNode(problem)))
           heads.push(headJson({ problem, jobs }, times));
-        if (heads.length === problemListLimits.listedResolved) break;
+        if (heads.length === limits.listedResolved) break;
         yield;
       }
       return heads;

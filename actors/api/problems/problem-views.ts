@@ -1,4 +1,5 @@
-import { type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { instantOfNs, type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
@@ -102,11 +103,11 @@ function runDetails(
   const successMs = lastSuccess === null ? sinceMs : wallMsOfInstant(lastSuccess);
   const change = lastSuccess && state.jobChanges(job).find(({ by }) => by.atMs > successMs && by.atMs < startedMs);
   return {
-    at,
+    at: formatInstant(instantOfNs(evidence.finishedAtNs)),
     execution,
     node,
     attempt,
-    duration_ms: Math.max(0, atMs - startedMs),
+    duration_ms: evidence.durationMs,
     usual_ms: usualDurations(state)(job),
     failures,
     scheduled_at: timeOf(dueMs),

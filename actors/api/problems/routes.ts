@@ -1,7 +1,9 @@
+import { readCurrentOutage } from './leaderless.ts';
+import { zoneOfTexts } from '../schedules/time-zone.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import { text } from '../../../src/encoding/json-schema.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
-import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { readActivity } from '../runs/activity.ts';
 import { timeOrNull } from '../server/answers.ts';
@@ -11,8 +13,13 @@ import type { Services } from '../server/services.ts';
 import { settingsDifferences } from '../settings/settings-differences.ts';
 import { problemListLimits } from './limits.ts';
 import { readOpenProblems } from './open-problems.ts';
-import { problemsSchema } from './problem-schemas.ts';
+import { problemsSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { problemsJson } from './problems-json.ts';
+
+const limits = {
+  /** Highest position of a job that can be requested in the list of problems. */
+  pagedProblemJobs: 10_000,
+} as const;
 
 const listProblems = route('GET /v1/problems', {
   id: 'getProblems',
@@ -22,7 +29,8 @@ const listProblems = route('GET /v1/problems', {
     owner: { ...text, default: '', description: 'Only list jobs of this owner.' },
     cause: { ...text, default: '', description: 'Only list jobs whose problem has the cause with this `id`.' },
     job: { ...text, default: '', description: 'Only list the problems of this job, with all jobs that have them.' },
-    ...pageWithin(problemListLimits.pagedJobs),
+    timezone: timezoneOfTexts,
+    ...pageWithin(limits.pagedProblemJobs),
   },
   answers: {
     200: [
@@ -34,22 +42,22 @@ const listProblems = route('GET /v1/problems', {
   handle({ query, caller }, services: ProblemServices) {
     const { state, cluster, rules, nowMs } = services;
     const { owner, cause, job, _start: start = 0 } = query;
+    const times = new LocalTimes(zoneOfTexts(rules, query.timezone, undefined), nowMs(), 'minute');
     const last = start + (cause === '' ? problemLimits.listedProblems : problemListLimits.listedProblemJobs);
     const view = { prefix: caller?.jobs ?? '', owner, cause, job, start, end: Math.min(query._end ?? last, last) };
     const isCounted = (job: JobName): boolean =>
       isListed(caller, job) && (owner === '' || state.listedJob(job)?.owner === owner);
     return ({ answer }) =>
       readOpenProblems(services, (open) =>
-        readActivity(services, isCounted, (activity) => {
-          const times = new LocalTimes(zoneOfJob(rules), nowMs(), 'minute');
+        readCurrentOutage(services, (outage) => readActivity(services, isCounted, (activity) => {
           const isRunning = (job: JobName): boolean => activity.jobs.has(job);
           answer({
             no_leader_since: timeOrNull(cluster.leaderlessSince()),
             settings: settingsDifferences(cluster.regionMembers()),
-            ...problemsJson(open, view, { state, times, isRunning, nowMs: nowMs() }),
+            ...problemsJson([...outage, ...open], view, { state, times, isRunning, nowMs: nowMs() }),
             active: activity.counts,
           });
-        }),
+        })),
       );
   },
 });

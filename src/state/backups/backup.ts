@@ -34,7 +34,7 @@ import type { StateMeta } from '../machine/state-meta.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from '../machine/tables.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
-import { shortHash } from '../problems/causes.ts';
+import { formerId } from '../problems/causes.ts';
 import { problemLimits } from '../problems/limits.ts';
 import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
@@ -450,7 +450,7 @@ function acknowledgementsOf(snapshot: StoreSnapshot): readonly Acknowledgement[]
     });
     return acknowledgements.map((one) =>
       jobs.length > problemLimits.acknowledgedJobs
-        ? { ...one, cause: shortHash(`${one.state} ${cause.key}`) }
+        ? { ...one, cause: formerId(cause, one.state ?? 'failed') }
         : { ...one, names: jobs.filter((job) => job.startsWith(one.prefix)) },
     );
   });

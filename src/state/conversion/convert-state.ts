@@ -155,11 +155,11 @@ class Step {
       const isCounted = findRange(history, note.toMs, isDueOutcome) !== null;
       this.#runs.putAbsence(convertNote(this.#runs, note, stamp(BigInt(key.slice(name.length + 1))), isCounted));
     }
-    const nowMs = wallMsOf(wallNs(this.#meta.lastStamp));
-    if (job !== undefined) recordPastTroubles({ problems: this.#problems, runs: this.#runs }, job, nowMs, history);
     // The old outcomes also count the stored runs, while the history only counts the deleted ones.
     for (const run of runs)
       if (run.result !== null && (!isRepetition(run) || replacesResult(run))) removeResult(history, run.scheduledAtMs);
+    const nowMs = wallMsOf(wallNs(this.#meta.lastStamp));
+    if (job !== undefined) recordPastTroubles({ problems: this.#problems, runs: this.#runs }, job, nowMs, history);
     if (history.length > 0) this.#runs.history.change(name, (ranges) => ranges.push(...history));
     const first = executions.reduce(
       (min, one) => (one.outcome === 'running' ? min : Math.min(min, minuteOf(wallMsOf(one.finishedAtNs)))),

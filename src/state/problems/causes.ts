@@ -68,9 +68,11 @@ const encoder = new TextEncoder();
 
 export const shortHash = (text: string): string => (crc32c(encoder.encode(text)) >>> 0).toString(16).padStart(8, '0');
 
-/** Whether earlier releases, which derived the ID of a problem from its cause, would have used this ID. */
-export const hadId = ({ key }: ProblemCause, id: string): boolean =>
-  ['failed', 'partially_failed', 'lost'].some((state) => shortHash(`${state} ${key}`) === id);
+/** Returns the ID that earlier releases have derived from a cause, and from a state such as `failed`. */
+export const formerId = ({ key }: ProblemCause, state: string): string => shortHash(`${state} ${key}`);
+
+export const hadId = (cause: ProblemCause, id: string): boolean =>
+  ['failed', 'partially_failed', 'lost'].some((state) => formerId(cause, state) === id);
 
 /** Matches messages that don't reveal a cause, for example a plain exit code. */
 const saysNothing = /^(?:|exit status \d+|signal: .*|\[carillon: .*\])$/;

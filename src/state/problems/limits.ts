@@ -1,8 +1,6 @@
 export const problemLimits = {
   /** Maximum number of jobs that are listed for each kind of problem. */
   listedProblems: 100,
-  /** If the cause of a problem returns within this time after its end, the same problem is opened again. */
-  relapseMs: 30 * 60_000,
   /** Missed and late runs stop being a problem after this time, even if their jobs have not run again. */
   missedRunsMs: 24 * 3_600_000,
   /** Maximum number of job names in an acknowledgement, so that its log entry stays small. */

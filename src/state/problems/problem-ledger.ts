@@ -1,8 +1,7 @@
 import { assert } from '../../common/assert.ts';
 import { type JobName, stamp, type WallMs, wallMs } from '../../common/units.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-import { groupOf, hadId, kindOf, shortHash } from './causes.ts';
-import { problemLimits } from './limits.ts';
+import { formerId, groupOf, hadId, kindOf, shortHash } from './causes.ts';
 import {
   isAffected,
   type JobInProblem,
@@ -15,6 +14,8 @@ import {
 import type { Acknowledgement, AffectedJob, Problem, ProblemCause, ProblemEvent } from './records.ts';
 
 export const limits = {
+  /** If the cause of a problem returns within this time after its end, the same problem is opened again. */
+  relapseMs: 30 * 60_000,
   /** How long resolved problems are stored, in days. */
   resolvedProblemDays: 30,
   /** Maximum number of resolved problems, and of their jobs. The oldest problems are deleted first. */
@@ -51,6 +52,21 @@ export const unaffected = (job: JobName, sinceMs: WallMs): AffectedJob => ({
   latest: null,
   firstRevision: null,
   revision: 0,
+});
+
+export const newProblem = (id: string, cause: ProblemCause, atMs: WallMs): Problem => ({
+  id,
+  cause,
+  openedMs: atMs,
+  lastMs: atMs,
+  resolvedMs: null,
+  revision: 0,
+  jobs: 0,
+  openJobs: 0,
+  downTags: null,
+  acknowledgements: [],
+  events: [],
+  mergedInto: null,
 });
 
 export function withEvent(
@@ -120,7 +136,7 @@ export class ProblemLedger {
   /** Returns the problem to which this cause belongs now. A new one is only stored with its first job or node. */
   withCause(cause: ProblemCause, atMs: WallMs): Problem {
     const latest = this.latest(cause);
-    if (latest === undefined || atMs - (latest.resolvedMs ?? atMs) > problemLimits.relapseMs)
+    if (latest === undefined || atMs - (latest.resolvedMs ?? atMs) > limits.relapseMs)
       return this.create(cause, atMs);
     // A cause with more values explains more.
     return cause.values.length < latest.cause.values.length ? latest : { ...latest, cause };
@@ -129,9 +145,7 @@ export class ProblemLedger {
   create(cause: ProblemCause, atMs: WallMs): Problem {
     let id = shortHash(`${groupOf(cause)} ${atMs}`);
     while (this.#problems.get(id) !== undefined) id = shortHash(id);
-    const times = { openedMs: atMs, lastMs: atMs, resolvedMs: null };
-    const lists = { acknowledgements: [], events: [] };
-    return { id, cause, ...times, revision: 0, jobs: 0, openJobs: 0, downTags: null, ...lists, mergedInto: null };
+    return newProblem(id, cause, atMs);
   }
 
   /** Adds a job to a problem, or records that its trouble has occurred again. `add` gets the new revision. */
@@ -182,7 +196,7 @@ export class ProblemLedger {
     const isFailure = failureStates.includes(formerState);
     return (this.#overlay.single('acknowledged') ?? []).filter(({ names = [], state, ...one }) => {
       if (!job.startsWith(one.prefix) || (isFailure && one.untilMs === null && sinceMs > one.atMs)) return false;
-      if (names.length === 0) return hadId(cause, one.cause) || one.cause === shortHash(`${formerState} ${cause.key}`);
+      if (names.length === 0) return hadId(cause, one.cause) || one.cause === formerId(cause, formerState);
       return names.includes(job) && (isFailure ? failureStates.includes(state) : state === formerState);
     });
   }

@@ -1,4 +1,4 @@
-import type { JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
+import type { JobName, NodeName, Stamp, WallMs, WallNs } from '../../common/units.ts';
 import {
   amount,
   count,
@@ -150,6 +150,9 @@ export const runEvidence = record({
   node: text<NodeName>(),
   attempt: count(),
   startedMs: amount<WallMs>(),
+  /** The exact end and duration of a failed execution. 0 for other trouble. */
+  finishedAtNs: long<WallNs>(),
+  durationMs: amount(),
   error: text(),
   line: text(),
   context: listOf(text()),

@@ -1,4 +1,4 @@
-import { executionId, type JobName, nodeName, stamp, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
+import { executionId, type JobName, nodeName, stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../common/units.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
@@ -11,6 +11,7 @@ import {
   causeOfFailure,
   causeOfMissingNode,
   causeOfObstacle,
+  formerId,
   groupOf,
   kindOf,
   refusedStatus,
@@ -36,7 +37,7 @@ export interface Trouble {
   readonly sinceMs: WallMs;
 }
 
-export const noEvidence = { node: nodeName(''), attempt: 0, error: '', line: '', context: [], reason: null } as const;
+export const noEvidence = { node: nodeName(''), attempt: 0, finishedAtNs: wallNs(0n), durationMs: 0, error: '', line: '', context: [], reason: null } as const;
 
 export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const { job, runStamp, scheduledAtMs: dueMs, result } = run;
@@ -59,6 +60,8 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
     node,
     attempt,
     startedMs: last === undefined ? atMs : wallMsOf(last.startedAtNs),
+    finishedAtNs: last?.finishedAtNs ?? wallNs(0n),
+    durationMs: last === undefined ? 0 : Math.max(0, Number((last.finishedAtNs - last.startedAtNs) / 1_000_000n)),
     error,
     line: shorten(lastLine, LINE_BYTES),
     context: lines.slice(0, 2).map((line) => shorten(line, LINE_BYTES)),
@@ -159,7 +162,11 @@ function chooseProblem(problems: ProblemLedger, job: JobRecord, trouble: Trouble
 export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: Trouble, nowMs: WallMs | null): string {
   const { cause, evidence, sinceMs } = trouble;
   const { run } = evidence;
-  const problem = chooseProblem(problems, job, trouble, nowMs);
+  const chosen = chooseProblem(problems, job, trouble, nowMs);
+  // A problem that an earlier release has shown keeps its ID.
+  const id = formerId(cause, run.state);
+  const keepsId = nowMs === null && chosen.revision === 0 && chosen.downTags === null && problems.reads.get('problems', id) === undefined;
+  const problem = keepsId ? { ...chosen, id } : chosen;
   const kind = kindOf(problem.cause);
   const total = run.state === 'missed' || run.state === 'late' ? run.state : 'failed';
   const failures = problems.ofJob(job.name).reduce((sum, { affected }) => sum + affected.failures, 1);

@@ -497,7 +497,10 @@ function place(
   const { reason, dueAtMs, node, waits: waited, ...opening } = work;
   const hasWaited = isFirstAttempt(reason) && work.cause === 'schedule' && isLate(work.scheduledAtMs, nowNs);
   const placed = { ...run, pending: run.pending + targets.length - 1 };
-  ledger.runs.put(hasWaited ? { ...placed, waitedFor: waited?.for ?? 'nodes' } : placed);
+  // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
+  const launchedMs = waited?.sinceMs ?? dueAtMs;
+  const wasLaunchedLate = run.waitedFor === 'launch' && launchedMs - work.scheduledAtMs >= wallMsOf(nowNs) - launchedMs;
+  ledger.runs.put(hasWaited && !wasLaunchedLate ? { ...placed, waitedFor: waited?.for ?? 'nodes' } : placed);
   const [only, ...others] = targets;
   if (only !== undefined && others.length === 0) placeOne(ledger, work, only, nowNs, out);
   else for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);

@@ -10,7 +10,7 @@ import { AcknowledgeButton } from './acknowledge.tsx';
 import { ProblemJobs } from './problem-jobs.tsx';
 import { Solution } from './solution.tsx';
 import { WithJob } from './with-job.tsx';
-import { type Cause, effectOf, problemPath, teamsOf, textOf, titleOf } from './words.ts';
+import { type Cause, effectOf, hasPage, problemPath, teamsOf, textOf, titleOf } from './words.ts';
 
 export type Fate = 'Resolved' | 'Acknowledged';
 
@@ -37,7 +37,7 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
       <State state={fate === null ? problemStates[cause.state] : 'succeeded'} iconOnly {...(fate && { label: fate })} />
       <div>
         <h3>
-          <Link href={problemPath(cause.id)}>{textOf(title)}</Link>
+          {hasPage(cause) ? <Link href={problemPath(cause.id)}>{textOf(title)}</Link> : textOf(title)}
         </h3>
         {cause.job_count === 1 ? (
           <p>

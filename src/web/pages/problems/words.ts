@@ -8,6 +8,9 @@ export type Cause = Problems['causes'][number];
 
 export const problemPath = (id: string): string => `/problems/${id}`;
 
+/** An outage that still lasts can't be stored, so it has no page yet. */
+export const hasPage = ({ kind, title }: Cause): boolean => kind !== 'late' || title !== 'No leader';
+
 /** Formats a time of day within a sentence: "at 14:32" or, for a different day, "Thu 14:32". */
 const atClock = (at: string): string => timeOfDay(at).replace(/^(?=\d\d:)/, 'at ');
 

@@ -35,6 +35,7 @@ async function problems(): Promise<readonly string[]> {
     api.harness.lookAtHosts();
     await new Promise((resume) => setTimeout(resume, 0));
   }
+  api.harness.watchProblems();
   const found = JSON.parse((await api.cli(['problems', 'list', '--json'])).out);
   return found.problems.map((one: { job: string; state: string }) => `${one.job} ${one.state}`);
 }

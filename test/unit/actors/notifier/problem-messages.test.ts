@@ -18,6 +18,7 @@ let state: StateHarness;
 let mails: Mail[];
 let chats: string[];
 let isMailServerStuck: boolean;
+let isMailServerDown: boolean;
 /** Whether the cluster refuses new commands, because a server has not been upgraded. */
 let isUpgrading: boolean;
 
@@ -25,8 +26,11 @@ function startLeader(atMs: number): void {
   notifier = new ActorHarness<NotifierCommand>('notifier', atMs);
   const senders = {
     http: async () => undefined,
-    mail: (_: unknown, mail: Mail) =>
-      new Promise<void>((resolve) => isMailServerStuck || (mails.push(mail) && resolve())),
+    async mail(_: unknown, mail: Mail): Promise<void> {
+      if (isMailServerDown) throw new Error('connection refused');
+      if (isMailServerStuck) await new Promise(() => undefined);
+      mails.push(mail);
+    },
     fluent: async () => undefined,
     slack: async (_: unknown, { text }: { readonly text: string }) => void chats.push(text),
   };
@@ -104,6 +108,7 @@ async function pass(seconds: number): Promise<readonly string[]> {
 
 beforeEach(async () => {
   [mails, chats, told, isMailServerStuck, isUpgrading] = [[], [], 0, false, false];
+  isMailServerDown = false;
   state = new StateHarness();
   startLeader(T0);
   await pass(60);
@@ -301,4 +306,15 @@ it('a new leader does not repeat what a leader of the previous release has repor
   expect(await pass(60)).toEqual(['job1 failed on n0: exit status 1 (disk full)']);
   end([known], 'success');
   expect(await pass(5)).toEqual(['job0 succeeded again on n0']);
+});
+
+it('the owner of a job gets the email about a success after the one about the earlier failure', async () => {
+  const jobs = create(1, { notify: null, ownerEmail: 'ann@b.c' });
+  isMailServerDown = true;
+  end(jobs, 'failed');
+  await pass(5);
+  end(jobs, 'success');
+  await pass(3);
+  isMailServerDown = false;
+  expect(await pass(40)).toEqual([`job0 failed on n0: exit status 1 (${REFUSED})`, 'job0 succeeded again on n0']);
 });

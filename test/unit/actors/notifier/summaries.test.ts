@@ -26,6 +26,7 @@ const night: RunSummary = {
 let state: StateHarness;
 let notifier: ActorHarness<NotifierCommand>;
 let subjects: string[];
+let lastText = '';
 
 function startNotifier(isLeader = true): void {
   const account = { host: 'mx', port: 25, username: '', password: '', from: '', subjectPrefix: '' };
@@ -38,7 +39,10 @@ function startNotifier(isLeader = true): void {
   };
   const ignore = async (): Promise<void> => undefined;
   const senders: Senders = {
-    mail: async (_, { subject }) => void subjects.push(subject),
+    async mail(_, { subject, text }) {
+      subjects.push(subject);
+      lastText = text;
+    },
     http: ignore,
     fluent: ignore,
     slack: ignore,
@@ -119,4 +123,15 @@ it('a server that does not lead only sends a summary on request, and does not re
   expect(await sentAt(at(8))).toEqual(['Carillon: no runs']);
   expect(notifier.replies).toMatchObject([{ reply: { failure: null, message: { headline: 'no runs' } } }]);
   expect(state.reader.list('runSummaries')).toEqual([night]);
+});
+
+it('names a problem every day while it is open, even if its paused job no longer fails', async () => {
+  state.adoptRules();
+  state.setJob('sync', { schedule: '0 0 * * * *', pauseAfterFailures: 1 });
+  state.apply({ type: 'setRunSummary', summary: night });
+  run('sync', at(1), 'failed');
+  await sentAt(at(7, 30));
+  run('sync', at(25), 'failed');
+  expect(await sentAt(at(24 + 7, 30))).toEqual([expect.stringMatching(/^Carillon: 1 open problem/)]);
+  expect(lastText).toMatch(/^Open problems:\n- .* \(sync; since .*01:00; its schedule is paused after failures\)$/m);
 });

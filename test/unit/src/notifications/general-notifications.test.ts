@@ -39,22 +39,6 @@ function startNotifier(senders: Senders, state: StateHarness) {
   };
 }
 
-it('the owner of a job gets the email about a success after the one about the earlier failure', async () => {
-  const sent: string[] = [];
-  let isDown = true;
-  const mail: Senders['mail'] = async (_, { subject }) => {
-    if (isDown) throw new Error('connection refused');
-    sent.push(subject);
-  };
-  const state = new StateHarness();
-  state.setJob('backup', { ownerEmail: 'a@b.c' });
-  const end = startNotifier({ ...new RecordingSenders(), mail }, state);
-  await end('backup', 10, 'failed');
-  isDown = false;
-  await end('backup', 20, 'success');
-  expect(sent).toEqual(['backup failed on n0', 'backup succeeded on n0']);
-});
-
 it('a `webhook-endpoint` that does not respond delays no messages to other URLs on the same server', async () => {
   const sent: string[] = [];
   const http: Senders['http'] = ({ url }) => {

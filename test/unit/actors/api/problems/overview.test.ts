@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { jobListLimits } from '../../../../../actors/api/jobs/limits.ts';
 import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { noProblems } from '../../../../../actors/api/problems/problems-json.ts';
 
@@ -98,6 +97,14 @@ describe('job problems', () => {
     run('mended', 'success');
     run('failed', 'failed');
     expect(get('/v1/problems').counts).toMatchObject({ lost: 132, failed: 1 });
+  });
+
+  it('jobs that are due are listed while there is no leader, although nothing can be stored', () => {
+    api.send('POST', '/v1/jobs', { body: JSON.stringify({ name: 'a', schedule: '@every 1m' }) });
+    api.leader = null;
+    pass(62_000);
+    expect(titles()).toEqual(['No leader: a']);
+    expect(problemSentence(get('/v1/problems').problems[0])).toMatch(/^Due since .*, but not started: there has been no/);
   });
 
   it('problems are returned with the time at which the cluster lost its leader', () => {
@@ -379,7 +386,7 @@ describe('job problems', () => {
       run(name, 'failed', 'exit status 1\nno route\n');
     }
     api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
-    for (let count = 0; count <= jobListLimits.runsPerListedJob; count += 1)
+    for (let count = 0; count <= runLimits.executionsPerJob; count += 1)
       run('a', 'failed', 'exit status 1\nno route\n');
     run('b', 'success');
     expect(causes()).toMatchObject([{ job_count: 1, acknowledged: { note: '' } }]);

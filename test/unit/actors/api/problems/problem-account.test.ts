@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import { problemLimits } from '../../../../../src/state/problems/limits.ts';
+import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
 import { effectOf } from '../../../../../src/web/pages/problems/words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
@@ -91,7 +91,7 @@ it('a relapse soon after the end is the same problem, and a later one is a new p
   };
   const first = failAfter(0);
   expect(failAfter(9 * 60_000)).toBe(first);
-  expect(failAfter(problemLimits.relapseMs)).not.toBe(first);
+  expect(failAfter(limits.relapseMs)).not.toBe(first);
 });
 
 it('an acknowledged job that fails with a new error has the same problem, with the new error', () => {
@@ -240,4 +240,25 @@ it('the leader writes nothing if its search finds what is already stored', () =>
   pass(60_000);
   api.watchProblems();
   expect(api.state.reader.appliedIndex()).toBe(index);
+});
+
+it('a run that was launched late and then waited briefly for its pool is late because of the outage', () => {
+  api.state.apply({ type: 'setPool', name: 'disk', size: 1 });
+  for (const name of ['a', 'b']) api.state.setJob(name, { pool: 'disk' });
+  pass(1_000);
+  for (const name of ['a', 'b']) api.state.launch(name, 0, ['n0'], -50_000);
+  pass(52_000);
+  for (const record of api.state.running('a')) api.state.finish(record, 'success');
+  api.state.assignAll();
+  expect(api.state.reader.runs(jobName('b'))).toMatchObject([{ waitedFor: 'launch', executions: { length: 1 } }]);
+  expect(get(`/v1/problems/${onlyId()}`)).toMatchObject({ kind: 'outage', runs: { late: 2 } });
+});
+
+it('the title of an outage has the times of the requested time zone', () => {
+  api.state.setJob('a');
+  pass(1_000);
+  const { nowMs } = api.state;
+  const item = { name: jobName('a'), scheduleRevision: api.state.job('a').scheduleRevision, next: null };
+  api.state.apply({ type: 'missed', items: [{ ...item, fromMs: nowMs, toMs: nowMs, count: 1, reason: '' }], nowMs });
+  expect(get('/v1/problems?timezone=Asia/Singapore').causes).toMatchObject([{ title: 'No server at 15:05' }]);
 });

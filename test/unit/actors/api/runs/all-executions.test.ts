@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { problemListLimits } from '../../../../../actors/api/problems/limits.ts';
 import { type ExecutionId, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, firstSecret, header, textOf } from '../../../../support/api/api-harness.ts';
@@ -143,7 +142,7 @@ describe('the list of executions of all jobs', () => {
     api.state.launch('team-b', 0, []);
     const to = new Date(api.state.nowMs + 5_000).toISOString();
     for (let count = 0; count < 150; count += 1) run('team-a');
-    for (let count = 0; count <= problemListLimits.examinedSkips; count += 1) {
+    for (let count = 0; count <= 1_000; count += 1) {
       if (count % 100 === 0) api.state.setJob(`other${count}`);
       pass(10_000);
       api.state.launch(`other${count - (count % 100)}`, 0, []);

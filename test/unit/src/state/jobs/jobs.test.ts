@@ -84,7 +84,7 @@ describe('deleting a job', () => {
     expect(harness.job('job')).toMatchObject({ errorCount: 0, executionsKept: 0 });
   });
 
-  it('deleting a job leaves no records of it in the store, except for the outcomes of its due times', () => {
+  it('deleting a job leaves no records of it in the store, except for the outcomes of its due times and its resolved problems', () => {
     const harness = new StateHarness();
     harness.setJob('parent', { metadata: { a: '1' } });
     harness.setJob('child', { parentJob: 'parent', schedule: '' });
@@ -96,7 +96,9 @@ describe('deleting a job', () => {
     const remembered = 5;
     const minutesOfAllJobs = 1;
     const outcomes = harness.reader.list('history').length + harness.reader.list('historyCleanup').length;
-    expect(harness.store.size).toBe(2 + remembered + minutesOfAllJobs + outcomes);
+    // The problem of the missed run, its job, two entries in the index, and the number of resolved problems.
+    const resolvedProblem = 5;
+    expect(harness.store.size).toBe(2 + remembered + minutesOfAllJobs + outcomes + resolvedProblem);
     expect(harness.reader.list('history', 'parent\0')).toHaveLength(1);
   });
 });
