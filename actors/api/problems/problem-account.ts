@@ -67,11 +67,16 @@ const listResolved = route('GET /v1/resolved-problems', {
     function* read(): TimeSliced<readonly ValueOf<typeof problemHeadSchema>[]> {
       const heads = [];
       for (const problem of resolvedProblems(state, wallMs(0)).toReversed()) {
+        if (heads.length === limits.listedResolved) break;
+        // Without a filter, the jobs of a large problem needn't be read to count them.
+        if (prefix === '' && query.owner === '' && problem.jobs > 1) {
+          heads.push({ ...headJson({ problem, jobs: [] }, times), job_count: problem.jobs });
+          continue;
+        }
         const visible = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
         const jobs = visible.filter(({ owner }) => query.owner === '' || owner === query.owner);
         if (jobs.length > 0 || (query.owner === '' && isOfNode(problem)))
           heads.push(headJson({ problem, jobs }, times));
-        if (heads.length === limits.listedResolved) break;
         yield;
       }
       return heads;
