@@ -10,7 +10,11 @@ import { allLooks, takePicture } from './support/pictures.ts';
 describe('the page of a problem', needsBrowser, () => {
   const receivers = new MessageReceivers();
   beforeAll(() => receivers.start());
-  const { node, visit, create } = startInterface(() => ['--mail-host=127.0.0.1', `--mail-port=${receivers.mailPort}`, '--public-url=https://jobs.example.com/']);
+  const { node, visit, create } = startInterface(() => [
+    '--mail-host=127.0.0.1',
+    `--mail-port=${receivers.mailPort}`,
+    '--public-url=https://jobs.example.com/',
+  ]);
   afterAll(() => receivers.close());
 
   /** Waits for an email, and returns it without the line breaks of its encoding. */
@@ -27,7 +31,13 @@ describe('the page of a problem', needsBrowser, () => {
     const notify = { on: ['failure', 'recovery'], to: ['mail:night@example.com'] };
     const command = `if [ -e ${broken} ]; then echo 'ERROR <b>db-4</b> refused connections'; exit 1; fi`;
     await create(
-      ...names.map((name) => ({ name, owner: 'Finance', notify, metadata: { runbook: 'https://wiki.example.com/db' }, executor_config: { shell: 'true', command } })),
+      ...names.map((name) => ({
+        name,
+        owner: 'Finance',
+        notify,
+        metadata: { runbook: 'https://wiki.example.com/db' },
+        executor_config: { shell: 'true', command },
+      })),
       { name: 'report', schedule: '', parent_job: 'orders' },
     );
     const breakDatabase = async (): Promise<void> => {
@@ -44,7 +54,9 @@ describe('the page of a problem', needsBrowser, () => {
           await page.getByRole('heading', { level: 1, name: 'ERROR <b>db-4</b> refused connections' }).waitFor();
           await page.getByText('It affects 2 jobs. 2 runs did not succeed.').waitFor();
           await page.getByText('report will not start until orders succeeds.').waitFor();
-          expect(await page.getByRole('link', { name: 'Runbook' }).getAttribute('href')).toBe('https://wiki.example.com/db');
+          expect(await page.getByRole('link', { name: 'Runbook' }).getAttribute('href')).toBe(
+            'https://wiki.example.com/db',
+          );
           await page.getByRole('button', { name: 'Rerun 2 jobs' }).click({ trial: true });
           expect(await barriersOf(page, 'problem')).toEqual([]);
           await takePicture(page, `problem-${look}`);
@@ -61,9 +73,15 @@ describe('the page of a problem', needsBrowser, () => {
       await page.getByRole('button', { name: 'Rerun 2 jobs' }).click();
       await page.getByRole('dialog').getByRole('button', { name: 'Start' }).click();
       await page.getByRole('heading', { name: /^Resolved after/ }).waitFor();
-      await page.getByRole('region', { name: 'What happened' }).getByText(/orders: Rerun/).waitFor();
+      await page
+        .getByRole('region', { name: 'What happened' })
+        .getByText(/orders: Rerun/)
+        .waitFor();
       await takePicture(page, 'problem-resolved');
-      await waitUntil(() => receivers.mails.some(({ text }) => text.includes('Subject: Resolved after')), { what: 'the all-clear', deadlineMs: 60_000 });
+      await waitUntil(() => receivers.mails.some(({ text }) => text.includes('Subject: Resolved after')), {
+        what: 'the all-clear',
+        deadlineMs: 60_000,
+      });
       const sent = receivers.mails.length;
       await breakDatabase();
       await page.getByText('Nobody has acknowledged this problem.').waitFor();
@@ -71,7 +89,8 @@ describe('the page of a problem', needsBrowser, () => {
       const relapse = await mailNumber(sent + 1);
       expect(header(relapse, 'Subject')).toContain('failed again');
       expect(header(first, 'Message-ID')).toContain('@');
-      for (const mail of [await mailNumber(sent), relapse]) expect(header(mail, 'In-Reply-To')).toBe(header(first, 'Message-ID'));
+      for (const mail of [await mailNumber(sent), relapse])
+        expect(header(mail, 'In-Reply-To')).toBe(header(first, 'Message-ID'));
     });
   });
 });

@@ -18,11 +18,20 @@ export function readCurrentOutage(
     return;
   }
   activeWork.unstarted(null, (held) => {
-    const jobs = [...new Map(held.toReversed().map((run) => [run.job, run])).values()].reverse().map(({ job, dueAtMs, reason }) => {
-      const owner = state.listedJob(job)?.owner ?? '';
-      const condition = { state: 'late', sinceMs: dueAtMs, explanation: reason, node: nodeName(''), execution: '', owner } as const;
-      return { ...unaffected(job, dueAtMs), condition, owner };
-    });
+    const jobs = [...new Map(held.toReversed().map((run) => [run.job, run])).values()]
+      .reverse()
+      .map(({ job, dueAtMs, reason }) => {
+        const owner = state.listedJob(job)?.owner ?? '';
+        const condition = {
+          state: 'late',
+          sinceMs: dueAtMs,
+          explanation: reason,
+          node: nodeName(''),
+          execution: '',
+          owner,
+        } as const;
+        return { ...unaffected(job, dueAtMs), condition, owner };
+      });
     const cause = causeOf('not_started', ['No leader'], 'not started');
     done([{ problem: newProblem(formerId(cause, 'late'), cause, sinceMs), jobs }]);
   });

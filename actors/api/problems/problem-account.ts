@@ -58,7 +58,10 @@ const listResolved = route('GET /v1/resolved-problems', {
   id: 'getResolvedProblems',
   summary: 'List the problems that were resolved most recently.',
   access: 'viewer of their jobs',
-  query: { owner: { ...text, default: '', description: 'Only list problems of jobs of this owner.' }, timezone: timezoneOfTexts },
+  query: {
+    owner: { ...text, default: '', description: 'Only list problems of jobs of this owner.' },
+    timezone: timezoneOfTexts,
+  },
   answers: { 200: [`Up to ${limits.listedResolved} problems, latest first.`, listOf(problemHeadSchema)] },
   errors: ['query_invalid'],
   handle({ query, caller, call }, { state, rules, nowMs, after }: ProblemServices) {

@@ -204,4 +204,7 @@ export const accountSchema = named(
   }),
 );
 
-export const timezoneOfTexts = { ...text, description: 'Time zone for the texts, such as `Europe/Berlin`. Default: the time zone of the cluster.' };
+export const timezoneOfTexts = {
+  ...text,
+  description: 'Time zone for the texts, such as `Europe/Berlin`. Default: the time zone of the cluster.',
+};

@@ -1,6 +1,6 @@
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { instantOfNs, type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';

@@ -1,16 +1,16 @@
-import { readCurrentOutage } from './leaderless.ts';
-import { zoneOfTexts } from '../schedules/time-zone.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import { text } from '../../../src/encoding/json-schema.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { readActivity } from '../runs/activity.ts';
+import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOrNull } from '../server/answers.ts';
 import { pageWithin } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { settingsDifferences } from '../settings/settings-differences.ts';
+import { readCurrentOutage } from './leaderless.ts';
 import { problemListLimits } from './limits.ts';
 import { readOpenProblems } from './open-problems.ts';
 import { problemsSchema, timezoneOfTexts } from './problem-schemas.ts';
@@ -49,15 +49,17 @@ const listProblems = route('GET /v1/problems', {
       isListed(caller, job) && (owner === '' || state.listedJob(job)?.owner === owner);
     return ({ answer }) =>
       readOpenProblems(services, (open) =>
-        readCurrentOutage(services, (outage) => readActivity(services, isCounted, (activity) => {
-          const isRunning = (job: JobName): boolean => activity.jobs.has(job);
-          answer({
-            no_leader_since: timeOrNull(cluster.leaderlessSince()),
-            settings: settingsDifferences(cluster.regionMembers()),
-            ...problemsJson([...outage, ...open], view, { state, times, isRunning, nowMs: nowMs() }),
-            active: activity.counts,
-          });
-        })),
+        readCurrentOutage(services, (outage) =>
+          readActivity(services, isCounted, (activity) => {
+            const isRunning = (job: JobName): boolean => activity.jobs.has(job);
+            answer({
+              no_leader_since: timeOrNull(cluster.leaderlessSince()),
+              settings: settingsDifferences(cluster.regionMembers()),
+              ...problemsJson([...outage, ...open], view, { state, times, isRunning, nowMs: nowMs() }),
+              active: activity.counts,
+            });
+          }),
+        ),
       );
   },
 });

@@ -17,7 +17,11 @@ export async function incidentText(client: ApiClient, job: AnyJob, timezone: str
   const time = timesIn(timezone);
   const name = textOf(job, 'name');
   const about = `job ${visible(name)}`;
-  const found = await client.send({ method: 'GET', path: `v1/problems?${new URLSearchParams({ job: name, timezone })}`, about });
+  const found = await client.send({
+    method: 'GET',
+    path: `v1/problems?${new URLSearchParams({ job: name, timezone })}`,
+    about,
+  });
   if (found.status !== 200) return '';
   const problem = objectsOf(objectIn(found), 'problems').find((one) => textOf(one, 'job') === name);
   const [cause] = objectsOf(objectIn(found), 'causes');

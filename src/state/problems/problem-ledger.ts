@@ -136,8 +136,7 @@ export class ProblemLedger {
   /** Returns the problem to which this cause belongs now. A new one is only stored with its first job or node. */
   withCause(cause: ProblemCause, atMs: WallMs): Problem {
     const latest = this.latest(cause);
-    if (latest === undefined || atMs - (latest.resolvedMs ?? atMs) > limits.relapseMs)
-      return this.create(cause, atMs);
+    if (latest === undefined || atMs - (latest.resolvedMs ?? atMs) > limits.relapseMs) return this.create(cause, atMs);
     // A cause with more values explains more.
     return cause.values.length < latest.cause.values.length ? latest : { ...latest, cause };
   }

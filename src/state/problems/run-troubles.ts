@@ -1,4 +1,13 @@
-import { executionId, type JobName, nodeName, stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../common/units.ts';
+import {
+  executionId,
+  type JobName,
+  nodeName,
+  stamp,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallNs,
+} from '../../common/units.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
@@ -37,7 +46,16 @@ export interface Trouble {
   readonly sinceMs: WallMs;
 }
 
-export const noEvidence = { node: nodeName(''), attempt: 0, finishedAtNs: wallNs(0n), durationMs: 0, error: '', line: '', context: [], reason: null } as const;
+export const noEvidence = {
+  node: nodeName(''),
+  attempt: 0,
+  finishedAtNs: wallNs(0n),
+  durationMs: 0,
+  error: '',
+  line: '',
+  context: [],
+  reason: null,
+} as const;
 
 export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const { job, runStamp, scheduledAtMs: dueMs, result } = run;
@@ -165,7 +183,11 @@ export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: 
   const chosen = chooseProblem(problems, job, trouble, nowMs);
   // A problem that an earlier release has shown keeps its ID.
   const id = formerId(cause, run.state);
-  const keepsId = nowMs === null && chosen.revision === 0 && chosen.downTags === null && problems.reads.get('problems', id) === undefined;
+  const keepsId =
+    nowMs === null &&
+    chosen.revision === 0 &&
+    chosen.downTags === null &&
+    problems.reads.get('problems', id) === undefined;
   const problem = keepsId ? { ...chosen, id } : chosen;
   const kind = kindOf(problem.cause);
   const total = run.state === 'missed' || run.state === 'late' ? run.state : 'failed';

@@ -36,9 +36,7 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
     <li className="problem" data-row tabIndex={-1}>
       <State state={fate === null ? problemStates[cause.state] : 'succeeded'} iconOnly {...(fate && { label: fate })} />
       <div>
-        <h3>
-          {hasPage(cause) ? <Link href={problemPath(cause.id)}>{textOf(title)}</Link> : textOf(title)}
-        </h3>
+        <h3>{hasPage(cause) ? <Link href={problemPath(cause.id)}>{textOf(title)}</Link> : textOf(title)}</h3>
         {cause.job_count === 1 ? (
           <p>
             <WithJob {...effect} />

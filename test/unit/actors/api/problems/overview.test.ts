@@ -104,7 +104,9 @@ describe('job problems', () => {
     api.leader = null;
     pass(62_000);
     expect(titles()).toEqual(['No leader: a']);
-    expect(problemSentence(get('/v1/problems').problems[0])).toMatch(/^Due since .*, but not started: there has been no/);
+    expect(problemSentence(get('/v1/problems').problems[0])).toMatch(
+      /^Due since .*, but not started: there has been no/,
+    );
   });
 
   it('problems are returned with the time at which the cluster lost its leader', () => {

@@ -636,6 +636,7 @@ const setting = ['parent_not_found', 'parent_cycle', 'job_renamed', 'job_too_lar
 
 const causeOfNowhere = (): string => JSON.parse(String(furnished().send('GET', '/v1/problems').body)).causes.at(-1).id;
 const acknowledgement = `/v1/causes/${causeOfNowhere()}/acknowledgement`;
+const problem = `/v1/problems/${causeOfNowhere()}`;
 const acknowledged = (api: ApiHarness): unknown => api.send('PUT', acknowledgement);
 
 const changeCases: Case[] = [
@@ -643,6 +644,15 @@ const changeCases: Case[] = [
   { ask: `PUT ${acknowledgement}`, body: '7', code: 'acknowledgement_invalid' },
   { ask: 'PUT /v1/causes/0/acknowledgement', code: 'cause_not_found' },
   ...failing(`PUT ${acknowledgement}`, writes),
+  { ask: `GET ${problem}`, given: acknowledged },
+  { ask: `GET ${problem}?timezone=Mars`, code: 'query_invalid' },
+  { ask: 'GET /v1/problems/0', code: 'problem_not_found' },
+  { ask: 'GET /v1/resolved-problems' },
+  { ask: 'GET /v1/resolved-problems?timezone=Mars', code: 'query_invalid' },
+  { ask: `PUT ${problem}/acknowledgement`, body: body({ note: 'soon', name: 'Mira' }) },
+  { ask: `PUT ${problem}/acknowledgement`, body: '7', code: 'acknowledgement_invalid' },
+  { ask: 'PUT /v1/problems/0/acknowledgement', code: 'cause_not_found' },
+  ...failing(`PUT ${problem}/acknowledgement`, writes),
   { ask: `DELETE ${acknowledgement}`, given: acknowledged },
   { ask: 'DELETE /v1/causes/0/acknowledgement', code: 'cause_not_found' },
   ...failing(`DELETE ${acknowledgement}`, ['servers_too_old', ...writes]).map((one) => ({
