@@ -14,6 +14,10 @@ import type { Effect, Proposal } from './types.ts';
 export const limits = {
   /** Longest time that a launch waits until the previous batch of launches is appended to the log. */
   batchWaitMs: 20,
+  /** If launches follow each other at most at this interval, results wait up to this long for the next one. */
+  sharedWriteWaitMs: 50,
+  /** More results than this would delay the launch with which they are written. */
+  sharedWriteResults: 8,
 } as const;
 
 export const RETRY_REFUSED_MS = 500;
@@ -60,7 +64,14 @@ export class Batcher<Item> {
 
   /** Returns all items if the batch is due, otherwise none. */
   take(nowMs: MonoMs): readonly Item[] {
-    if (this.dueMs === null || this.dueMs > nowMs) return [];
+    return this.dueMs === null || this.dueMs > nowMs ? [] : this.takeAll(nowMs);
+  }
+
+  get size(): number {
+    return this.#items.length;
+  }
+
+  takeAll(nowMs: MonoMs): readonly Item[] {
     const items = this.#items;
     this.clear();
     if (items.length > 1) this.#notBeforeMs = nowMs + this.#intervalMs;
@@ -70,6 +81,25 @@ export class Batcher<Item> {
   clear(): void {
     this.#items = [];
     this.#dueMs = null;
+  }
+}
+
+/**
+ * Observes whether launches follow each other closely. Results can then be written together with the next launch. Each
+ * write wakes up five threads on each server, which costs far more than the entry itself.
+ */
+export class LaunchRhythm {
+  #latestMs = Number.NEGATIVE_INFINITY;
+  #closeInRow = 0;
+
+  launched(nowMs: MonoMs): void {
+    this.#closeInRow = nowMs - this.#latestMs <= limits.sharedWriteWaitMs ? this.#closeInRow + 1 : 0;
+    this.#latestMs = nowMs;
+  }
+
+  /** Whether another launch will probably follow soon. A few close ones are more likely the parts of a single burst. */
+  isSteady(nowMs: MonoMs): boolean {
+    return this.#closeInRow >= 3 && nowMs - this.#latestMs <= limits.sharedWriteWaitMs;
   }
 }
 

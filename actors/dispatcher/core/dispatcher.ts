@@ -31,7 +31,15 @@ import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork, LeaseRenewal, WorkerReport } from '../../executor/core/types.ts';
 import type { RefusingNode } from '../protocol.ts';
 import type { TakeOverNodes } from '../take-over.ts';
-import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks } from './batching.ts';
+import {
+  Batcher,
+  limits as batchLimits,
+  finishBytes,
+  LaunchRhythm,
+  PendingProposals,
+  reassignBytes,
+  splitIntoChunks,
+} from './batching.ts';
 import { annotationOf, createFinishItem, lossOf } from './finish-items.ts';
 import { Nodes } from './nodes.ts';
 import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from './open-executions.ts';
@@ -136,6 +144,7 @@ export class DispatcherCore {
   readonly #requests: ReportRequests;
   readonly #placement: Placement;
   readonly #executions: OpenExecutions;
+  readonly #rhythm = new LaunchRhythm();
   readonly #ends = new Batcher<FinishItem>(...GATHER_ENDS_MS);
   readonly #reassignments = new Batcher<ReassignItem>(0);
   readonly #proposals = new PendingProposals();
@@ -510,10 +519,11 @@ export class DispatcherCore {
     if (this.#rollback.isOldCopy) this.#raiseTerm(now, out);
     this.#expireLeases(now, out);
     this.#requests.tick(now.monoMs, this.#term, out);
-    this.#ends.wait(this.#backpressure.endsWaitMs);
-    for (const items of splitIntoChunks(this.#ends.take(now.monoMs), finishBytes)) {
-      this.#proposals.propose({ type: 'finish', nowNs: now.wallNs, items }, { type: 'finish', items }, out);
-    }
+    const { endsWaitMs } = this.#backpressure;
+    const awaitsLaunch =
+      endsWaitMs === 0 && this.#rhythm.isSteady(now.monoMs) && this.#ends.size <= batchLimits.sharedWriteResults;
+    this.#ends.wait(awaitsLaunch ? batchLimits.sharedWriteWaitMs : endsWaitMs);
+    this.#proposeEnds(now, this.#ends.take(now.monoMs), out);
     for (const items of splitIntoChunks(this.#reassignments.take(now.monoMs), reassignBytes)) {
       this.#proposals.propose({ type: 'reassign', nowNs: now.wallNs, items }, { type: 'reassign', items }, out);
     }
@@ -521,10 +531,23 @@ export class DispatcherCore {
     if (this.#executions.findSilentNodes(now.monoMs)) this.#placement.nodesChanged(now.monoMs);
     this.#replaceWatchers(now, out);
     this.#placement.isPaused = this.#rollback.isInDoubt;
+    const before = out.length;
     this.#placement.tick(now, out);
+    if (out.some((effect, at) => at >= before && effect.type === 'propose' && effect.command.type === 'launch')) {
+      this.#rhythm.launched(now.monoMs);
+      const ends: Effect[] = [];
+      if (awaitsLaunch) this.#proposeEnds(now, this.#ends.takeAll(now.monoMs), ends);
+      // The results come first, so that a job isn't skipped because of a run that has already ended.
+      out.splice(before, 0, ...ends);
+    }
     for (const execution of this.#executions.takeUnacknowledged(now.monoMs)) this.#send(now, execution, out);
     for (const execution of this.#executions.findDueStops(now.monoMs)) this.#stop(now, execution, out);
     this.#backpressure.update(this.#executions.pendingStartCount);
+  }
+
+  #proposeEnds(now: Now, ends: readonly FinishItem[], out: Effect[]): void {
+    for (const items of splitIntoChunks(ends, finishBytes))
+      this.#proposals.propose({ type: 'finish', nowNs: now.wallNs, items }, { type: 'finish', items }, out);
   }
 
   /** When `tick` must be called next if no message arrives earlier. */

@@ -84,10 +84,8 @@ it('carillon pause JOB pauses only this job', async () => {
 it('carillon jobs skip leaves out only the next run', async () => {
   api.create({ name: 'a', schedule: '0 0 2 * * *' });
   expect((await type('jobs skip a')).out).toBe('a will not run at 2026-11-22T02:00:00Z. To undo: carillon resume a\n');
-  const [pause] = api.harness.state.reader.list('schedulePauses');
-  expect(pause).toMatchObject({ onResume: 'skip', untilMs: Date.parse('2026-11-22T02:00:00.001Z') });
   expect((await type('jobs skip a')).out).toContain('a will not run at 2026-11-22T02:00:00Z');
-  expect(api.harness.state.reader.list('schedulePauses')).toHaveLength(1);
+  expect((await type('jobs next a -n 2')).out).toBe('2026-11-22T02:00:00Z (skipped)\n2026-11-23T02:00:00Z\n');
   expect((await type('resume a')).out).toBe('Resumed a\n');
   api.create({ name: 'b', schedule: '@manually' });
   expect((await type('jobs skip b')).exitCode).toBe(3);
