@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Batcher } from '../../../../actors/dispatcher/core/batching.ts';
+import { Batcher, LaunchRhythm } from '../../../../actors/dispatcher/core/batching.ts';
 import { monoMs } from '../../../../src/common/units.ts';
 
 /** Adds one item at each of these times. Returns when each batch was returned, and its number of items. */
@@ -49,4 +49,14 @@ describe('batched items', () => {
       [105, 1],
     ]);
   });
+});
+
+it.each([
+  ['follow each other closely', [0, 25, 50, 75], 100, true],
+  ['have ended', [0, 25, 50, 75], 130, false],
+  ['are the parts of one burst', [0, 1_000, 1_005, 1_010], 1_020, false],
+])('results only wait for the next launch if one is likely: launches that %s', (_, launchesMs, nowMs, isSteady) => {
+  const rhythm = new LaunchRhythm();
+  for (const atMs of launchesMs) rhythm.launched(monoMs(atMs));
+  expect(rhythm.isSteady(monoMs(nowMs))).toBe(isSteady);
 });
