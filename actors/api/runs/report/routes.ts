@@ -6,6 +6,7 @@ import type { GroupedJob } from '../../../../src/notifications/job-groups.ts';
 import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
+import { isRepetition, isRequestedRun } from '../../../../src/state/runs/runs.ts';
 import { type Caller, mayAccessJob } from '../../access/authentication.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { Repetitions } from '../../reruns/repetitions.ts';
@@ -20,7 +21,6 @@ import { runStatuses } from '../run-schemas.ts';
 import { type JobStates, readJobStates } from './groups.ts';
 import type { GroupedReport } from './reports.ts';
 import { period, reportedRun, reportSummary } from './schemas.ts';
-import { isRequestedRun, isRepetition } from '../../../../src/state/runs/runs.ts';
 
 export const limits = {
   /** Longest period of a report about runs. It has at most one step per day. */
@@ -233,7 +233,10 @@ function* runsJson(
       status,
       ...execution,
       reason: text || undefined,
-      repeated_by: ofJob.of(atMs, record !== undefined && isRequestedRun(record) && !isRepetition(record) ? record.runStamp : null),
+      repeated_by: ofJob.of(
+        atMs,
+        record !== undefined && isRequestedRun(record) && !isRepetition(record) ? record.runStamp : null,
+      ),
     });
   }
   return shown;

@@ -299,7 +299,15 @@ describe('a rerun of requested runs with the same time', () => {
     ] as const) {
       const { steps } = planOf(harness);
       expect(steps.map(({ input }) => input?.params.id)).toEqual(left);
-      harness.apply({ type: 'startRerun', nowNs: wallNsOf(harness.nowMs), plan: '', who: '', request, atOnce: 1, steps });
+      harness.apply({
+        type: 'startRerun',
+        nowNs: wallNsOf(harness.nowMs),
+        plan: '',
+        who: '',
+        request,
+        atOnce: 1,
+        steps,
+      });
       for (const _ of steps) {
         const targets = [{ node: NODE, epoch: epoch(1) }];
         const items = harness.reader.waitingWork(jobName('order')).map(({ job, stamp }) => ({ job, stamp, targets }));
