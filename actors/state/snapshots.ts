@@ -435,7 +435,8 @@ export class SnapshotSender {
       appliedIndex === null ||
       question.format !== STATE_HASH_FORMAT ||
       (question.needsTurn === true && this.#open !== null) ||
-      (question.isForAll === true && (new StateReader(this.#store).single('ruleLevel') ?? 0) < release07Level)
+      (question.isForAll === true &&
+        (new StateReader(this.#store).single('ruleLevel') ?? release07Level) < release07Level)
     ) {
       answer({ type: 'unavailable' });
       return;

@@ -215,7 +215,7 @@ function* runsJson(
     const record =
       result === 'missed' || result === 'skipped'
         ? undefined
-        : findExecution(state, { job, dueMs: atMs, runStamp }, result !== 'succeeded');
+        : findExecution(state, { job, dueMs: atMs, runStamp }, result !== 'succeeded', false);
     const execution = record && {
       execution: executionId(record.stamp, record.node),
       ...runOf(services, record),

@@ -111,12 +111,14 @@ const SEARCHED_RUNS = 50;
 
 /**
  * Finds the last successful execution of the run with this due time or, if `hasFailed` is true, the last one that didn't
- * succeed. Undefined if it is no longer stored. `runStamp`: the run, if it is known.
+ * succeed. Undefined if it is no longer stored. `runStamp`: the run, if it is known. `mayBeRequested`:
+ * whether any requested run with this time will do.
  */
 export function findExecution(
   state: Pick<StateReads, 'scan' | 'run'>,
   { job, dueMs, runStamp }: { readonly job: JobName; readonly dueMs: WallMs; readonly runStamp?: Stamp | undefined },
   hasFailed: boolean,
+  mayBeRequested = true,
 ): ExecutionRecord | undefined {
   let found = runStamp;
   let left = SEARCHED_RUNS;
@@ -124,7 +126,7 @@ export function findExecution(
     if (
       run.scheduledAtMs === dueMs &&
       run.result !== null &&
-      !isRequestedRun(run) &&
+      (mayBeRequested || !isRequestedRun(run)) &&
       (run.result === 'succeeded') !== hasFailed
     )
       found = run.runStamp;
