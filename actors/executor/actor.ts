@@ -66,7 +66,7 @@ export interface ExecutorPorts {
   readonly bootId: string;
   readonly guard: Guard;
   /** Stores the outputs of jobs with the processor `s3`. */
-  readonly archive?: (log: Logger) => Pick<OutputArchive, 'follow' | 'release'>;
+  readonly archive?: (log: Logger, errorChanged: () => void) => Pick<OutputArchive, 'follow' | 'release' | 'error'>;
 }
 
 /**
@@ -98,7 +98,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   readonly #ports: ExecutorPorts;
   readonly #journal: Journal;
   readonly #startup: ExecutorStartup;
-  readonly #archive: Pick<OutputArchive, 'follow' | 'release'> | null;
+  readonly #archive: Pick<OutputArchive, 'follow' | 'release' | 'error'> | null;
   readonly #dispatchers = new Map<Term, Ref<ExecutorEvent>>();
   /**
    * The refusals that were already logged, each identified by the leader's cluster and the reason. See `#logRefusal`.
@@ -123,7 +123,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#config = config;
     this.#ports = ports;
     this.#journal = new Journal(ports.journal);
-    this.#archive = ports.archive?.(context.log) ?? null;
+    this.#archive = ports.archive?.(context.log, () => context.enter(() => this.#announceUploadError())) ?? null;
     const { executors, bootId } = ports;
     this.#startup = new ExecutorStartup(
       context,
@@ -274,6 +274,13 @@ class ExecutorActor implements Actor<ExecutorCommand> {
   #announce(): void {
     if (this.#epoch === null) return;
     this.#context.send(localRef<MembershipCommand>('membership'), { type: 'announceEpoch', epoch: this.#epoch });
+    this.#announceUploadError();
+  }
+
+  #announceUploadError(): void {
+    if (this.#archive === null) return;
+    const reason = this.#archive.error;
+    this.#context.send(localRef<MembershipCommand>('membership'), { type: 'announceUploadError', reason });
   }
 
   #remember(attached: Term, dispatcher: Ref<ExecutorEvent>): void {

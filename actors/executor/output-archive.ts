@@ -51,6 +51,8 @@ interface Queue {
   /** Failed attempts since the last successful one. */
   failures: number;
   isPaused: boolean;
+  /** Why the last attempt has failed. */
+  reason: string;
 }
 
 interface OutputArchiveOptions {
@@ -60,10 +62,16 @@ interface OutputArchiveOptions {
   readonly send: typeof sendToS3;
   readonly timers: Timers;
   readonly nowMs: () => number;
+  /** Called when `OutputArchive.error` has changed. */
+  readonly errorChanged: () => void;
 }
 
 /** Pauses after failed attempts. The last one is repeated. */
 const PAUSES_MS = [1_000, 5_000, 25_000, 125_000, 300_000] as const;
+/** Uploads count as refused after this many failed attempts in a row. */
+const REPORTED_FAILURES = 3;
+/** The reason is sent to all nodes, so it must be short. */
+const REASON_CHARACTERS = 120;
 /** Number of outputs that are uploaded concurrently to one account. */
 const MAX_UPLOADS = 4;
 /** The free disk space is checked each time this much was written. */
@@ -86,6 +94,7 @@ export class OutputArchive {
   readonly #queues = new Map<S3Account | undefined, Queue>();
   /** The files of running executions outside of the nodes. */
   readonly #outside = new Map<string, OutputFile>();
+  #error = '';
 
   constructor(options: OutputArchiveOptions, log: Logger) {
     this.#options = options;
@@ -96,6 +105,18 @@ export class OutputArchive {
       if (name.endsWith('.json')) this.#resume(path);
       else if (!left.has(name.replace(/log$/, 'json'))) rmSync(path, { force: true });
     }
+  }
+
+  /** Why outputs can't be stored at the moment. Empty if they can. */
+  get error(): string {
+    return this.#error;
+  }
+
+  #updateError(): void {
+    const { reason = '' } = [...this.#queues.values()].find(({ failures }) => failures >= REPORTED_FAILURES) ?? {};
+    if (reason === this.#error) return;
+    this.#error = reason;
+    this.#options.errorChanged();
   }
 
   #resume(path: string): void {
@@ -174,7 +195,7 @@ export class OutputArchive {
 
   #add(upload: Upload): void {
     const account = findS3Account(this.#options.accounts, upload.settings);
-    const queue = this.#queues.get(account) ?? { waiting: [], active: 0, failures: 0, isPaused: false };
+    const queue = this.#queues.get(account) ?? { waiting: [], active: 0, failures: 0, isPaused: false, reason: '' };
     this.#queues.set(account, queue);
     queue.waiting.push(upload);
     this.#next(queue);
@@ -192,6 +213,7 @@ export class OutputArchive {
           queue.failures = 0;
           this.#log.info('outputs can be stored in S3 again');
         }
+        this.#updateError();
         this.#next(queue);
       });
     }
@@ -208,6 +230,7 @@ export class OutputArchive {
         reason,
       });
     queue.failures += 1;
+    queue.reason = briefly(reason);
     if (queue.isPaused) return;
     queue.isPaused = true;
     this.#options.timers.after(pauseMs, () => {
@@ -256,6 +279,13 @@ export class OutputArchive {
       return error instanceof Error ? error.message : String(error);
     }
   }
+}
+
+/** Keeps only the status and the code of a response. Its text differs for each request, and can contain the access key. */
+function briefly(reason: string): string {
+  const [status] = /^the storage responded with \d+/.exec(reason) ?? [];
+  const [, code] = /<Code>(\w+)<\/Code>/.exec(reason) ?? [];
+  return (status === undefined ? reason : code === undefined ? status : `${status} (${code})`).slice(0, REASON_CHARACTERS);
 }
 
 const lastLine = ({ success, error }: ExecutionResult): Uint8Array =>

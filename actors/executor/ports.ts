@@ -44,7 +44,7 @@ export const openPorts = async (config: ExecutorPortsConfig): Promise<ExecutorPo
     ...(config.kubernetes.mode === 'off' ? [] : [['kubernetes', await openKubernetes(config)] as const]),
     ...(config.kubernetes.mode === 'only' ? [] : openOthers(config)),
   ]),
-  archive: (log) =>
+  archive: (log, errorChanged) =>
     new OutputArchive(
       {
         folder: join(config.dataDirectory, 'uploads'),
@@ -52,6 +52,7 @@ export const openPorts = async (config: ExecutorPortsConfig): Promise<ExecutorPo
         send: callS3,
         timers: systemTimers,
         nowMs: () => Date.now(),
+        errorChanged,
       },
       log,
     ),

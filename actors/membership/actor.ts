@@ -20,6 +20,7 @@ import {
   type OwnTag,
   onlyTag,
   secretKeysTag,
+  uploadErrorTag,
   sharedSettingsTag,
 } from '../../src/state/nodes/targets.ts';
 import type { ExecutorCommand, RunningCount } from '../executor/protocol.ts';
@@ -199,6 +200,11 @@ class Tags {
 
   with(tag: OwnTag, value: string): StringMap {
     this.#own.set(tag, value);
+    return this.all;
+  }
+
+  without(tag: OwnTag): StringMap {
+    this.#own.delete(tag);
     return this.all;
   }
 }
@@ -388,6 +394,11 @@ class MembershipActor implements Actor<MembershipCommand> {
         return;
       case 'announceSecretKeys':
         this.#announce({ tags: this.#tags.with(secretKeysTag, message.ids.join(',')) });
+        return;
+      case 'announceUploadError':
+        this.#announce({
+          tags: message.reason === '' ? this.#tags.without(uploadErrorTag) : this.#tags.with(uploadErrorTag, message.reason),
+        });
         return;
       case 'changeKeys':
         this.#keys.change(message.change, (report) => {

@@ -54,6 +54,8 @@ export type MembershipCommand =
   | { readonly type: 'announceCertificate'; readonly until: string }
   /** Sent by the API of a server at startup and after changes: the IDs of its keys for secrets. */
   | { readonly type: 'announceSecretKeys'; readonly ids: readonly string[] }
+  /** Sent by this node's executor: why it can't store outputs in S3. Empty if it can. */
+  | { readonly type: 'announceUploadError'; readonly reason: string }
   /**
    * Sent after SIGHUP: replaces the tags set by the user, and the description of the settings that must be the same on
    * all servers. The other tags that the node sets itself remain.

@@ -19,7 +19,7 @@ import type { SubmittedJob } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
-import { raisedAlarms } from '../../src/state/problems/problem-reads.ts';
+import { problemOfAlarm, raisedAlarms } from '../../src/state/problems/problem-reads.ts';
 import { StoredOutcomes } from '../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../src/state/runs/limits.ts';
 import type { ExecutionRecord, RunNote } from '../../src/state/runs/records.ts';
@@ -330,14 +330,13 @@ class NotifierActor implements Actor<NotifierCommand> {
 
   #raise(raised: readonly RaisedAlarm[]): void {
     if (raised.length === 0) return;
-    for (const one of raised) this.#deliveries.perform(this.#core.notifyPrograms(one, this.#nowMs));
-    this.#proposer.propose(
-      { type: 'raiseAlarms', alarms: raised.map(({ job, alarm }) => ({ job, alarm })) },
-      ({ type }) => {
-        for (const one of type === 'applied' ? [] : raised)
-          this.#deliveries.perform(this.#core.notifyPeople(one, this.#nowMs));
-      },
-    );
+    this.#proposer.propose({ type: 'raiseAlarms', alarms: raised.map(({ job, alarm }) => ({ job, alarm })) }, () => {
+      this.#reader.refresh();
+      for (const one of raised) {
+        const problem = problemOfAlarm(this.#reader, one.job, one.alarm);
+        this.#deliveries.perform(this.#core.alarmRaised(one, this.#nowMs, problem));
+      }
+    });
   }
 
   #sendDueSummaries(): void {

@@ -1,6 +1,6 @@
 import type { TimeSliced } from '../../src/common/time-slices.ts';
 import { type JobName, type WallMs, wallMs } from '../../src/common/units.ts';
-import { groupJobs } from '../../src/notifications/job-groups.ts';
+import { groupByProblem } from '../../src/notifications/reported-problems.ts';
 import { titleOfProblem } from '../../src/notifications/problem-titles.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
@@ -8,7 +8,7 @@ import { isPausedByFailures } from '../../src/state/jobs/records.ts';
 import type { StateReads } from '../../src/state/machine/reads.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
-import { jobsOf, openProblems, validAcknowledgement } from '../../src/state/problems/problem-reads.ts';
+import { jobSlices, openProblems, validAcknowledgement } from '../../src/state/problems/problem-reads.ts';
 import { readRunning, readWaiting } from '../../src/state/runs/active-runs.ts';
 import { type ClusterSituation, readHeldRuns, unstartedRuns } from '../../src/state/runs/held-runs.ts';
 import { type JobOwners, reportRuns } from '../../src/state/runs/report/report.ts';
@@ -39,7 +39,7 @@ export function* readSummary(
   const fromMs = readLocalTime(since, zone, wallMs(toMs - 1), 'latest') ?? wallMs(toMs - DAY_MS);
   const isOwned = ({ job }: { readonly job: JobName }): boolean => owner === '' || state.job(job)?.owner === owner;
   const runs = yield* reportRuns(sources, yield* readOwners(state), { fromMs, toMs, owner, prefix: '' });
-  const report = { ...runs, groups: yield* groupJobs(state, runs.jobs) };
+  const report = { ...runs, groups: yield* groupByProblem(state, runs.jobs) };
   const running = (yield* readRunning(state)).executions.filter(isOwned).toReversed();
   const held = unstartedRuns(yield* readHeldRuns(sources, null), yield* readWaiting(state), nowMs()).filter(isOwned);
   const times = new LocalTimes(zone, toMs, 'minute');
@@ -56,9 +56,12 @@ function* readProblems(
 ): TimeSliced<readonly OpenProblem[]> {
   const found: OpenProblem[] = [];
   for (const problem of openProblems(state).toSorted((a, b) => a.openedMs - b.openedMs)) {
-    const affected = jobsOf(state, problem.id).flatMap(({ job, end }) => (end === null ? job : []));
-    const jobs = owner === '' ? affected : affected.filter((job) => state.listedJob(job)?.owner === owner);
-    yield;
+    const jobs: JobName[] = [];
+    for (const slice of jobSlices(state, problem.id)) {
+      for (const { job, end } of slice)
+        if (end === null && (owner === '' || state.listedJob(job)?.owner === owner)) jobs.push(job);
+      yield;
+    }
     if (owner !== '' && jobs.length === 0) continue;
     const paused = jobs
       .slice(0, JOBS_PER_SLICE)

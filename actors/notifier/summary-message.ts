@@ -1,5 +1,5 @@
 import { executionId, type JobName, type WallMs, wallMsOf } from '../../src/common/units.ts';
-import type { GroupedJob, JobGroup } from '../../src/notifications/job-groups.ts';
+import type { GroupedJob, JobGroup } from '../../src/notifications/reported-problems.ts';
 import { pageOfProblem } from '../../src/notifications/problem-titles.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { HeldRun } from '../../src/state/runs/held-runs.ts';
@@ -76,11 +76,12 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
       ? []
       : [`${hasProblems ? '' : 'all '}${counted(succeeded, 'run')} succeeded`.replace('all 1 ', '1 ')];
   const result = [...problems, ...successes].join(', ') || 'no runs';
-  const jobLine = (error: string | null, { job, lastMs, recoveredMs, runs, execution }: GroupedJob): Line => {
+  const jobLine = ({ error, problem }: JobGroup, { job, lastMs, recoveredMs, runs, execution }: GroupedJob): Line => {
     const count = runs === 1 ? '' : `${counted(runs, 'run')}, last `;
     const end = recoveredMs === null ? '' : `, succeeded at ${times.at(recoveredMs)}`;
     const reason = error === null || error === 'Failed' ? '' : `: ${error}`;
-    return { text: `- ${job} (${count}due at ${times.at(lastMs)}${end})${reason}`, page: pageOf(job, execution) };
+    const page = problem === null ? pageOf(job, execution) : pageOfProblem(problem);
+    return { text: `- ${job} (${count}due at ${times.at(lastMs)}${end})${reason}`, page };
   };
   const part = (title: string, lines: readonly Line[], total = lines.length): readonly Line[] => {
     const rest = total - Math.min(lines.length, LISTED_JOBS);
@@ -90,7 +91,7 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
   const jobsWith = (status: JobGroup['status']): readonly Line[] =>
     report.groups
       .filter((group) => group.status === status)
-      .flatMap(({ error, jobs }) => jobs.map((job) => jobLine(error, job)));
+      .flatMap((group) => group.jobs.map((job) => jobLine(group, job)));
   const parts = [
     part(
       'Open problems',

@@ -9,7 +9,7 @@ import { formatDuration, type LocalTimes } from '../state/schedules/local-time.t
 import { failureReasonOf } from './failure-reason.ts';
 import { GoTime } from './go-time.ts';
 import type { Notification, NotifiedExecution } from './notification.ts';
-import { titleOfCause } from './problem-titles.ts';
+import { pageOfProblem, titleOfCause } from './problem-titles.ts';
 import type { TemplateData } from './template.ts';
 
 /** Converts a time for templates. As in Dkron, an unfinished execution has Go's zero time, which is in year 1. */
@@ -228,12 +228,14 @@ export const lateNotification = (
   return { ...notice('late', job, `${summary}${reason}`, headline), cause: { key: why, title: why } };
 };
 
-/** Returns the request body for webhooks without a template. */
+/** Returns the request body for webhooks without a template. `publicUrl` is empty if it isn't configured. */
 export function notificationJson(
-  notification: Pick<Notification, 'job' | 'summary' | 'run'> & { readonly event: string },
+  notification: Pick<Notification, 'job' | 'summary' | 'run' | 'problems'> & { readonly event: string },
   reportingNode: NodeName,
+  publicUrl = '',
 ): string {
-  const { event, job, summary, run } = notification;
+  const { event, job, summary, run, problems: [problem] = [] } = notification;
+  const link = problem === undefined || publicUrl === '' ? undefined : `${publicUrl}${pageOfProblem(problem)}`;
   const about =
     run === null
       ? {}
@@ -248,7 +250,7 @@ export function notificationJson(
           finished_at: run.finishedAtNs === 0n ? null : isoTime(run.finishedAtNs),
           output: run.output,
         };
-  return JSON.stringify({ event, job, text: `${job} ${summary}`, reporting_node: reportingNode, ...about });
+  return JSON.stringify({ event, job, text: `${job} ${summary}`, reporting_node: reportingNode, ...about, problem, link });
 }
 
 const isoTime = (ns: bigint): string => new Date(Number(ns / 1_000_000n)).toISOString();

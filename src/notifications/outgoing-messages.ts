@@ -116,7 +116,7 @@ function createWebhookRequest(
 ): HttpMessage {
   const data = alertData(notification, context, areLinksRejected);
   const request = fillWebhook(webhook, data, context.webhooks.secretOf);
-  return webhook.body === '' ? { ...request, body: notificationJson(notification, context.nodeName) } : request;
+  return webhook.body === '' ? { ...request, body: notificationJson(notification, context.nodeName, context.webhooks.publicUrl) } : request;
 }
 
 /** Fills in the templates for a sample failure and a sample recovery. Returns an error message if that fails. */
@@ -204,7 +204,7 @@ export function createMessages(
     case 'webhook': {
       const { url } = recipient;
       const address = `webhook ${originOf(url)}`;
-      const body = notificationJson(notification, nodeName);
+      const body = notificationJson(notification, nodeName, webhooks.publicUrl);
       const send = (): Promise<void> => senders.http({ method: 'POST', url, headers: jsonHeaders, body });
       return [{ address, queue: queueOfWebhook(url), ...orderOf(notification, address), send }];
     }

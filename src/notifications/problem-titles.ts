@@ -12,7 +12,7 @@ export const capital = (text: string): string => text.slice(0, 1).toUpperCase() 
 const cordonDetails = /, because \S+ cordoned it on .*$/;
 
 export function titleOfCause({ code, values }: ProblemCause): string {
-  const [first = '', second] = values;
+  const [first = '', second, third] = values;
   switch (code) {
     case 'error':
       return first;
@@ -51,6 +51,8 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return 'Late starts, because no node was available';
     case 'not_started':
       return capital(first);
+    case 'no_leader':
+      return 'No leader';
     case 'runs_twice':
       return 'Also run by cron';
     case 'runs_nowhere':
@@ -67,6 +69,8 @@ export function titleOfCause({ code, values }: ProblemCause): string {
       return `${first} has not succeeded for ${second}`;
     case 'deadline':
       return `${first} was not done by ${second}`;
+    case 'uploads_refused':
+      return `${third === '1' ? `Node ${second}` : `${third} nodes`} can't store outputs in S3: ${first}`;
     default:
       return assertNever(code);
   }

@@ -1,13 +1,19 @@
-import { rmSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { NodeProcess } from '../support/processes/node-process.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
-import { needsBrowser } from './support/browser.ts';
+import { needsBrowser, type PageOptions } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { allLooks, takePicture } from './support/pictures.ts';
+import { allLooks, looks, pictures, takePicture } from './support/pictures.ts';
 
-describe('the page of a problem', needsBrowser, () => {
+/** `OUTAGE_SECONDS=120` tests a longer outage of the server. */
+const outageMs = Number(process.env.OUTAGE_SECONDS ?? 5) * 1_000;
+const phone: PageOptions = { width: 390, height: 844 };
+
+describe('from an email to the rerun in three clicks', { ...needsBrowser, timeout: 180_000 + outageMs }, () => {
   const receivers = new MessageReceivers();
   beforeAll(() => receivers.start());
   const { node, visit, create } = startInterface(() => [
@@ -17,37 +23,66 @@ describe('the page of a problem', needsBrowser, () => {
   ]);
   afterAll(() => receivers.close());
 
-  /** Waits for an email, and returns it without the line breaks of its encoding. */
-  async function mailNumber(number: number): Promise<string> {
-    await waitUntil(() => receivers.mails.length >= number, { what: `email ${number}`, deadlineMs: 60_000 });
-    return (receivers.mails[number - 1]?.text ?? '').replace(/=\r\n|\r\n(?= )/g, '');
+  const notify = (team: string) => ({ on: ['failure', 'missed', 'recovery'], to: [`mail:${team}@example.com`] });
+  const shell = (command: string) => ({ shell: 'true', command });
+  const post = (path: string) => node().request({ method: 'POST', path });
+  const header = (mail: string, name: string): string => new RegExp(`^${name}: (.*)\\r$`, 'mi').exec(mail)?.[1] ?? '';
+  const linkIn = (mail: string): string => /https:\/\/jobs\.example\.com(\/ui\/problems\/\w+)/.exec(mail)?.[1] ?? '';
+
+  /** Returns the emails to a team, without the line breaks of their encoding. */
+  const mailsTo = (team: string): readonly string[] =>
+    receivers.mails
+      .filter(({ to }) => to.includes(`${team}@example.com`))
+      .map(({ text }) => text.replace(/=\r\n|\r\n(?= )/g, ''));
+
+  async function mailTo(team: string, subject: RegExp): Promise<string> {
+    const find = () => mailsTo(team).find((mail) => subject.test(header(mail, 'Subject')));
+    await waitUntil(() => find() !== undefined, { what: `an email with the subject ${subject}`, deadlineMs: 90_000 });
+    return find() ?? '';
   }
 
-  const header = (mail: string, name: string): string => new RegExp(`^${name}: (.*)\\r$`, 'mi').exec(mail)?.[1] ?? '';
+  /** The first click is the link in the email. */
+  async function rerun(page: Page, button: string | RegExp): Promise<void> {
+    await page.getByRole('region', { name: 'Status' }).getByRole('button', { name: button }).click();
+    await page.getByRole('dialog').getByRole('button', { name: /^Start/ }).click();
+    await page.getByRole('heading', { name: /^Resolved after/ }).waitFor();
+  }
 
-  it('leads from the email to the rerun in three clicks, and collects a relapse', { timeout: 180_000 }, async () => {
+  /** Expects that all emails to the team are about one problem, and form one thread. */
+  function expectOneThread(team: string): void {
+    const [first = '', ...replies] = mailsTo(team);
+    expect(header(first, 'Message-ID')).toContain('@');
+    expect(replies.map((mail) => [linkIn(mail), header(mail, 'In-Reply-To')])).toEqual(
+      replies.map(() => [linkIn(first), header(first, 'Message-ID')]),
+    );
+  }
+
+  async function openProblems(): Promise<readonly string[]> {
+    const { causes, nodes } = JSON.parse((await node().request({ method: 'GET', path: '/v1/problems' })).text);
+    return [...causes, ...nodes].map(({ id }) => `/ui/problems/${id}`);
+  }
+
+  it('a database fails, recovers and fails again', async () => {
     const broken = `${node().dataDir}/database-is-broken`;
     const names = ['orders', 'invoices'];
-    const notify = { on: ['failure', 'recovery'], to: ['mail:night@example.com'] };
-    const command = `if [ -e ${broken} ]; then echo 'ERROR <b>db-4</b> refused connections'; exit 1; fi`;
     await create(
       ...names.map((name) => ({
         name,
         owner: 'Finance',
-        notify,
+        notify: notify('finance'),
         metadata: { runbook: 'https://wiki.example.com/db' },
-        executor_config: { shell: 'true', command },
+        executor_config: shell(`if [ -e ${broken} ]; then echo 'ERROR <b>db-4</b> refused connections'; exit 1; fi`),
       })),
       { name: 'report', schedule: '', parent_job: 'orders' },
     );
     const breakDatabase = async (): Promise<void> => {
       writeFileSync(broken, '');
-      await Promise.all(names.map((name) => node().request({ method: 'POST', path: `/v1/jobs/${name}/run?wait` })));
+      await Promise.all(names.map((name) => post(`/v1/jobs/${name}/run?wait`)));
     };
     await breakDatabase();
-    const first = await mailNumber(1);
-    const path = /https:\/\/jobs\.example\.com(\/ui\/problems\/\w+)/.exec(first)?.[1] ?? '';
-    for (const [look, options] of allLooks) {
+    const path = linkIn(await mailTo('finance', /failed/));
+    expect(await openProblems()).toEqual([path]);
+    for (const [look, options] of pictures === undefined ? looks : allLooks) {
       await visit(
         path,
         async (page) => {
@@ -57,7 +92,6 @@ describe('the page of a problem', needsBrowser, () => {
           expect(await page.getByRole('link', { name: 'Runbook' }).getAttribute('href')).toBe(
             'https://wiki.example.com/db',
           );
-          await page.getByRole('button', { name: 'Rerun 2 jobs' }).click({ trial: true });
           expect(await barriersOf(page, 'problem')).toEqual([]);
           await takePicture(page, `problem-${look}`);
         },
@@ -65,32 +99,103 @@ describe('the page of a problem', needsBrowser, () => {
       );
     }
     await visit(path, async (page) => {
+      await page.getByRole('link', { name: 'View chain' }).click();
+      await page.getByText(/orders failed/).first().waitFor();
+      await page.goto('/ui/jobs/orders');
+      await page.getByRole('region', { name: 'Current problem' }).getByRole('link', { name: 'View problem' }).click();
+      await page.waitForURL(`**${path}`);
       await page.getByRole('button', { name: /^Acknowledge/ }).click();
       await page.getByLabel('Your name').fill('Mira');
       await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();
-      await page.getByText(/^Mira has been working on it since/).waitFor();
+      await page.getByText(/^Mira is working on it since/).waitFor();
       rmSync(broken);
-      await page.getByRole('button', { name: 'Rerun 2 jobs' }).click();
-      await page.getByRole('dialog').getByRole('button', { name: 'Start' }).click();
-      await page.getByRole('heading', { name: /^Resolved after/ }).waitFor();
-      await page
-        .getByRole('region', { name: 'What happened' })
-        .getByText(/orders: Rerun/)
-        .waitFor();
+      await rerun(page, 'Rerun 2 jobs');
+      await page.getByRole('region', { name: 'What happened' }).getByText(/orders: Rerun/).waitFor();
       await takePicture(page, 'problem-resolved');
-      await waitUntil(() => receivers.mails.some(({ text }) => text.includes('Subject: Resolved after')), {
-        what: 'the all-clear',
-        deadlineMs: 60_000,
-      });
-      const sent = receivers.mails.length;
-      await breakDatabase();
-      await page.getByText('Nobody has acknowledged this problem.').waitFor();
-      await page.getByText('The problem occurred again').waitFor();
-      const relapse = await mailNumber(sent + 1);
-      expect(header(relapse, 'Subject')).toContain('failed again');
-      expect(header(first, 'Message-ID')).toContain('@');
-      for (const mail of [await mailNumber(sent), relapse])
-        expect(header(mail, 'In-Reply-To')).toBe(header(first, 'Message-ID'));
     });
+    await mailTo('finance', /^Resolved after/);
+    await breakDatabase();
+    const relapse = await mailTo('finance', /failed again/);
+    await visit(
+      linkIn(relapse),
+      async (page) => {
+        await page.getByText('Nobody has acknowledged this problem.').waitFor();
+        await page.getByText('The problem occurred again').waitFor();
+        rmSync(broken);
+        await rerun(page, 'Rerun 2 jobs');
+      },
+      phone,
+    );
+    expectOneThread('finance');
+  });
+
+  /** Creates jobs whose first run never ends, and starts them. */
+  async function startEndless(names: readonly string[], fields: object): Promise<void> {
+    const markOf = (name: string): string => `${node().dataDir}/${name}-has-begun`;
+    for (const name of names) {
+      const command = `if [ ! -e ${markOf(name)} ]; then touch ${markOf(name)}; sleep 600; fi`;
+      await create({ name, executor_config: shell(command), ...fields });
+      await post(`/v1/jobs/${name}/run`);
+    }
+    await waitUntil(() => names.every((name) => existsSync(markOf(name))), { what: 'the jobs are running' });
+  }
+
+  async function waitForNode(name: string, status: number): Promise<void> {
+    const has = async (): Promise<boolean> =>
+      JSON.parse((await node().request({ method: 'GET', path: '/v1/members' })).text).some(
+        ({ Name, Status }: { readonly Name: string; readonly Status: number }) => Name === name && Status === status,
+      );
+    await waitUntil(has, { what: `${name} has the status ${status}`, deadlineMs: 90_000 });
+  }
+
+  it('the server is down', async () => {
+    const everySecond = { schedule: '@every 1s', catchup: { policy: 'skip' }, notify: notify('ops') };
+    await startEndless(['backup', 'archive'], { notify: notify('ops') });
+    await create({ name: 'heartbeat', ...everySecond });
+    await node().kill();
+    const backMs = Date.now() + outageMs;
+    await waitUntil(() => Date.now() > backMs, { what: 'the outage has lasted long enough', deadlineMs: 2 * outageMs });
+    await node().boot();
+    const path = linkIn(await mailTo('ops', /No server|was lost/));
+    await visit(
+      path,
+      async (page) => {
+        await page.getByRole('heading', { level: 1, name: /^No server (?:at|from) \d\d:\d\d/ }).waitFor();
+        await page.getByText(/2 runs did not succeed\. \d+ runs did not start\./).waitFor();
+        await page.getByText(/^It affects 2 jobs\. 1 other job recovered\./).waitFor();
+        await takePicture(page, 'problem-outage');
+        // A busy machine could make this job miss further runs.
+        await node().request({ method: 'DELETE', path: '/v1/jobs/heartbeat' });
+        await rerun(page, 'Rerun 2 jobs');
+      },
+      phone,
+    );
+    expect(linkIn(await mailTo('ops', /^Resolved after .*: No server/))).toBe(path);
+  });
+
+  it('an agent dies', async () => {
+    const flags = [`--retry-join=${node().gossipAddress}`, '--tag=gpu=yes'];
+    const agent = await NodeProcess.start({ name: 'gpu-1', isAgent: true, servesWithinMs: 90_000, flags });
+    onTestFinished(() => agent.dispose());
+    const alive = 1;
+    await waitForNode('gpu-1', alive);
+    await startEndless(['train', 'render'], { tags: { gpu: 'yes' }, notify: notify('ml') });
+    await agent.kill();
+    const path = linkIn(await mailTo('ml', /gpu-1/));
+    await visit(
+      path,
+      async (page) => {
+        await page.getByRole('heading', { level: 1, name: 'Node gpu-1 is down' }).waitFor();
+        await page.getByText('It affects 2 jobs. 2 runs did not succeed.').waitFor();
+        expect(await openProblems()).toEqual([path]);
+        await takePicture(page, 'problem-node');
+        await agent.boot();
+        await page.getByRole('heading', { level: 1, name: 'Node gpu-1 went down' }).waitFor({ timeout: 90_000 });
+        await rerun(page, 'Rerun 2 jobs');
+      },
+      phone,
+    );
+    await mailTo('ml', /^Resolved after .*: Node gpu-1 went down \(2 jobs\)$/);
+    expectOneThread('ml');
   });
 });

@@ -2,7 +2,7 @@ import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts'
 import { lenient, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
-import { latestAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import { lastsWithoutJobs, latestAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { Acknowledgement } from '../../../src/state/problems/records.ts';
 import { LocalTimes, readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { local, visibleJobs } from '../access/authentication.ts';
@@ -166,7 +166,7 @@ const findOpenProblem =
         const { problem, jobs: all } = open.find((one) => hasId(one.problem, id)) ?? refuse('cause_not_found');
         const jobs = all.filter(({ job }) => job.startsWith(visible));
         // A node that affects none of the caller's jobs concerns the whole cluster.
-        if (jobs.length === 0 && (problem.downTags === null || !hasRoleFor(caller, 'operator', '')))
+        if (jobs.length === 0 && (!lastsWithoutJobs(problem) || !hasRoleFor(caller, 'operator', '')))
           refuse('cause_not_found');
         const other = jobs.find(({ job }) => !hasRoleFor(caller, 'operator', job));
         if (other !== undefined)

@@ -29,7 +29,7 @@ import type { ClusterView } from '../nodes/cluster-view.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import type { ActiveWork } from '../runs/running.ts';
 import type { Clock } from '../server/clock.ts';
-import { findBlockedRuns } from './blocked-jobs.ts';
+import { findBlockedRuns } from './blocked-runs.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
 
 /** A run counts as slow if it takes at least this many times as long as usual, and at least this much longer. */

@@ -1,6 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
-import { partKey, problemKeys } from '../../../src/state/problems/problem-reads.ts';
+import { jobSlices, problemKeys, RECORDS_PER_SLICE } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../../../src/state/problems/records.ts';
 import type { Clock } from '../server/clock.ts';
 import type { PacedReads } from '../server/shared-reads.ts';
@@ -20,9 +20,6 @@ export interface ProblemSources extends Clock {
   readonly problems: PacedReads<readonly ProblemWithJobs[]>;
 }
 
-/** Number of records that are read in one slice, which takes a few milliseconds. */
-const RECORDS_PER_SLICE = 200;
-
 const lastMsOf = ({ latest, sinceMs }: AffectedJob): number => latest?.run.atMs ?? sinceMs;
 
 /** Reads the jobs of a problem, latest first. */
@@ -32,17 +29,10 @@ export function* readJobs(
   isWanted: (job: AffectedJob) => boolean,
 ): TimeSliced<readonly OwnedJob[]> {
   const jobs: OwnedJob[] = [];
-  for (let from: string | null = partKey(id); from !== null; ) {
-    const [slice, first]: [AffectedJob[], string] = [[], from];
-    from = null;
-    const add = (key: string, job: AffectedJob): boolean => {
-      if (slice.length === RECORDS_PER_SLICE) from = key;
-      return from === null && slice.push(job) > 0;
-    };
-    state.scan('affectedJobs', partKey(id), add, first);
+  for (const slice of jobSlices(state, id)) {
     for (const one of slice.filter(isWanted))
       jobs.push({ ...one, owner: state.listedJob(one.job)?.owner ?? one.condition?.owner ?? '' });
-    if (from !== null) yield;
+    if (slice.length === RECORDS_PER_SLICE) yield;
   }
   return jobs.sort((a, b) => lastMsOf(b) - lastMsOf(a));
 }

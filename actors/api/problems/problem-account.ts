@@ -2,9 +2,7 @@ import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts
 import { type JobName, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
-import { childrenOf } from '../../../src/state/jobs/apply-rename.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
-import { kindOf } from '../../../src/state/problems/causes.ts';
+import { kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
 import { findProblem, resolvedProblems, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
@@ -15,14 +13,13 @@ import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { problemListLimits } from './limits.ts';
 import { type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { acknowledgementJson, causeJson, jobProblemJson, leadingJob, type Situation } from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
 
 export const limits = {
-  /** Maximum number of jobs, of blocked jobs and of actions on the page of a problem. */
+  /** Maximum number of jobs and of actions on the page of a problem. */
   entriesOfProblem: 100,
   /** Maximum number of resolved problems in a response. */
   listedResolved: 50,
@@ -45,8 +42,8 @@ const getProblem = route('GET /v1/problems/:problem', {
         services,
         () => false,
         (activity) => {
-          const situation = { state, nowMs: nowMs(), times, isRunning: (job: JobName) => activity.jobs.has(job) };
-          runInSlices(readAccount(problem, prefix, situation), after, (account) =>
+          const situation = { state, nowMs: nowMs(), prefix, times, isRunning: (job: JobName) => activity.jobs.has(job) };
+          runInSlices(readAccount(problem, situation), after, (account) =>
             reply(() => account ?? refuse('problem_not_found')),
           );
         },
@@ -89,7 +86,7 @@ const listResolved = route('GET /v1/resolved-problems', {
 });
 
 /** Everybody may see the nodes. Other problems are only shown to those who may see one of their jobs. */
-const isOfNode = ({ cause }: Problem): boolean => kindOf(cause) === 'node';
+const isOfNode = ({ cause }: Problem): boolean => nodeOfCause(cause) !== undefined;
 
 const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueOf<typeof problemHeadSchema> => ({
   id: problem.id,
@@ -103,10 +100,9 @@ const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueO
 
 function* readAccount(
   problem: Problem,
-  prefix: string,
   situation: Situation,
 ): TimeSliced<ValueOf<typeof accountSchema> | null> {
-  const { state, nowMs, times, isRunning } = situation;
+  const { state, nowMs, prefix, times, isRunning } = situation;
   const jobs = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
   if (jobs.length === 0 && !isOfNode(problem)) return null;
   const open = jobs.filter(({ end }) => end === null);
@@ -151,12 +147,13 @@ function* readAccount(
     });
     yield;
   }
+  const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {
     ...headJson({ problem, jobs }, times),
     timezone: times.zone.name,
-    node: isOfNode(problem) ? problem.cause.key : undefined,
+    node: nodeOfCause(problem.cause),
     acknowledged: acknowledgementJson(acknowledged),
-    cause: causeJson({ problem, jobs: open }, acknowledged, situation, true),
+    cause,
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
     log: lead?.latest
       ? {
@@ -168,7 +165,7 @@ function* readAccount(
         }
       : null,
     jobs: shown,
-    blocked: findBlocked(state, open).filter(({ job }) => job.startsWith(prefix)),
+    blocked: cause?.blocked ?? [],
     runbooks: [...runbooks].sort(),
     actions: done
       .sort((a, b) => a.atMs - b.atMs)
@@ -186,27 +183,6 @@ function describeEvent({ type, note, untilMs }: ProblemEvent, times: LocalTimes)
     resolved: 'The problem was resolved',
     relapsed: 'The problem occurred again',
   }[type];
-}
-
-/** Returns the jobs that only start after a success of the affected ones, each with the parent that it waits for. */
-function findBlocked(state: StateReads, affected: readonly OwnedJob[]): readonly { job: JobName; after: JobName }[] {
-  const stopped = affected.filter(
-    ({ failures, misses, condition }) =>
-      failures + misses > 0 || (condition !== null && condition.state !== 'slow' && condition.state !== 'runs_twice'),
-  );
-  const parents = new Set(stopped.slice(0, problemListLimits.listedProblemJobs).map(({ job }) => job));
-  const blocked: { job: JobName; after: JobName }[] = [];
-  // The set grows while it is iterated, because a blocked job blocks its own children.
-  for (const name of parents) {
-    const parent = state.job(name);
-    for (const { name: job, disabled, after } of parent === undefined ? [] : childrenOf(state, parent)) {
-      const hasOtherParent = after?.when === 'any' && after.jobs.some((other) => !parents.has(other as JobName));
-      if (disabled || parents.has(job) || hasOtherParent || (after?.on ?? 'success') !== 'success') continue;
-      if (blocked.push({ job, after: name }) === limits.entriesOfProblem) return blocked;
-      parents.add(job);
-    }
-  }
-  return blocked;
 }
 
 export const problemAccountRoutes = [getProblem, listResolved];

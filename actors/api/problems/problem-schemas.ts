@@ -14,7 +14,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { problemKinds } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
-import { runTroubles } from '../../../src/state/problems/records.ts';
+import { causeCodes, runTroubles } from '../../../src/state/problems/records.ts';
 import { problemListLimits } from './limits.ts';
 
 /** The possible problems of a job. The worst one comes first. */
@@ -82,12 +82,25 @@ export const acknowledgedSchema = nullable(
 const kind = {
   ...oneOf(problemKinds),
   description:
-    'What the problem is about: an error, a node, an outage of the servers, jobs that cannot run, late starts, a slow run, an overdue job, or a crontab line.',
+    'What the problem is about: an error, a node, an outage of the servers, jobs that cannot run, late starts, a slow run, an overdue job, a crontab line, or refused uploads to S3.',
+};
+
+const blocked = {
+  ...listOf(
+    objectOf({
+      job: text,
+      after: text,
+      run: optional({ ...text, description: 'The run at which the chain has stopped, for `GET /v1/runs/{run}/chain`.' }),
+    }),
+  ),
+  description: 'Jobs that will not start, because they wait for a success of the job in `after`.',
 };
 
 const cause = objectOf({
   id: { ...text, description: 'The ID of the problem, for `GET /v1/problems/{problem}`.' },
   kind,
+  code: { ...oneOf(causeCodes), description: 'The cause. Later releases may add codes.' },
+  is_node_down: optional({ ...flag, description: 'True while the node that the problem is about is down.' }),
   state: oneOf(problemStates),
   title: { ...text, description: 'The problem, such as an error that all these jobs have in common.' },
   since: nullable(time),
@@ -108,6 +121,7 @@ const cause = objectOf({
     description: 'Number of these jobs that only started late because of this outage.',
   }),
   next: optional({ ...time, description: "The next due time of jobs that can't run." }),
+  blocked,
   acknowledged: acknowledgedSchema,
 });
 
@@ -130,8 +144,8 @@ export const problemsSchema = named(
       description: `The causes of the problems, each listed once. At most ${problemListLimits.listedCauses} causes whose problems are not acknowledged are included.`,
     },
     nodes: {
-      ...listOf(objectOf({ id: text, node: text, title: text, since: time, acknowledged: acknowledgedSchema })),
-      description: 'Problems of nodes that are down, but affect no job. Those that affect jobs are in `causes`.',
+      ...listOf(objectOf({ id: text, kind, node: text, title: text, since: time, acknowledged: acknowledgedSchema })),
+      description: 'Problems of nodes that affect no job. Those that affect jobs are in `causes`.',
     },
     open: objectOf({
       causes: { ...count, description: 'Number of causes whose problems are not acknowledged.' },
@@ -192,10 +206,7 @@ export const accountSchema = named(
       ),
       description: 'Some of the jobs. Those that are still affected come first.',
     },
-    blocked: {
-      ...listOf(objectOf({ job: text, after: text })),
-      description: 'Jobs that will not start, because they wait for a success of the job in `after`.',
-    },
+    blocked,
     runbooks: { ...listOf(text), description: 'The values of `runbook` in the `metadata` of the jobs.' },
     actions: {
       ...listOf(objectOf({ at: time, by: text, text, job: optional(text) })),

@@ -3,6 +3,7 @@ import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, RunEvidence } from '../../../src/state/problems/records.ts';
@@ -17,6 +18,8 @@ import type { causeSchema, ProblemState, ShownProblem } from './problem-schemas.
 export interface Situation {
   readonly state: StateReads;
   readonly nowMs: WallMs;
+  /** The caller may only see jobs whose names begin with this text. */
+  readonly prefix: string;
   /** Formats times in the zone of the cluster. */
   readonly times: LocalTimes;
   /** Whether a job is running, or will be started by a rerun. */
@@ -139,7 +142,7 @@ export function causeJson(
   situation: Situation,
   hasEmails = false,
 ): ValueOf<typeof causeSchema> | null {
-  const { state, nowMs, times, isRunning } = situation;
+  const { state, nowMs, prefix, times, isRunning } = situation;
   const lead = leadingJob(jobs);
   if (lead === undefined) return null;
   const kind = kindOf(problem.cause);
@@ -162,6 +165,8 @@ export function causeJson(
   return {
     id: problem.id,
     kind,
+    code: problem.cause.code,
+    is_node_down: problem.downTags !== null || undefined,
     state: stateOf(lead),
     title: titleOfProblem(problem, times),
     since: timeOf(isOutage || kind === 'node' ? problem.openedMs : sinceMs),
@@ -177,5 +182,8 @@ export function causeJson(
     started_late: startedLate || undefined,
     late_ms: Math.max(0, ...listed.map(lateMsOf)) || undefined,
     next: nexts.sort()[0],
+    blocked: findBlockedJobs(state, jobs)
+      .filter(({ job, after }) => job.startsWith(prefix) && after.startsWith(prefix))
+      .map(({ job, after, stop }) => ({ job, after, run: stop && state.run(stop) ? String(stop.runStamp) : undefined })),
   };
 }

@@ -1,8 +1,8 @@
 import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
-import { tagsWithName } from '../../../src/state/nodes/targets.ts';
+import { tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { hasExpired } from '../../../src/state/problems/apply-findings.ts';
-import { groupOf } from '../../../src/state/problems/causes.ts';
-import type { JobFinding, NodeFinding } from '../../../src/state/problems/records.ts';
+import { causeOf, groupOf } from '../../../src/state/problems/causes.ts';
+import type { JobFinding, NodeFinding, ReportFinding } from '../../../src/state/problems/records.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
@@ -20,6 +20,13 @@ const REST_FACTOR = 50;
 const MAX_REST_MS = 30_000;
 /** A new leader first records the due times of the outage, and waits for nodes to join. Until then, all jobs seem stuck. */
 const SETTLING_SECONDS = 5;
+
+interface Findings {
+  readonly nodes: readonly NodeFinding[];
+  readonly reports: readonly ReportFinding[];
+  readonly jobs: readonly JobFinding[];
+  readonly expired: readonly string[];
+}
 
 type Sources = ConditionSources & ProblemSources & { readonly writes: Pick<Writes, 'propose'> };
 
@@ -55,36 +62,39 @@ export class ProblemWatch {
       findConditions(sources, stored, (conditions) => {
         const tookMs = sources.nowMs() - begunMs;
         this.#restMs = Math.min(Math.max(limits.problemSearchMs, REST_FACTOR * tookMs), MAX_REST_MS);
-        const nodes = changedNodes(stored, sources.cluster.regionMembers());
+        const members = sources.cluster.regionMembers();
         const expired = stored.filter(
           ({ problem, jobs }) =>
             hasExpired(problem, sources.nowMs()) &&
             jobs.some(({ awaits, failures }) => awaits !== null && failures === 0),
         );
         const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
-        this.#propose(nodes, changedJobs(stored, conditions), ids);
+        this.#propose({
+nodes: changedNodes(stored, members), reports: changedReports(stored, members), jobs: changedJobs(stored, conditions), expired: ids });
       }),
     );
   }
 
-  #propose(nodes: readonly NodeFinding[], jobs: readonly JobFinding[], expired: readonly string[]): void {
+  #propose({ nodes, reports, jobs, expired }: Findings): void {
     const { writes, cluster, nowMs } = this.#sources;
     const end = (): void => {
       this.#isSearching = false;
       this.#endedMs = nowMs();
     };
-    if (nodes.length + jobs.length + expired.length === 0 || !cluster.isLeader()) {
+    if (nodes.length + reports.length + jobs.length + expired.length === 0 || !cluster.isLeader()) {
       end();
       return;
     }
     const part = {
       nodes: nodes.slice(0, limits.findingsPerEntry),
       jobs: jobs.slice(0, limits.findingsPerEntry),
+      reports,
       expired,
     };
+    const rest = { nodes: nodes.slice(limits.findingsPerEntry), jobs: jobs.slice(limits.findingsPerEntry) };
     // If the command is refused, for example during an upgrade, the next search finds the same again.
     writes.propose({ type: 'recordFindings', nowMs: wallMs(Math.trunc(nowMs())), ...part }, ({ ok }) =>
-      ok ? this.#propose(nodes.slice(limits.findingsPerEntry), jobs.slice(limits.findingsPerEntry), []) : end(),
+      ok ? this.#propose({ ...rest, reports: [], expired: [] }) : end(),
     );
   }
 }
@@ -99,6 +109,16 @@ function changedNodes(stored: readonly ProblemWithJobs[], members: readonly Clus
     ...[...down].flatMap(([node, tags]) => (known.has(node) ? [] : { node, tags: tagsWithName(node, tags) })),
     ...[...known].flatMap((node) => (down.has(node) ? [] : { node, tags: null })),
   ];
+}
+
+/** All nodes that can't store outputs have one problem, because they usually share the storage. */
+function changedReports(stored: readonly ProblemWithJobs[], members: readonly ClusterMember[]): readonly ReportFinding[] {
+  const known = stored.find(({ problem }) => problem.isReported)?.problem.cause;
+  const refused = members.filter(({ status, tags }) => status === 'alive' && tags[uploadErrorTag] !== undefined);
+  const [first] = refused.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  if (first === undefined) return known === undefined ? [] : [{ cause: known, isReported: false }];
+  const cause = causeOf('uploads_refused', [first.tags[uploadErrorTag] ?? '', first.name, String(refused.length)], '');
+  return cause.values.join('\n') === known?.values.join('\n') ? [] : [{ cause, isReported: true }];
 }
 
 function changedJobs(stored: readonly ProblemWithJobs[], conditions: Conditions): readonly JobFinding[] {

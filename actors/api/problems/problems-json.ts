@@ -1,8 +1,8 @@
 import type { JobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
-import { hadId } from '../../../src/state/problems/causes.ts';
-import { validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import { hadId, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
+import { lastsWithoutJobs, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem } from '../../../src/state/problems/records.ts';
 import { timeOf } from '../server/answers.ts';
 import { problemListLimits } from './limits.ts';
@@ -84,7 +84,7 @@ export function problemsJson(
   });
   part.sort((a, b) => problemStates.indexOf(stateOf(a)) - problemStates.indexOf(stateOf(b)));
   const nodes =
-    owner === '' ? wanted.filter(({ problem, jobs }) => problem.downTags !== null && jobs.length === 0) : [];
+    owner === '' ? wanted.filter(({ problem, jobs }) => lastsWithoutJobs(problem) && jobs.length === 0) : [];
   return {
     counts,
     problems: part.map((one) => ({
@@ -94,7 +94,8 @@ export function problemsJson(
     causes: ordered.flatMap((one) => causeJson(one, one.acknowledged, situation, id !== '') ?? []),
     nodes: nodes.slice(0, problemListLimits.listedProblemJobs).map(({ problem, acknowledged }) => ({
       id: problem.id,
-      node: problem.cause.key,
+      kind: kindOf(problem.cause),
+      node: nodeOfCause(problem.cause) ?? '',
       title: titleOfProblem(problem, null),
       since: timeOf(problem.openedMs),
       acknowledged: acknowledgementJson(acknowledged),

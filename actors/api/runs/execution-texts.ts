@@ -6,6 +6,7 @@ import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { refusedStatus } from '../../../src/state/problems/causes.ts';
 import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
+import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { listedJobSchema } from '../jobs/job-schemas.ts';
@@ -70,17 +71,18 @@ export function usualDurations(state: Pick<StateReads, 'latestExecutions'>): (jo
 
 /** The latest `count` executions of a job with the most recent one first, and their usual duration. */
 export function latestRunsJson(
-  state: Pick<StateReads, 'latestExecutions'>,
+  state: Pick<StateReads, 'latestExecutions' | 'waitingWork'>,
   job: JobName,
   count: number,
 ): Pick<ValueOf<typeof listedJobSchema>, 'runs' | 'usual_ms'> {
   const latest = state.latestExecutions(job, Math.max(count, USUAL_SAMPLES)).filter(({ wiped }) => !wiped);
-  const runs = latest.slice(0, count).map((record) => ({
+  const runs = latest.slice(0, count).map((record, at) => ({
     id: executionId(record.stamp, record.node),
     state: stateOf(record),
     started_at: formatInstant(instantOfNs(startNs(record))),
     duration_ms: record.outcome === 'running' ? undefined : durationMs(record),
     stop: record.stop ?? undefined,
+    awaits_retry: (at === 0 && record.outcome === 'failed' && state.waitingWork(job).some((work) => isNextAttempt(work, record))) || undefined,
   }));
   return { runs, usual_ms: usualMs(latest) };
 }

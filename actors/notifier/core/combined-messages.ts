@@ -1,6 +1,7 @@
 import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { headlineOf, type JobLabel } from '../../../src/notifications/message-texts.ts';
 import type { Notification } from '../../../src/notifications/notification.ts';
+import { pageOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import {
@@ -190,7 +191,10 @@ export class CombinedMessages {
     const news = messages.flatMap((message) => {
       const one = this.#newsOf(message);
       const lines = message.list?.headlines ?? [one.line];
-      return lines.map((line, at) => ({ ...one, job: message.list?.jobs[at] ?? message.job, line }));
+      const [problem] = message.problems ?? [];
+      // The link to a problem follows its last job.
+      const pageOf = (at: number): string => (problem !== undefined && at === lines.length - 1 ? pageOfProblem(problem) : '');
+      return lines.map((line, at) => ({ ...one, job: message.list?.jobs[at] ?? message.job, line, page: pageOf(at) }));
     });
     const hidden = messages.reduce(
       (count, { list }) => count + (list === undefined ? 0 : list.count - list.headlines.length),
@@ -198,7 +202,8 @@ export class CombinedMessages {
     );
     const title = `${news.length + hidden} ${adverb}jobs`;
     const problems = messages.flatMap((message) => message.problems ?? []);
-    return { ...listOf(news, { title, summary: listVerbs(news), shown: 'line', unlisted: hidden }), problems };
+    const pages = news.filter(({ line }) => line !== '').map(({ page }) => page);
+    return { ...listOf(news, { title, summary: listVerbs(news), shown: 'line', unlisted: hidden, pages }), problems };
   }
 
   #takeDue(inbox: Inbox, nowMs: WallMs): readonly DueMessage[] {

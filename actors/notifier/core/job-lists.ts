@@ -64,15 +64,17 @@ interface ListTexts {
   readonly summary: string;
   readonly shown: 'title' | 'line';
   readonly unlisted?: number;
+  /** The page of each line. */
+  readonly pages?: readonly string[];
 }
 
 /** Creates a message that lists several jobs. */
-export function listOf(news: readonly JobNews[], { title, summary, shown, unlisted = 0 }: ListTexts): Notification {
+export function listOf(news: readonly JobNews[], { title, summary, shown, unlisted = 0, pages = [] }: ListTexts): Notification {
   const [first] = news;
   assert(first !== undefined, 'a message must be about a job');
   const linesOf = (key: 'title' | 'line'): readonly string[] =>
     news.map((one) => one[key]).filter((line) => line !== '');
   const jobs = news.map(({ job }) => job);
-  const list = { title, jobs, lines: linesOf(shown), headlines: linesOf('line'), count: news.length + unlisted };
+  const list = { title, jobs, pages, lines: linesOf(shown), headlines: linesOf('line'), count: news.length + unlisted };
   return { event: first.event, job: first.job, summary, headline: () => summary, output: '', run: null, list };
 }

@@ -89,12 +89,14 @@ interface Step {
    * notified of the event itself.
    */
   readonly hasProblem: boolean;
+  /** The ID of that problem. */
+  readonly problem: string | undefined;
   readonly out: Effect[];
 }
 
-function collect(nowMs: WallMs, decide: (step: Step) => void, hasProblem = false): readonly Effect[] {
+function collect(nowMs: WallMs, decide: (step: Step) => void, problem?: string): readonly Effect[] {
   const out: Effect[] = [];
-  decide({ nowMs, hasProblem, out });
+  decide({ nowMs, hasProblem: problem !== undefined, problem, out });
   return out;
 }
 
@@ -187,7 +189,7 @@ export class NotifierCore {
   }
 
   changed(change: Change, nowMs: WallMs): readonly Effect[] {
-    return collect(nowMs, (step) => this.#changed(step, change), 'problem' in change);
+    return collect(nowMs, (step) => this.#changed(step, change), 'problem' in change ? change.problem : undefined);
   }
 
   #changed(step: Step, change: Change): void {
@@ -258,14 +260,12 @@ export class NotifierCore {
     return run?.outcome === 'lost' ? correctedRun(run) : (run ?? null);
   }
 
-  /** Notifies the programs among the recipients of an alarm. People hear of it when its problem is stored. */
-  notifyPrograms(notification: Notification, nowMs: WallMs): readonly Effect[] {
-    return collect(nowMs, (step) => this.#notify(step, notification), true);
-  }
-
-  /** Notifies the people among the recipients of an alarm that could not be stored, for example during an upgrade. */
-  notifyPeople(notification: Notification, nowMs: WallMs): readonly Effect[] {
-    return collect(nowMs, (step) => this.#notify(step, notification)).filter(({ type }) => type === 'notifyPeople');
+  /**
+   * Reports an alarm. If it belongs to a problem, people hear of it from that. An alarm has no problem if it could not be
+   * stored, for example during an upgrade.
+   */
+  alarmRaised(notification: Notification, nowMs: WallMs, problem: string | undefined): readonly Effect[] {
+    return collect(nowMs, (step) => this.#notify(step, notification), problem);
   }
 
   #notify(step: Step, notification: Notification): void {
@@ -552,7 +552,12 @@ export class NotifierCore {
       for (const to of valid) combine(to);
       for (const to of invalid) step.out.push({ type: 'rejectAddress', to, job: notification.job });
     } else if (this.#isChat(recipient)) combine(recipient);
-    else step.out.push({ type: 'notifyProgram', recipient, notification });
+    else {
+      const { problem } = step;
+      const isLinked = problem !== undefined && problemEvents.has(notification.event);
+      const linked = isLinked ? { ...notification, problems: [problem] } : notification;
+      step.out.push({ type: 'notifyProgram', recipient, notification: linked });
+    }
   }
 
   #notifyPeople(messages: readonly DueMessage[]): readonly Effect[] {

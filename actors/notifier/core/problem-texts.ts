@@ -11,6 +11,7 @@ import {
 } from '../../../src/notifications/notifications.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
+import { type BlockedJob, findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import type { AffectedJob, JobAlarm, Problem, RunEvidence } from '../../../src/state/problems/records.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
@@ -133,6 +134,7 @@ export function writeNews(
     ...(message.list === undefined || times === null
       ? []
       : [`The problem began at ${times.at(problem.openedMs)} (${times.zone.name}).`]),
+    ...describeBlocked(isOver ? [] : findBlockedJobs(sources, items.map(({ affected }) => affected))),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
   const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };
@@ -142,6 +144,16 @@ export function writeNews(
 }
 
 const LISTED_RUNBOOKS = 5;
+const NAMED_BLOCKED_JOBS = 10;
+
+function describeBlocked(blocked: readonly BlockedJob[]): readonly string[] {
+  const [first] = blocked;
+  if (first === undefined) return [];
+  if (blocked.length === 1) return [`${first.job} will not start until ${first.after} succeeds.`];
+  const names = blocked.slice(0, NAMED_BLOCKED_JOBS).map(({ job }) => job);
+  const others = blocked.length > names.length ? ' and others' : '';
+  return [`These later jobs of the chain will not start: ${names.join(', ')}${others}.`];
+}
 
 function writeList(sources: TextSources, problem: Problem, items: readonly NewsItem[], sequel: Sequel): Notification {
   const news = items.map((item, at): JobNews => {

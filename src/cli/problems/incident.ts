@@ -30,12 +30,14 @@ export async function incidentText(client: ApiClient, job: AnyJob, timezone: str
   const { acknowledged } = cause;
   const { metadata } = job;
   const runbook = isJsonObject(metadata) ? textOf(metadata, 'runbook') : '';
+  const blocked = objectsOf(cause, 'blocked').map((one) => textOf(one, 'job'));
   const lines = [
     `Problem${since === '' ? '' : ` since ${time(since)}`}: ${textOf(cause, 'title')}`,
     isJsonObject(acknowledged)
       ? acknowledgementText(acknowledged, time)
       : `Not acknowledged. To take over: carillon problems acknowledge ${textOf(cause, 'id')}`,
     ...(runbook === '' ? [] : [`Runbook: ${runbook}`]),
+    ...(blocked.length === 0 ? [] : [`Blocked jobs: ${blocked.join(', ')}`]),
   ];
   const text = `\n${lines.map((line) => `${visible(line)}\n`).join('')}`;
   const query = new URLSearchParams({ timezone, ...(since === '' ? {} : { since }) });

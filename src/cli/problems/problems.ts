@@ -82,7 +82,7 @@ async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<voi
 }
 
 const isAboutCrontab = (cause: JsonObject): boolean =>
-  textOf(cause, 'state') === 'runs_twice' || textOf(cause, 'title') === 'Run by neither cron nor Carillon';
+  textOf(cause, 'state') === 'runs_twice' || textOf(cause, 'kind') === 'crontab';
 
 function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: TimeFormat) {
   const jobs = listOf(cause, 'jobs');
@@ -101,8 +101,8 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
   ];
 }
 
-const nodeRow = ({ id, since, title, acknowledged }: Answer<'GET /v1/problems'>['nodes'][number], time: TimeFormat) =>
-  [id, time(since), '0', 'down', title, acknowledged?.who ?? ''].map((text) => ({ text }));
+const nodeRow = ({ id, kind, since, title, acknowledged }: Answer<'GET /v1/problems'>['nodes'][number], time: TimeFormat) =>
+  [id, time(since), '0', kind === 'node' ? 'down' : 'failed', title, acknowledged?.who ?? ''].map((text) => ({ text }));
 
 async function acknowledge(
   cause: string,

@@ -58,7 +58,7 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
 /** Says when the job runs next, or why it doesn't. */
 export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat): Promise<string> {
   const name = textOf(job, 'name');
-  const idle = reasonWithoutTimes(job);
+  const idle = reasonWithoutTimes(job, time);
   if (idle !== null) return `${name} ${idle}`;
   const query = new URLSearchParams({ at: textOf(job, 'next') });
   const answer = await client.ask({
@@ -73,7 +73,7 @@ export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat)
 }
 
 /** Returns why the job has no due times. Null if it has some. */
-function reasonWithoutTimes(job: AnyJob): string | null {
+function reasonWithoutTimes(job: AnyJob, time?: TimeFormat): string | null {
   if (job.disabled === true) return `is disabled. To enable it: carillon jobs enable ${visible(textOf(job, 'name'))}`;
   if (isPaused(job)) return `is paused ${pausedText(job)}`;
   const parent = textOf(job, 'parent_job');
@@ -84,10 +84,10 @@ function reasonWithoutTimes(job: AnyJob): string | null {
   if (shownTime(textOf(job, 'next')) === '' && schedule.endsWith(afterEndWords))
     return `is running, and its next interval begins when this run ends: ${visible(schedule)}`;
   if (shownTime(textOf(job, 'next')) === '') return `will not run again: its schedule is ${visible(schedule)}`;
-  return isBefore(textOf(job, 'next'), textOf(job, 'expires_at')) ? null : expiryText(job);
+  return isBefore(textOf(job, 'next'), textOf(job, 'expires_at')) ? null : expiryText(job, time);
 }
 
-const expiryText = (job: AnyJob): string => `will not run again: its expires_at is ${textOf(job, 'expires_at')}`;
+const expiryText = (job: AnyJob, time: TimeFormat = (text) => text): string => `will not run again: its expires_at is ${time(textOf(job, 'expires_at'))}`;
 
 /**
  * Returns the due times of the job, starting with its `next`. As in Dkron, `next` may also be the start time of the

@@ -354,6 +354,7 @@ export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandRes
   }
   ledger.runs.deleteAbsences(name);
   ledger.stats.forget(name);
+  ledger.problems.forgetOutputs(name);
   const job: JobRecord = {
     ...stored,
     successCount: 0,

@@ -34,6 +34,9 @@ export const crontabsTag = 'carillon_crontabs';
 /** The tag in which servers announce the settings that must be the same on all of them. */
 export const sharedSettingsTag = 'carillon_settings';
 
+/** The tag in which a node announces why it can't store outputs in S3, as long as it can't. */
+export const uploadErrorTag = 'carillon_upload_error';
+
 /**
  * Tags that only the node itself can set. Configured tags with these names are ignored, even if the node doesn't set
  * them, because other nodes would treat an agent with the tag `server` as a server.
@@ -45,6 +48,7 @@ const reservedTags = [
   sharedSettingsTag,
   'carillon_started',
   'carillon_stopping',
+  uploadErrorTag,
   'dc',
   'expect',
   'port',

@@ -4,7 +4,7 @@ import { causeOf, kindOf } from './causes.ts';
 import { problemLimits } from './limits.ts';
 import { clearedAt } from './problem-ledger.ts';
 import { jobsOf } from './problem-reads.ts';
-import type { JobAlarm, JobFinding, NodeFinding, Problem } from './records.ts';
+import type { JobAlarm, JobFinding, NodeFinding, Problem, ReportFinding } from './records.ts';
 import { findDownNode } from './run-troubles.ts';
 
 /** Maximum number of alarms of a job in one problem. Each slow run has its own. */
@@ -15,6 +15,12 @@ export function applyNodeFinding({ problems }: Ledger, { node, tags }: NodeFindi
   const problem = tags === null ? problems.latest(cause) : problems.withCause(cause, nowMs);
   if (problem === undefined || (problem.downTags === null) === (tags === null)) return;
   problems.put({ ...problem, downTags: tags, lastMs: nowMs }, nowMs);
+}
+
+export function applyReportFinding({ problems }: Ledger, { cause, isReported }: ReportFinding, nowMs: WallMs): void {
+  const problem = isReported ? problems.withCause(cause, nowMs) : problems.latest(cause);
+  if (problem !== undefined && (isReported || problem.isReported))
+    problems.put({ ...problem, isReported, lastMs: nowMs }, nowMs);
 }
 
 /** Replaces the condition of a job. */

@@ -15,7 +15,7 @@ import { unreachableServer } from './unreachable-servers.ts';
 const CAUSE_CHARACTERS = 300;
 
 /** The kinds of problems in the API and in metrics. */
-export const problemKinds = ['failure', 'node', 'outage', 'cannot_run', 'late', 'slow', 'overdue', 'crontab'] as const;
+export const problemKinds = ['failure', 'node', 'outage', 'cannot_run', 'late', 'slow', 'overdue', 'crontab', 'upload'] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
 const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
@@ -37,15 +37,21 @@ const kinds: Readonly<Record<CauseCode, ProblemKind>> = {
   busy_node: 'late',
   awaited_node: 'late',
   not_started: 'late',
+  no_leader: 'late',
   earlier_runs: 'late',
   runs_twice: 'crontab',
   runs_nowhere: 'crontab',
   slow: 'slow',
   overdue: 'overdue',
   deadline: 'overdue',
+  uploads_refused: 'upload',
 };
 
 export const kindOf = ({ code }: ProblemCause): ProblemKind => kinds[code];
+
+/** Returns the node that a problem is about. Everybody who may see the nodes may see such a problem. */
+export const nodeOfCause = (cause: ProblemCause): string | undefined =>
+  kindOf(cause) === 'node' ? cause.key : cause.code === 'uploads_refused' ? cause.values[1] : undefined;
 
 /** Cuts a text off without leaving half of a character. */
 export const shorten = (text: string, characters = CAUSE_CHARACTERS): string =>

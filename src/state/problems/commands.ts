@@ -4,9 +4,9 @@ import { release07Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyAcknowledge, jobsOfCause } from './acknowledgements.ts';
-import { applyAlarm, applyJobFinding, applyNodeFinding, expireMissedRuns } from './apply-findings.ts';
+import { applyAlarm, applyJobFinding, applyNodeFinding, applyReportFinding, expireMissedRuns } from './apply-findings.ts';
 import { partKey } from './problem-reads.ts';
-import { acknowledgement, jobAlarm, jobFinding, nodeFinding, toldRecipient } from './records.ts';
+import { acknowledgement, jobAlarm, jobFinding, nodeFinding, reportFinding, toldRecipient } from './records.ts';
 
 export const problemCommands = {
   acknowledge: command({
@@ -30,13 +30,15 @@ export const problemCommands = {
     fields: record({
       nowMs: amount<WallMs>(),
       nodes: listOf(nodeFinding),
+      reports: listOf(reportFinding),
       jobs: listOf(jobFinding),
       expired: listOf(text()),
     }),
     level: release07Level,
     purpose: 'end',
     isRequested: false,
-    apply(ledger, { nowMs, nodes, jobs, expired }) {
+    apply(ledger, { nowMs, nodes, reports, jobs, expired }) {
+      for (const finding of reports) applyReportFinding(ledger, finding, nowMs);
       for (const finding of nodes) applyNodeFinding(ledger, finding, nowMs);
       for (const finding of jobs) applyJobFinding(ledger, finding, nowMs);
       for (const id of expired) expireMissedRuns(ledger, id, nowMs);

@@ -1,11 +1,12 @@
 import { assert } from '../../common/assert.ts';
 import { type JobName, stamp, type WallMs, wallMs } from '../../common/units.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-import { formerId, groupOf, hadId, kindOf, shortHash } from './causes.ts';
+import { causeOf, formerId, groupOf, hadId, kindOf, shortHash } from './causes.ts';
 import {
   isAffected,
   type JobInProblem,
   jobsOf,
+  lastsWithoutJobs,
   type ProblemReads,
   partKey,
   problemKeys,
@@ -64,6 +65,7 @@ export const newProblem = (id: string, cause: ProblemCause, atMs: WallMs): Probl
   jobs: 0,
   openJobs: 0,
   downTags: null,
+  isReported: false,
   acknowledgements: [],
   events: [],
   mergedInto: null,
@@ -251,6 +253,23 @@ export class ProblemLedger {
     this.put(rest.jobs === 0 && rest.downTags === null ? { ...rest, mergedInto: to.id } : rest, atMs);
   }
 
+  /** Removes the lines of a job's output from all its problems. Users may delete executions because these contain a password. */
+  forgetOutputs(job: JobName): void {
+    const ids: string[] = [];
+    for (const prefix of [problemKeys.open(), problemKeys.allResolved])
+      this.#index.visit(prefix, (_, id) => ids.push(id) > 0);
+    for (const id of ids) {
+      const affected = this.#jobs.get(partKey(id, job));
+      if (affected?.latest == null) continue;
+      const { latest } = affected;
+      const forgotten = { ...latest, run: { ...latest.run, execution: '' }, error: '', line: '', context: [] };
+      this.#jobs.put(partKey(id, job), { ...affected, latest: forgotten });
+      const problem = this.#get(id);
+      const isOwnLine = problem.cause.code === 'error' && problem.jobs === 1;
+      this.put(isOwnLine ? { ...problem, cause: causeOf('unknown_error') } : problem, problem.lastMs);
+    }
+  }
+
   rename(from: JobName, to: JobName, atMs: WallMs): void {
     for (const { problem, affected } of this.ofJob(from)) {
       const { id, cause } = problem;
@@ -268,10 +287,10 @@ export class ProblemLedger {
     }
   }
 
-  /** Stores a problem. It is open while it affects a job or its node is down, and resolved otherwise. */
+  /** Stores a problem. It is open while it affects a job or lasts without jobs, and resolved otherwise. */
   put(given: Problem, atMs: WallMs): void {
     const before = this.#problems.get(given.id);
-    const isOpen = given.openJobs > 0 || given.downTags !== null;
+    const isOpen = given.openJobs > 0 || lastsWithoutJobs(given);
     let problem = given;
     if (isOpen && given.resolvedMs !== null) {
       // Further runs of an outage can be recorded after the first ones have succeeded.

@@ -48,6 +48,26 @@ export function jobsOf(reads: ProblemReads, id: string, limit = Number.POSITIVE_
   return jobs;
 }
 
+/** Number of records that are read in one slice, which takes a few milliseconds. */
+export const RECORDS_PER_SLICE = 200;
+
+/** Like `jobsOf`, for readers that must not block their actor. */
+export function* jobSlices(reads: ProblemReads, id: string): Generator<readonly AffectedJob[], void> {
+  for (let from: string | null = partKey(id); from !== null; ) {
+    const [slice, first]: [AffectedJob[], string] = [[], from];
+    from = null;
+    const add = (key: string, job: AffectedJob): boolean => {
+      if (slice.length === RECORDS_PER_SLICE) from = key;
+      return from === null && slice.push(job) > 0;
+    };
+    reads.scan('affectedJobs', partKey(id), add, first);
+    yield slice;
+  }
+}
+
+/** Whether the problem is open even if it affects no job. */
+export const lastsWithoutJobs = ({ downTags, isReported }: Problem): boolean => downTags !== null || isReported;
+
 /** A job together with one of its problems. */
 export interface JobInProblem {
   readonly problem: Problem;
@@ -68,6 +88,13 @@ export const raisedAlarms = (reads: ProblemReads, job: JobName): readonly JobAla
   problemsOfJob(reads, job).flatMap(({ affected }) =>
     affected.alarms.flatMap(({ alarm, isOver }) => (isOver ? [] : alarm)),
   );
+
+/** Returns the ID of the problem to which an alarm belongs. Undefined if the alarm isn't stored. */
+export function problemOfAlarm(reads: ProblemReads, job: JobName, raised: JobAlarm): string | undefined {
+  const isSame = ({ event, raisedMs, execution }: JobAlarm): boolean =>
+    event === raised.event && raisedMs === raised.raisedMs && execution === raised.execution;
+  return problemsOfJob(reads, job).find(({ affected }) => affected.alarms.some(({ alarm }) => isSame(alarm)))?.problem.id;
+}
 
 export const isAffected = ({ awaits, condition, alarms }: AffectedJob): boolean =>
   awaits !== null || condition !== null || alarms.some(({ isOver }) => !isOver);

@@ -77,6 +77,10 @@ export const causeCodes = [
   /** The job, and its `overdue_after` or `done_by`. */
   'overdue',
   'deadline',
+  /** Why outputs can't be stored in S3, a node that has tried it, and the number of such nodes. */
+  'uploads_refused',
+  /** An outage that still lasts. It is never stored. */
+  'no_leader',
 ] as const;
 export type CauseCode = (typeof causeCodes)[number];
 
@@ -117,6 +121,8 @@ export const problem = record({
   openJobs: count(),
   /** The tags of the node, while it is down. The problem is then open even if no job is affected. */
   downTags: nullable(sortedStringMap),
+  /** Whether a node still reports the cause. The problem is then open too. */
+  isReported: flag,
   /** Newest last. They end with the problem. */
   acknowledgements: listOf(acknowledgement),
   /** The latest events, newest last. */
@@ -250,6 +256,10 @@ export const jobFinding = record({
   found: nullable(record({ cause: problemCause, condition: jobCondition })),
 });
 export type JobFinding = Static<typeof jobFinding>;
+
+/** A cause that nodes report about themselves. */
+export const reportFinding = record({ cause: problemCause, isReported: flag });
+export type ReportFinding = Static<typeof reportFinding>;
 
 /** `tags`: null if the node is back, or isn't expected to return. */
 export const nodeFinding = record({ node: text<NodeName>(), tags: nullable(sortedStringMap) });

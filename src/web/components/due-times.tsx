@@ -1,5 +1,6 @@
 import { Fragment } from 'react';
 import { useCalendars } from '../api/calendars.ts';
+import { useClusterZone } from '../api/cluster-zone.ts';
 import { fromNow } from '../format/duration.ts';
 import { dateFormat } from '../format/formats.ts';
 import { isFarOff } from '../format/time-of-day.ts';
@@ -10,10 +11,7 @@ import { useNow } from './use-now.ts';
 
 interface Props {
   readonly times: readonly string[];
-  /**
-   * The job's time zone. Empty if the job uses the cluster's default. The name of the default isn't known here, but
-   * `times` contain its UTC offset.
-   */
+  /** The job's time zone. Empty if the job uses the cluster's default. */
   readonly zone: string;
   /** Times that match the schedule but are skipped. */
   readonly leftOut?: readonly LeftOutTime[];
@@ -25,7 +23,7 @@ interface Props {
  */
 export function DueTimes({ times, zone, leftOut = [] }: Props) {
   const nowMs = useNow(1_000);
-  const timeZone = zoneOf(times.length > 0 ? times : leftOut.map(({ time }) => time), zone);
+  const timeZone = useShownZone(zone);
   const reasons = new Map(leftOut.map((time) => [Date.parse(time.time), time]));
   const instants = [...times.map((time) => Date.parse(time)), ...reasons.keys()].sort((a, b) => a - b);
   const isOwn = instants.every((at) => sameClock(at, timeZone));
@@ -91,31 +89,25 @@ function Shift({ change: { atMs, byMs }, timeZone }: { readonly change: ClockCha
 }
 
 /** Writes a due time on one line, in the job's time zone. */
-export function dueWords(time: string, zone: string): string {
-  const timeZone = zoneOf([time], zone);
+export function DueWords({ time, zone }: { readonly time: string; readonly zone: string }) {
+  const timeZone = useShownZone(zone);
   const date = dateFormat({ timeZone, weekday: 'short', day: 'numeric', month: 'long' }).format(Date.parse(time));
   return `${date}, ${clock(Date.parse(time), timeZone)}`;
 }
 
 /** Describes the time zone, for example "Europe/Berlin (your time zone)". */
-export function zoneWords(times: readonly string[], zone: string): string {
-  const timeZone = zoneOf(times, zone);
+export function ZoneWords({ times, zone }: Pick<Props, 'times' | 'zone'>) {
+  const timeZone = useShownZone(zone);
+  if (times.length === 0) return null;
   const isOwn = times.every((time) => sameClock(Date.parse(time), timeZone));
-  return isOwn ? `${zone || timeZone} (your time zone)` : zone || `${timeZone} (cluster default)`;
+  return isOwn ? `${timeZone} (your time zone)` : zone === timeZone ? zone : `${timeZone} (cluster default)`;
 }
 
-/** Returns the job's time zone or, if its name isn't known, the UTC offset that the due times contain. */
-function zoneOf([first = '']: readonly string[], zone: string): string {
-  if (zone !== '' && isZone(zone)) return zone;
-  const [offset] = /[+-]\d\d:\d\d$/.exec(first) ?? [];
-  if (offset === undefined) return 'UTC';
-  if (
-    Date.parse(first) - new Date(Date.parse(first)).getTimezoneOffset() * 60_000 ===
-    Date.parse(`${first.slice(0, 19)}Z`)
-  ) {
-    return ownZone;
-  }
-  return isZone(offset) ? offset : 'UTC';
+/** Returns the job's time zone, or that of the browser while it isn't known. */
+function useShownZone(zone: string): string {
+  const clusterZone = useClusterZone();
+  const name = zone || clusterZone;
+  return name !== '' && isZone(name) ? name : ownZone;
 }
 
 const sameClock = (at: number, timeZone: string): boolean =>

@@ -34,6 +34,7 @@ export function jobState(job: Pick<ListedJob, 'status' | 'disabled' | 'runs'>): 
   const [last] = job.runs ?? [];
   if (last?.state === 'running') return 'running';
   if (job.disabled) return 'disabled';
+  if (last?.awaits_retry === true) return 'waiting';
   if (last?.state === 'lost' || last?.stop !== undefined) return runState(last);
   switch (job.status) {
     case 'success':

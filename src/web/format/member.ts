@@ -11,6 +11,7 @@ export const ownTags: ReadonlySet<string> = new Set([
   'carillon_settings',
   'carillon_started',
   'carillon_stopping',
+  'carillon_upload_error',
   'cert_until',
   'dc',
   'expect',

@@ -18,11 +18,12 @@ export const problemStates = {
   never_runs: 'never',
 } as const satisfies Record<Problem['state'], StateName>;
 
-/**
- * Describes a problem and its reason in one sentence, without the full stop. `title`: the title of its cause, if it is
- * known.
- */
-export function problemSentence(problem: Problem, title = ''): string {
+type Cause = Pick<Problems['causes'][number], 'code' | 'title'>;
+
+/** Describes the problem of a job and its reason in one sentence, without the full stop. */
+export function problemSentence(problem: Problem, cause?: Cause): string {
+  const { code, title = '' } = cause ?? {};
+  if (problem.alarm !== undefined && problem.alarm === problem.error) return capital(problem.alarm);
   const { state, error = '', node, since = '', late_ms: lateMs = 0, count = 1 } = problem;
   switch (state) {
     case 'lost':
@@ -37,9 +38,10 @@ export function problemSentence(problem: Problem, title = ''): string {
     case 'never_runs':
     case 'runs_twice':
       // If a node is cordoned, the text of the API ends with a command and a time in UTC.
-      return title !== '' && capital(error).startsWith(title) ? title : capital(error);
+      return code === 'no_node' ? title : capital(error);
     default:
-      return failure(problem, title);
+      // The last line of a killed run is usually an ordinary one.
+      return failure(problem, code === 'signal' ? [title] : reasonsOf(problem));
   }
 }
 
@@ -49,10 +51,9 @@ export function lostWords(node: string, lateEnd?: 'success' | 'failed'): string 
   return `Node ${node} was unreachable. It later reported that the run ${lateEnd === 'success' ? 'succeeded' : 'failed'}`;
 }
 
-function failure(problem: Problem, title: string): string {
+function failure(problem: Problem, why: readonly string[]): string {
   const { state, failures = 1, attempt = 1, since } = problem;
   const where = state === 'partially_failed' ? ' on some nodes' : '';
-  const why = reasonsOf(problem, title);
   if (failures > 1 && since !== undefined) {
     return [`Failed ${failures} times in a row${where} since ${timeOfDay(since)}`, ...why.slice(-1)].join(': ');
   }
@@ -61,10 +62,8 @@ function failure(problem: Problem, title: string): string {
   return [`${capital(first)}${where}${attempts}`, ...rest].join(': ');
 }
 
-function reasonsOf({ error = '', last_line: lastLine = '' }: Problem, title: string): readonly string[] {
+function reasonsOf({ error = '', last_line: lastLine = '' }: Problem): readonly string[] {
   if (isOutOfTime(lastLine)) return [endWords({ error, last_line: lastLine })];
-  // The last line of a killed run is usually an ordinary one.
-  if (title.startsWith('Ended by a signal')) return [title];
   return [exitText(error), lastLine].filter((part) => part !== '');
 }
 

@@ -19,20 +19,14 @@ interface Timed {
 }
 
 /**
- * Returns the time zone of a job, or an empty string if its local time is the same as in the browser. If the name of
- * the time zone isn't known, returns the UTC offset, such as "UTC+02:00".
+ * Returns the time zone of a job, or an empty string if its local time is the same as in the browser. `clusterZone` is
+ * empty while it isn't known.
  */
-export function zoneLabel({ schedule, timezone, parent_job: parent, next }: Timed): string {
+export function zoneLabel({ schedule, timezone, parent_job: parent, next }: Timed, clusterZone = ''): string {
   if (parent !== '' || !/^(?:[\d*~H]|@(?:yearly|annually|monthly|weekly|daily|midnight))/.test(schedule)) return '';
-  const nextMs = Date.parse(next);
-  const isDue = nextMs > 0;
-  const atMs = isDue ? nextMs : Date.now();
-  const ownMs = offsetMs(atMs, ownZone);
-  if (timezone !== '') return !isZone(timezone) || offsetMs(atMs, timezone) === ownMs ? '' : timezone;
-  if (!isDue) return '';
-  const [, offset = ''] = /([+-]\d\d:\d\d|Z)$/.exec(next) ?? [];
-  const serverMs = Date.parse(`${next.slice(0, 19)}Z`) - Math.floor(atMs / 1_000) * 1_000;
-  return offset === '' || serverMs === ownMs ? '' : `UTC${offset === 'Z' ? '' : offset}`;
+  const zone = timezone || clusterZone;
+  const atMs = Date.parse(next) > 0 ? Date.parse(next) : Date.now();
+  return zone === '' || !isZone(zone) || offsetMs(atMs, zone) === offsetMs(atMs, ownZone) ? '' : zone;
 }
 
 export interface ClockChange {

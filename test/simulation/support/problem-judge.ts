@@ -2,13 +2,14 @@ import { expect } from 'vitest';
 import type { Effect } from '../../../actors/notifier/core/effects.ts';
 import { NotifierCore } from '../../../actors/notifier/core/notifier.ts';
 import { Prng } from '../../../bench/support/prng.ts';
-import { type JobName, nodeName, type Stamp, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
+import { type JobName, type NodeName, nodeName, type Stamp, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { Notification } from '../../../src/notifications/notification.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
+import { causeOf } from '../../../src/state/problems/causes.ts';
 import { limits } from '../../../src/state/problems/problem-ledger.ts';
-import { isAffected, jobsOf, openProblems, partKey, problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
+import { isAffected, jobsOf, openProblems, partKey, problemsOfJob, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, AffectedRun } from '../../../src/state/problems/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { type Entries, Replica } from './replica.ts';
@@ -17,6 +18,9 @@ export const problemCases = [
   'failed run in one problem',
   'missed run in one problem',
   'overdue job in one problem',
+  'dead node in one problem',
+  'finding about a job in one problem',
+  'acknowledgement ended with its problem',
   'leader killed with undelivered messages',
   'last message is an alarm',
   'last message is an all-clear',
@@ -26,12 +30,16 @@ export type ProblemCase = (typeof problemCases)[number];
 const ENTRIES_PER_CHECK = 100;
 const teams = ['ann@example.com', 'bob@example.com'] as const;
 const teamOf = (job: string): string => teams[job.charCodeAt(job.length - 1) % teams.length] ?? '';
+const nodes = ['s1', 's2', 's3'].map(nodeName);
+const uploadCause = causeOf('uploads_refused', ['refused', 's1', '1'], '');
+const foundCauses = [causeOf('no_node', ['gpu=yes']), causeOf('not_started', ['the leader is busy'], '')];
 const policyOf = (job: string) => ({ on: ['failure', 'missed', 'recovery'], to: [`mail:${teamOf(job)}`] }) as const;
 
 type Message = Extract<Effect, { type: 'notifyPeople' }>;
 
 /**
- * Applies a log entry by entry, and plays the notifier of a leader that is sometimes killed. Checks that each failed,
+ * Applies a log entry by entry, and plays a leader that finds trouble, sends messages and is sometimes killed, and users who
+ * acknowledge problems. Checks that each failed,
  * missed or overdue run belongs to exactly one problem, that no problem is open without a cause, and that the last message
  * to each recipient is true.
  */
@@ -50,6 +58,13 @@ class ProblemJudge {
   readonly #troubled = new Set<JobName>();
   /** Runs with another command than their job. */
   readonly #trials = new Set<Stamp>();
+
+  /** What the leader has found, and not yet found to be over. */
+  readonly #downNodes = new Set<NodeName>();
+  readonly #withCondition = new Set<JobName>();
+  #areUploadsRefused = false;
+  /** The problems that were acknowledged since they were last resolved. */
+  readonly #acknowledged = new Set<string>();
 
   constructor(seed: number) {
     this.#random = new Prng(seed);
@@ -87,6 +102,8 @@ class ProblemJudge {
   take(entry: Uint8Array): void {
     this.#apply(entry);
     if (this.#random.below(30) === 0) this.#raiseAlarm();
+    if (this.#random.below(15) === 0) this.#find();
+    if (this.#random.below(15) === 0) this.#acknowledge();
     if (this.#random.below(60) === 0) this.#killLeader();
     if (this.#random.below(4) === 0) this.#passTime(1_000);
     if (this.#replica.index % ENTRIES_PER_CHECK === 0) this.checkRecords();
@@ -104,8 +121,76 @@ class ProblemJudge {
     this.#nowMs = wallMs(Math.max(this.#nowMs, wallMsOf(wallNs(this.#reader.meta().lastStamp))));
     for (const change of changes) {
       this.#follow(change, changes);
-      if (change.type === 'problemChanged') this.#notifier.changed(change, this.#nowMs);
+      if (change.type === 'problemChanged') this.#problemChanged(change);
     }
+  }
+
+  #problemChanged(change: Extract<Change, { type: 'problemChanged' }>): void {
+    this.#notifier.changed(change, this.#nowMs);
+    const { id, resolvedMs, acknowledgements = [] } = this.#reader.get('problems', change.id) ?? {};
+    if (id === undefined) return;
+    if (resolvedMs !== null && this.#acknowledged.delete(id)) this.#count('acknowledgement ended with its problem');
+    this.#expect(
+      acknowledgements.length === 0 || this.#acknowledged.has(id),
+      `an acknowledgement has outlived problem ${id}`,
+    );
+  }
+
+  #any<Value>(values: readonly Value[]): Value | undefined {
+    return values[this.#random.below(Math.max(1, values.length))];
+  }
+
+  /** Proposes that a node, a job or the storage has begun or ceased to have trouble that no run shows. */
+  #find(): void {
+    const none = { type: 'recordFindings', nowMs: this.#nowMs, nodes: [], reports: [], jobs: [], expired: [] } as const;
+    const [node, job, cause] = [this.#any(nodes), this.#any(this.#reader.jobNamesAfter('', 100)), this.#any(foundCauses)];
+    const subject = this.#any(['node', 'node', 'job', 'job', 'uploads']);
+    if (subject === 'uploads') {
+      this.#areUploadsRefused = !this.#areUploadsRefused;
+      this.#propose({ ...none, reports: [{ cause: uploadCause, isReported: this.#areUploadsRefused }] });
+    } else if (subject === 'node' && node !== undefined) {
+      const isBack = this.#downNodes.delete(node);
+      if (!isBack) this.#downNodes.add(node);
+      this.#propose({ ...none, nodes: [{ node, tags: isBack ? null : { node } }] });
+    } else if (job !== undefined && cause !== undefined && this.#reader.job(job)?.disabled === false) {
+      const isOver = this.#random.below(2) === 0;
+      if (isOver) this.#withCondition.delete(job);
+      else this.#withCondition.add(job);
+      const unset = { explanation: '', node: nodeName(''), execution: '', owner: '' };
+      const condition = { ...unset, state: 'never_runs', sinceMs: this.#nowMs } as const;
+      this.#propose({ ...none, jobs: [{ job, found: isOver ? null : { cause, condition } }] });
+    }
+    this.#checkFindings();
+  }
+
+  #checkFindings(): void {
+    const open = openProblems(this.#reader);
+    const expectSame = (stored: readonly string[], found: Iterable<string>, what: string): void =>
+      this.#expect(stored.toSorted().join() === [...found].sort().join(), `${what} are ${stored}, not ${[...found]}`);
+    expectSame(
+      open.flatMap(({ cause, downTags }) => (downTags === null ? [] : cause.key)),
+      this.#downNodes,
+      'the dead nodes in open problems',
+    );
+    expectSame(
+      open.flatMap(({ id }) => jobsOf(this.#reader, id).flatMap(({ job, condition }) => (condition ? job : []))),
+      this.#withCondition,
+      'the jobs with findings in open problems',
+    );
+    const reported = open.filter(({ isReported }) => isReported).length;
+    this.#expect(reported === Number(this.#areUploadsRefused), `refused uploads are ${reported} problems`);
+    if (this.#downNodes.size > 0) this.#count('dead node in one problem');
+    if (this.#withCondition.size > 0) this.#count('finding about a job in one problem');
+  }
+
+  #acknowledge(): void {
+    const problem = this.#any(openProblems(this.#reader));
+    if (problem === undefined) return;
+    const [{ id: cause, openJobs }, nowMs] = [problem, this.#nowMs];
+    const untilMs = this.#any([null, wallMs(nowMs + 10_000), wallMs(nowMs + 86_400_000)]) ?? null;
+    const value = { cause, who: 'ann', note: '', atMs: nowMs, untilMs, jobs: Math.max(1, openJobs), prefix: '' };
+    this.#acknowledged.add(cause);
+    this.#propose({ type: 'acknowledge', cause, value: this.#random.below(5) === 0 ? null : value, nowMs });
   }
 
   #follow(change: Change, all: readonly Change[]): void {
@@ -137,12 +222,13 @@ class ProblemJudge {
           (run) => run.state === 'missed' && run.dueMs === fromMs && run.atMs === toMs,
         );
       else this.#expect(change.problem !== undefined, `a missed run of ${job} belongs to no problem`);
-    } else if (change.type === 'jobDeleted') this.#troubled.delete(change.name);
-    else if (change.type === 'jobRenamed') {
-      if (this.#troubled.delete(change.name)) this.#troubled.add(change.to);
+    } else if (change.type === 'jobDeleted') {
+      for (const jobs of [this.#troubled, this.#withCondition]) jobs.delete(change.name);
+    } else if (change.type === 'jobRenamed') {
+      for (const jobs of [this.#troubled, this.#withCondition]) if (jobs.delete(change.name)) jobs.add(change.to);
     } else if (change.type === 'jobSet') {
       const { name } = change.schedule;
-      if (!isEnabled(name)) this.#troubled.delete(name);
+      if (!isEnabled(name)) for (const jobs of [this.#troubled, this.#withCondition]) jobs.delete(name);
       // Whether the trouble from before is a problem again depends on which runs are still stored.
       else if (change.how === 'created' || change.how === 'enabled' || change.how === 'updated') {
         if (
@@ -211,15 +297,16 @@ class ProblemJudge {
   }
 
   checkRecords(): void {
+    this.#checkFindings();
     const reader = this.#reader;
     const open = new Set(openProblems(reader).map(({ id }) => id));
     const linked = new Set<JobName>();
-    for (const { id, jobs, openJobs, resolvedMs, downTags } of reader.list('problems')) {
+    for (const { id, jobs, openJobs, resolvedMs, downTags, isReported } of reader.list('problems')) {
       const all = jobsOf(reader, id);
       const affected = all.filter(({ end }) => end === null);
       this.#expect(all.length === jobs && affected.length === openJobs, `the counters of problem ${id} are wrong`);
       this.#expect(
-        (resolvedMs === null) === (openJobs > 0 || downTags !== null),
+        (resolvedMs === null) === (openJobs > 0 || downTags !== null || isReported),
         `problem ${id} is open without a cause, or resolved with one`,
       );
       this.#expect(open.has(id) === (resolvedMs === null), `the index contradicts problem ${id}`);
@@ -247,7 +334,8 @@ class ProblemJudge {
   /** Lets all pauses between messages pass, and compares the last messages with the jobs. */
   checkMessages(): void {
     for (let round = 0; round < 40; round += 1) this.#passTime(round < 15 ? 1_000 : 61_000);
-    for (const { id, mergedInto } of this.#reader.list('problems')) {
+    for (const problem of this.#reader.list('problems')) {
+      const { id, mergedInto } = problem;
       for (const team of mergedInto === null ? teams : []) {
         const own = jobsOf(this.#reader, id).filter(({ job }) => teamOf(job) === team);
         const reported = own.filter(
@@ -262,7 +350,9 @@ class ProblemJudge {
             (one) => (one.awaits !== null && one.failures + one.misses > 0) || one.alarms.some(({ isOver }) => !isOver),
           )
         ) {
-          this.#expect(last !== undefined && !isAllClear, `${team} doesn't know that problem ${id} is open`);
+          // An acknowledgement may prevent the first message, but never leaves an all-clear as the last one.
+          const isSilenced = validAcknowledgement(problem, [], this.#nowMs) !== undefined;
+          this.#expect(last === undefined ? isSilenced : !isAllClear, `${team} doesn't know that problem ${id} is open`);
           this.#count('last message is an alarm');
         } else if (last !== undefined && reported.length > 0 && own.every(({ end }) => end?.how === 'succeeded')) {
           this.#expect(isAllClear, `${team} doesn't know that problem ${id} is over`);

@@ -1,6 +1,6 @@
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { JobName } from '../../../../src/common/units.ts';
-import type { JobGroup } from '../../../../src/notifications/job-groups.ts';
+import type { JobGroup } from '../../../../src/notifications/reported-problems.ts';
 import type { StateReads } from '../../../../src/state/machine/reads.ts';
 import { isRerunActive, stepsPrefix } from '../../../../src/state/reruns/reruns.ts';
 

@@ -1,6 +1,6 @@
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../../src/common/units.ts';
-import { groupJobs, type JobGroup } from '../../../../src/notifications/job-groups.ts';
+import { groupByProblem, type JobGroup } from '../../../../src/notifications/reported-problems.ts';
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../../../src/state/machine/reads.ts';
 import { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.ts';
@@ -32,7 +32,7 @@ export interface GroupedReport extends RunReport {
 function* makeReport(sources: Sources, index: JobIndex, query: ReportQuery): TimeSliced<GroupedReport> {
   const begunMs = sources.nowMs();
   const report = yield* reportRuns(sources, index, query);
-  return { ...report, groups: yield* groupJobs(sources.state, report.jobs), begunMs };
+  return { ...report, groups: yield* groupByProblem(sources.state, report.jobs), begunMs };
 }
 
 /** Creates reports about runs. A report is cached for a short time, so that several requests can share it. */

@@ -2,7 +2,7 @@ import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices
 import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../../src/encoding/json-time.ts';
-import type { GroupedJob } from '../../../../src/notifications/job-groups.ts';
+import type { GroupedJob } from '../../../../src/notifications/reported-problems.ts';
 import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
@@ -80,13 +80,15 @@ function summaryJson(
   const listed = (status: RunStatus) =>
     groups
       .filter((group) => group.status === status)
-      .map((group) => ({ error: group.error, jobs: group.jobs.map((job) => jobJson(job, states)) }));
+      .map((group) => ({
+ error: group.error, problem: group.problem ?? undefined, jobs: group.jobs.map((job) => jobJson(job, states)) }));
   return {
     from: timeOf(fromMs),
     to: timeOf(toMs),
     runs: sumOf(steps),
     before,
     jobs: { failing: countJobs('failed'), missed: countJobs('missed'), recovered: countJobs('recovered') },
+    jobs_with_missed_runs: report.jobsWithMissedRuns,
     stored_since: fromMs < storedSinceMs ? timeOf(storedSinceMs) : null,
     is_current: report.begunMs >= askedMs,
     incomplete_jobs: incompleteJobs,

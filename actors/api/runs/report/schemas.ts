@@ -51,6 +51,7 @@ const groups = listOf(
       description:
         'The error that these jobs have in common. Null if the error is no longer stored or, for missed runs, if no server could start them.',
     },
+    problem: optional({ ...text, description: 'The ID of their problem, if it is stored.' }),
     jobs: listOf(job),
   }),
 );
@@ -76,6 +77,7 @@ export const reportSummary = objectOf({
     description:
       '`failing`: number of jobs that still fail. `missed`: number of jobs that have not run again since a missed run. `recovered`: number of jobs that have succeeded again after a failure.',
   },
+  jobs_with_missed_runs: { ...count, description: 'Number of jobs that missed a run, even if they have run since.' },
   stored_since: {
     ...nullableTime,
     description: 'Runs before this time are no longer stored. Null if the whole period is stored.',
@@ -90,7 +92,7 @@ export const reportSummary = objectOf({
   steps: listOf(step),
   failing: {
     ...groups,
-    description: `Jobs that still fail, grouped by error, latest first; up to ${reportLimits.reportedJobs.toLocaleString('en')} jobs.`,
+    description: `Jobs that still fail, grouped by problem, latest first; up to ${reportLimits.reportedJobs.toLocaleString('en')} jobs.`,
   },
   missed: groups,
   recovered: groups,

@@ -94,6 +94,8 @@ export interface RunReport {
   readonly runs: ReadonlyMap<RunStatus, readonly ReportedRun[]>;
   /** Number of jobs that have run so often that some results in this period are no longer stored. */
   readonly incompleteJobs: number;
+  /** Number of jobs that missed a run in this period, even if they have run since. */
+  readonly jobsWithMissedRuns: number;
 }
 
 export interface StepTotals {
@@ -175,6 +177,7 @@ class ReportBuilder {
   readonly #before = { succeeded: 0, failed: 0 };
   readonly #teams = new Map<string, TeamTotals>();
   readonly #jobs: TroubledJob[] = [];
+  readonly #withMissedRuns = new Set<JobName>();
   readonly #runs = new Map<RunStatus, LatestRuns>();
 
   constructor(query: ReportQuery) {
@@ -194,6 +197,7 @@ class ReportBuilder {
       jobs: this.#jobs,
       runs: new Map([...this.#runs].map(([status, runs]) => [status, runs.finish()])),
       incompleteJobs: this.incompleteJobs,
+      jobsWithMissedRuns: this.#withMissedRuns.size,
     };
   }
 
@@ -220,6 +224,7 @@ class ReportBuilder {
       const count = countIn(range, this.#query);
       if (count === 0) continue;
       if (result !== 'skipped') isActive = true;
+      if (result === 'missed') this.#withMissedRuns.add(name);
       this.#countSteps(range, result);
       if (result === 'succeeded' || isFailure(result)) team.runs += count;
       if (isProblem(result) && range.isTrial !== true && job !== undefined) {

@@ -2,6 +2,7 @@ import { useQueryClient } from '@tanstack/react-query';
 import { useCallback } from 'react';
 import type { ProblemAccount, Problems, ResolvedProblem } from '../../../../dist/api-types.d.ts';
 import { type LiveQuery, type ServerEvent, useLiveQuery } from '../../api/live.ts';
+import { ownZone } from '../../format/zone.ts';
 import type { Cause } from './words.ts';
 
 const route = 'GET /v1/problems';
@@ -47,14 +48,12 @@ export const useProblemsOf = (job: string): LiveQuery<Problems> =>
 export const useProblem = (problem: string): LiveQuery<ProblemAccount> =>
   useLiveQuery(
     'GET /v1/problems/{problem}',
-    { timezone: browserZone() },
+    { timezone: ownZone },
     { path: { problem }, concerns, restMs: 2_000, pollMs },
   );
 
 export const useResolvedProblems = (owner: string): LiveQuery<readonly ResolvedProblem[]> =>
-  useLiveQuery('GET /v1/resolved-problems', { owner, timezone: browserZone() }, { concerns, restMs: 10_000, pollMs });
-
-const browserZone = (): string => Intl.DateTimeFormat().resolvedOptions().timeZone;
+  useLiveQuery('GET /v1/resolved-problems', { owner, timezone: ownZone }, { concerns, restMs: 10_000, pollMs });
 
 /** Returns the problem of a job, unless it has been acknowledged. Large problems and lists don't name all their jobs. */
 export function useProblemOf(job: string): Cause | null {

@@ -44,10 +44,10 @@ const Lines = ({
     </section>
   );
 
-/** Nodes that are down, but affect no job. */
-export const DownNodes = ({ nodes }: Pick<Problems, 'nodes'>) => (
+/** Problems of nodes that affect no job. */
+export const NodeProblems = ({ nodes }: Pick<Problems, 'nodes'>) => (
   <Lines
-    title="Nodes that are down"
+    title="Problems of nodes"
     state="lost"
     lines={nodes.map(({ id, title, since, acknowledged }) => ({
       id,

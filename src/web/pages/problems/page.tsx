@@ -12,7 +12,7 @@ import { PauseButton } from '../pauses/pauses.tsx';
 import { Acknowledged } from './acknowledge.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { countOf, useProblems, useRenewProblems } from './count.tsx';
-import { DownNodes, Resolved } from './other-problems.tsx';
+import { NodeProblems, Resolved } from './other-problems.tsx';
 import { OutagePage } from './outage.tsx';
 import { ProblemList } from './problem-list.tsx';
 
@@ -76,7 +76,7 @@ function ProblemsView() {
           <HeldContext value={isPrevious ? 'Loading' : null}>{list}</HeldContext>
         </section>
         <div className="stack">
-          <DownNodes nodes={body.nodes} />
+          <NodeProblems nodes={body.nodes} />
           <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
           <ActiveRuns active={body.active} />
           <Resolved owner={team} />

@@ -3,7 +3,7 @@ import { Link } from 'wouter';
 import { useLiveQuery } from '../../api/live.ts';
 import { State } from '../../components/state.tsx';
 import { useNow } from '../../components/use-now.ts';
-import { runPath } from '../../format/job-state.ts';
+import { chainPath, runPath } from '../../format/job-state.ts';
 import { problemStates } from '../../format/problem.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { AcknowledgeButton } from './acknowledge.tsx';
@@ -45,6 +45,7 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
         ) : (
           <ProblemJobs cause={cause} owner={owner} summary={`${effect.words}${team}`} />
         )}
+        <Blocked jobs={cause.blocked} />
         {refusal !== '' && (
           <p className="refused" role="alert">
             {refusal}
@@ -63,6 +64,26 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
       </div>
       <Output cause={cause} about={textOf(title)} />
     </li>
+  );
+}
+
+const namedBlockedJobs = 3;
+
+/** The later jobs of chains that won't start. */
+function Blocked({ jobs }: { readonly jobs: Cause['blocked'] }) {
+  if (jobs.length === 0) return null;
+  const names = jobs.slice(0, namedBlockedJobs).map(({ job }) => job);
+  const run = jobs.find((one) => one.run !== undefined)?.run;
+  return (
+    <p>
+      Blocks {names.join(', ')}
+      {jobs.length > names.length && ' and others'}.{' '}
+      {run !== undefined && (
+        <Link className="link" href={chainPath(run)}>
+          View chain
+        </Link>
+      )}
+    </p>
   );
 }
 

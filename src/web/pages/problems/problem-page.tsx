@@ -7,14 +7,15 @@ import { State } from '../../components/state.tsx';
 import { useTitle } from '../../components/use-title.ts';
 import { roughly } from '../../format/duration.ts';
 import { countText, locale } from '../../format/formats.ts';
-import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
+import { chainPath, jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { problemStates } from '../../format/problem.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
+import { isWebPage } from '../../format/web-page.ts';
 import { Acknowledge, AcknowledgeButton, ReopenButton } from './acknowledge.tsx';
 import { useProblem, useRenewProblems } from './count.tsx';
 import { Solution } from './solution.tsx';
-import { detailOf } from './words.ts';
+import { detailOf, workOf } from './words.ts';
 
 /** Shows what happened, to which jobs, and what was done. After the end of the problem, this is its account. */
 export default function ProblemPage() {
@@ -47,7 +48,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
   const renew = useRenewProblems();
   const [isAcknowledging, setAcknowledging] = useState(false);
   const [refusal, setRefusal] = useState('');
-  const runbooks = problem.runbooks.filter((url) => /^https?:\/\//i.test(url));
+  const runbooks = problem.runbooks.filter(isWebPage);
   return (
     <>
       <div className="head wraps">
@@ -114,9 +115,14 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
         <div className="stack">
           {blocked.length > 0 && (
             <Section title="Blocked jobs" note={blocked.length}>
-              {blocked.map(({ job, after }) => (
+              {blocked.map(({ job, after, run }, at) => (
                 <p key={job}>
-                  <JobLink job={job} /> will not start until {after} succeeds.
+                  <JobLink job={job} /> will not start until {after} succeeds.{' '}
+                  {run !== undefined && blocked.findIndex((one) => one.run === run) === at && (
+                    <Link className="link" href={chainPath(run)}>
+                      View chain
+                    </Link>
+                  )}
                 </p>
               ))}
             </Section>
@@ -213,10 +219,4 @@ function effectOf({
     late > 0 && `${countText(late, 'run')} started late.`,
   ];
   return sentences.filter((sentence) => sentence !== false).join(' ');
-}
-
-function workOf(acknowledged: ProblemAccount['acknowledged']): string {
-  if (acknowledged === null) return 'Nobody has acknowledged this problem.';
-  const { who, at, until, note } = acknowledged;
-  return `${who} has been working on it since ${timeOfDay(at)}${until === null ? '' : `, until ${timeOfDay(until)}`}${note === '' ? '.' : `: ${note}`}`;
 }

@@ -12,7 +12,7 @@ import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { type Problem, timeLimitOf } from '../../format/problem.ts';
 import { askToRerun } from '../reruns/rerun-plan.tsx';
 import { jobsToRerun, jobsWithoutRun, rerunJobs, storedRuns } from './rerun.ts';
-import { type Cause, isAboutCrontab, isNeverDue } from './words.ts';
+import type { Cause } from './words.ts';
 
 interface Props {
   readonly cause: Cause;
@@ -22,12 +22,9 @@ interface Props {
   readonly onRefusal: (message: string) => void;
 }
 
-/** Titles of problems that last until a node becomes available. */
-const hasNoNode = /^(?:No node matches |The node \S+ starts no new jobs$)/;
-
 /** The button that solves a problem. */
 export function Solution(props: Props) {
-  const { kind, state, title, job_count: count, latest } = props.cause;
+  const { kind, code, state, is_node_down: isNodeDown = false, job_count: count, latest } = props.cause;
   const { job, node, execution, since = '', usual_ms: usualMs = null } = latest;
   if (state === 'slow' && execution !== undefined) {
     return (
@@ -43,7 +40,7 @@ export function Solution(props: Props) {
   }
   if (state === 'late') {
     // The node isn't the cause if the run had to wait for a server, a pool or an earlier run.
-    if (execution !== undefined && node !== undefined && !title.includes(node))
+    if (execution !== undefined && code !== 'busy_node' && kind !== 'node')
       return (
         <Link className="button low" href={whyPath(job, latest.scheduled_at ?? since)}>
           Why?
@@ -55,21 +52,20 @@ export function Solution(props: Props) {
       </Link>
     );
   }
-  if (isNeverDue(props.cause)) {
+  if (code === 'no_next_run') {
     return (
       <FormLink job={job} className="button low" href={`${jobPath(job)}/edit`}>
         Edit schedule
       </FormLink>
     );
   }
-  if (isAboutCrontab(props.cause)) {
+  if (kind === 'crontab') {
     return <CrontabsLink>View crontabs</CrontabsLink>;
   }
   // As long as there is no node for the runs, they can't be repeated.
   if (
     state === 'never_runs' ||
-    (state === 'missed' && hasNoNode.test(title)) ||
-    (kind === 'node' && state === 'missed' && title.endsWith(' is down'))
+    (state === 'missed' && (code === 'no_node' || isNodeDown))
   ) {
     return (
       <Link className="button low" href="/nodes">

@@ -9,7 +9,7 @@ export type Cause = Problems['causes'][number];
 export const problemPath = (id: string): string => `/problems/${id}`;
 
 /** An outage that still lasts can't be stored, so it has no page yet. */
-export const hasPage = ({ kind, title }: Cause): boolean => kind !== 'late' || title !== 'No leader';
+export const hasPage = ({ code }: Cause): boolean => code !== 'no_leader';
 
 /** Formats a time of day within a sentence: "at 14:32" or, for a different day, "Thu 14:32". */
 const atClock = (at: string): string => timeOfDay(at).replace(/^(?=\d\d:)/, 'at ');
@@ -28,23 +28,17 @@ export interface Sentence {
  */
 const exceededTime = ({ job_count: count, latest }: Cause): string | null => (count === 1 ? timeLimitOf(latest) : null);
 
-/** Whether the schedule of a job has no due time in the future. */
-export const isNeverDue = ({ state, title }: Cause): boolean => state === 'never_runs' && title === 'No next run';
-
-/** Whether cron also runs the crontab line of a job, or neither of them does. */
-export const isAboutCrontab = ({ state, title }: Cause): boolean =>
-  state === 'runs_twice' || title === 'Run by neither cron nor Carillon';
-
 /** Whether the runs are due, but haven't started yet. A run that has started late has an execution. */
 const isUnstarted = ({ state, execution }: Problem): boolean => state === 'late' && execution === undefined;
 
 /** The headline of a problem: the error, or what is wrong with a single job. */
 export function titleOf(cause: Cause): Sentence {
-  const { kind, title, latest, since, until } = cause;
+  const { kind, state, title, latest, since, until } = cause;
   const limit = exceededTime(cause);
   if (limit !== null) return { job: latest.job, words: `timed out after ${limit}` };
   if (kind === 'slow') return { job: latest.job, words: 'is taking longer than usual' };
-  const isOutage = kind === 'outage' && title.startsWith('No server') && since !== null && until !== null;
+  // The title of the server has the times of the cluster's zone, not those of the browser.
+  const isOutage = kind === 'outage' && state !== 'late' && since !== null && until !== null;
   return { job: null, words: isOutage ? `No server ${periodWords(since, until)}` : title };
 }
 
@@ -88,7 +82,7 @@ export function effectOf(cause: Cause, nowMs = Date.now()): Sentence {
     const usual = usualMs === null ? `Failed ${timesOf(latest)}` : `Usually ${roughly(usualMs)}`;
     return { job: null, words: [usual, change].filter((part) => part !== '').join('. ') };
   }
-  const effect = isNeverDue(cause) ? neverDueWords(latest) : effectOnJob(latest);
+  const effect = cause.code === 'no_next_run' ? neverDueWords(latest) : effectOnJob(latest);
   return { job: latest.job, words: change === '' ? effect : `${effect}. ${change}` };
 }
 
@@ -107,7 +101,7 @@ function effectOnJobs(cause: Cause): string {
     const others = count - (cause.started_late ?? 0);
     return `${others === 1 ? '1 job missed a run or was' : `${number(others)} jobs missed a run or were`} interrupted${lateStartsOf(cause)}`;
   }
-  if (cause.kind === 'node' && (state !== 'lost' || cause.title.endsWith(' is down')))
+  if (cause.kind === 'node' && (state !== 'lost' || cause.is_node_down === true))
     return `${jobs} were interrupted, or need this node`;
   switch (state) {
     case 'lost':
@@ -158,7 +152,9 @@ function timesOf({ at, since, failures, scheduled_at: due }: Problem): string {
   if (since === undefined || failures === 1) return atClock(at);
   if (failures === undefined) return `in all runs since ${timeOfDay(since)}`;
   if (failures > 2) return `${number(failures)} times since ${timeOfDay(since)}`;
-  const [first, last] = [atClock(since), atClock(due ?? at)];
+  // A rerun has the due time of the run that it repeats.
+  const isRerun = due === undefined || Date.parse(due) <= Date.parse(since);
+  const [first, last] = [atClock(since), atClock(isRerun ? at : due)];
   if (first === last) return `twice ${first}`;
   return `${first} and ${first.startsWith('at ') ? last.slice(3) : last.replace(/^at /, 'today ')}`;
 }
@@ -191,4 +187,12 @@ export function detailOf({ state, error = '', attempt = 1, failures = 1, ...othe
         .filter((part) => part !== '')
         .join(', ');
   }
+}
+
+/** Says who is working on a problem. */
+export function workOf(acknowledged: Cause['acknowledged']): string {
+  if (acknowledged === null) return 'Nobody has acknowledged this problem.';
+  const { who, at, until, note } = acknowledged;
+  const end = until === null ? '' : `, until ${timeOfDay(until)}`;
+  return `${who} is working on it since ${timeOfDay(at)}${end}${note === '' ? '' : `: ${note}`}`;
 }

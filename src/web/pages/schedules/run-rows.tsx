@@ -13,6 +13,7 @@ import { scheduleWords } from '../../format/schedule.ts';
 import { shownRunStates } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../format/trigger.ts';
+import { useClusterZone } from '../../api/cluster-zone.ts';
 import { zoneLabel } from '../../format/zone.ts';
 import { type Entry, type Item, periodOf, type Row } from './agenda-rows.ts';
 
@@ -110,6 +111,7 @@ interface RunProps {
 
 function Run({ state, reason, item, time }: RunProps) {
   const { job, execution } = item;
+  const clusterZone = useClusterZone();
   const isUnrun = state === 'skipped' || state === 'missed';
   const repeated = repetitionWords({ ...item, scheduled_at: item.at });
   return (
@@ -125,7 +127,7 @@ function Run({ state, reason, item, time }: RunProps) {
         </Link>
       </span>
       <span className="one-line quiet note">
-        {[isUnrun ? reasonWords(reason) : timingOf(item), repeated].filter((text) => text !== '').join('. ')}
+        {[isUnrun ? reasonWords(reason) : timingOf(item, clusterZone), repeated].filter((text) => text !== '').join('. ')}
       </span>
       {isUnrun ? (
         <Link className="link" href={whyPath(job, item.at)}>
@@ -157,7 +159,7 @@ function isAtHour(schedule: string): boolean {
 }
 
 /** Describes when the job runs, or is retried. A time zone is added if its local time differs from that of the browser. */
-function timingOf(item: Item): string {
+function timingOf(item: Item, clusterZone: string): string {
   if (item.skipped === true) return 'A user has skipped this run';
   if (item.paused_after_failures !== undefined)
     return `Paused after ${countText(item.paused_after_failures, 'failure')} in a row`;
@@ -165,7 +167,7 @@ function timingOf(item: Item): string {
   if (item.next_attempt !== undefined) return nextAttemptWords(item.next_attempt);
   if (item.planned === true) return 'Planned run';
   if (item.trigger) return triggerWords({ trigger: item.trigger, scheduled_at: item.at });
-  const zone = isAtHour(item.schedule) ? zoneLabel({ ...item, next: item.at }) : '';
+  const zone = isAtHour(item.schedule) ? zoneLabel({ ...item, next: item.at }, clusterZone) : '';
   const words = scheduleWords(item);
   return zone === '' ? words : `${words}, ${zone.replace(/^.*\//, '').replaceAll('_', ' ')} time`;
 }

@@ -26,9 +26,11 @@ let objects: Map<string, string>;
 let answers: number[];
 /** The pauses between attempts. */
 let pauses: number[];
+let changed: () => void;
 
 beforeEach(async () => {
   [objects, answers, pauses] = [new Map(), [], []];
+  changed = () => undefined;
   folder = new TemporaryFolder();
   harness = new ActorHarness<never>();
   server = createServer((request, response) => {
@@ -78,6 +80,7 @@ const open = (accounts: Record<string, S3Account> = { main: account }): OutputAr
       accounts,
       send: sendToS3,
       nowMs: () => Date.now(),
+      errorChanged: () => changed(),
       timers: {
         after(delayMs, fire) {
           pauses.push(delayMs);
@@ -143,6 +146,18 @@ it('repeats failed uploads after increasing pauses, and logs the failure once', 
 });
 
 it.each([
+  [[503], []],
+  [[403, 403, 403, 403], ['the storage responded with 403', '']],
+])('after the responses %j, reports the errors %j', async (statuses, errors) => {
+  answers.push(...statuses);
+  const [archive, reported] = [open(), [] as string[]];
+  changed = () => reported.push(archive.error);
+  run(archive, '1-n', ['one\n']);
+  await waitUntil(() => isEmpty() && harness.lines.length > 1, { what: 'the output is uploaded' });
+  expect(reported).toEqual(errors);
+});
+
+it.each([
   ['a wrong key', () => ({ ...account, credentials: { ...credentials, secretKey: 'wrong' } })],
   ["a storage that can't be reached", () => ({ ...account, endpoint: 'http://127.0.0.1:1' })],
 ])('an account with %s does not delay the others', async (_, broken) => {
@@ -154,7 +169,7 @@ it.each([
       return systemTimers.after(0, () => undefined);
     },
   };
-  const options = { folder: join(folder.path, 'uploads'), accounts, send: sendToS3, nowMs: () => Date.now(), timers };
+  const options = { folder: join(folder.path, 'uploads'), accounts, send: sendToS3, nowMs: () => Date.now(), timers, errorChanged: changed };
   const archive = new OutputArchive(options, harness.context.log);
   const events = { output: () => undefined, ended: () => undefined };
   archive.follow({ job: 'a', id: '1-n', settings: {}, isOutside: false }, events).ended(succeeded);

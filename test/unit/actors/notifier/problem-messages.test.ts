@@ -17,6 +17,7 @@ let notifier: ActorHarness<NotifierCommand>;
 let state: StateHarness;
 let mails: Mail[];
 let chats: string[];
+let posts: string[];
 let isMailServerStuck: boolean;
 let isMailServerDown: boolean;
 /** Whether the cluster refuses new commands, because a server has not been upgraded. */
@@ -25,7 +26,7 @@ let isUpgrading: boolean;
 function startLeader(atMs: number): void {
   notifier = new ActorHarness<NotifierCommand>('notifier', atMs);
   const senders = {
-    http: async () => undefined,
+    http: async ({ body }: { readonly body: string }) => void posts.push(body),
     async mail(_: unknown, mail: Mail): Promise<void> {
       if (isMailServerDown) throw new Error('connection refused');
       if (isMailServerStuck) await new Promise(() => undefined);
@@ -108,7 +109,7 @@ async function pass(seconds: number): Promise<readonly string[]> {
 
 beforeEach(async () => {
   [mails, chats, told, isMailServerStuck, isUpgrading] = [[], [], 0, false, false];
-  isMailServerDown = false;
+  [isMailServerDown, posts] = [false, []];
   state = new StateHarness();
   startLeader(T0);
   await pass(60);
@@ -204,6 +205,7 @@ describe('a database that fails', () => {
     for (const [at, job] of jobs.entries())
       end([job], 'failed', ['is down', 'refused', 'no route', 'gone', 'broken'][at]);
     expect(await pass(5)).toEqual(['5 jobs failed']);
+    for (const { id } of openProblems(state.reader)) expect(mails[0]?.text).toContain(`https://jobs/ui/problems/${id}`);
     end(jobs, 'success');
     expect(await pass(5)).toEqual(['5 jobs succeeded again']);
     expect(mails[1]?.thread?.references).toEqual([mails[0]?.thread?.id]);
@@ -259,6 +261,7 @@ it('a node that is down is one message about its interrupted and missed runs', a
     type: 'recordFindings',
     nowMs: state.nowMs,
     nodes: [{ node: nodeName('n0'), tags: { gpu: 'yes' } }],
+    reports: [],
     jobs: [],
     expired: [],
   });
@@ -317,4 +320,29 @@ it('the owner of a job gets the email about a success after the one about the ea
   await pass(3);
   isMailServerDown = false;
   expect(await pass(40)).toEqual([`job0 failed on n0: exit status 1 (${REFUSED})`, 'job0 succeeded again on n0']);
+});
+
+it('the requests to a program about a failure, an alarm and the recovery link to their problem', async () => {
+  const notify: NotifyPolicy = { on: ['failure', 'recovery'], to: ['webhook:http://pager/'], overdueAfter: '1m' };
+  const jobs = create(1, { schedule: '@every 1s', notify });
+  end(jobs, 'failed');
+  const [{ id } = { id: '' }] = openProblems(state.reader);
+  await pass(70);
+  end(jobs, 'success');
+  await pass(2);
+  const linked = { problem: id, link: `https://jobs/ui/problems/${id}` };
+  expect(posts.map((body) => JSON.parse(body))).toMatchObject(
+    ['failure', 'overdue', 'recovery'].map((event) => ({ event, ...linked })),
+  );
+});
+
+it.each([
+  [['load'], 'load will not start until job0 succeeds.'],
+  [['load', 'report'], 'These later jobs of the chain will not start: load, report.'],
+])('an email names the blocked jobs %j', async (blocked, sentence) => {
+  const jobs = create(1);
+  for (const [at, name] of blocked.entries()) state.setJob(name, { schedule: '', parentJob: blocked[at - 1] ?? 'job0' });
+  end(jobs, 'failed');
+  await pass(5);
+  expect(mails[0]?.text).toContain(sentence);
 });

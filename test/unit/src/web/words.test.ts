@@ -10,6 +10,7 @@ import { scheduleWords, specWords } from '../../../../src/web/format/schedule.ts
 import { nextMorning, timeOfDay } from '../../../../src/web/format/time-of-day.ts';
 import { startWords, triggerWords } from '../../../../src/web/format/trigger.ts';
 import { fateOf, scheduledDuringBackfill, waitingSentence } from '../../../../src/web/format/waiting.ts';
+import { ownZone, zoneLabel } from '../../../../src/web/format/zone.ts';
 import { currentAddressOf } from '../../../../src/web/layout/old-links.ts';
 import { type Cause, effectOf, othersOf } from '../../../../src/web/pages/problems/words.ts';
 
@@ -119,6 +120,8 @@ it('a job that has failed twice names both days, and the times at which it was d
   const [due, at] = [new Date(2027, 0, 20, 0, 49), new Date(2027, 0, 20, 0, 53)];
   expect(failed(new Date(2027, 0, 19, 0, 50), due, at)).toBe('failed Tue 00:50 and today 00:49');
   expect(failed(new Date(2027, 0, 20, 0, 19), due, at)).toBe('failed at 00:19 and 00:49');
+  // A rerun has the due time of the first failure.
+  expect(failed(new Date(2027, 0, 20, 0, 49, 1), due, at)).toBe('failed at 00:49 and 00:53');
 });
 
 it.each([
@@ -137,7 +140,21 @@ it.each([
   ],
   ['never_runs', 'it expired yesterday', 'No next run', 'It expired yesterday'],
 ])('the page of a job describes a problem with state %s, error "%s" and title "%s"', (state, error, title, words) => {
-  expect(problemSentence({ job: 'a', state, error } as Problem, title)).toBe(words);
+  const code = title === 'No next run' ? 'no_next_run' : 'no_node';
+  expect(problemSentence({ job: 'a', state, error } as Problem, { code, title })).toBe(words);
+});
+
+it('the page of an overdue job says that it is overdue, not that it missed a run', () => {
+  const alarm = 'it has not succeeded for 1h';
+  expect(problemSentence({ job: 'a', state: 'missed', error: alarm, alarm })).toBe('It has not succeeded for 1h');
+});
+
+it("a schedule without a time zone is labelled with the cluster's zone, whatever offset its next run has", () => {
+  const job = { schedule: '0 0 7 * * *', timezone: '', parent_job: '', next: '2027-01-20T23:00:00Z' };
+  // No test machine has one of these zones.
+  expect(zoneLabel(job, 'Pacific/Chatham')).toBe('Pacific/Chatham');
+  expect(zoneLabel({ ...job, timezone: 'Pacific/Marquesas' }, 'Pacific/Chatham')).toBe('Pacific/Marquesas');
+  expect([zoneLabel(job, ownZone), zoneLabel(job, '')]).toEqual(['', '']);
 });
 
 describe('the next run of a job', () => {

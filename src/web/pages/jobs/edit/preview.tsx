@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { Diff } from '../../../components/diff.tsx';
-import { DueTimes, dueWords, zoneWords } from '../../../components/due-times.tsx';
+import { DueTimes, DueWords, ZoneWords } from '../../../components/due-times.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
 import { afterWords } from '../../../format/after.ts';
@@ -46,7 +46,7 @@ export function NextRuns({ draft }: { readonly draft: Draft }) {
         <h2>Next runs</h2>
         <span className="push" />
         <span className="quiet">
-          {preview === null || preview.times.length === 0 ? '' : zoneWords(preview.times, zone)}
+          <ZoneWords times={preview?.times ?? []} zone={zone} />
         </span>
       </div>
       {preview !== null && preview.error === null && (
@@ -142,7 +142,7 @@ export function NextLine({ draft }: { readonly draft: Draft }) {
       onClick={() => document.querySelector('.next-runs')?.scrollIntoView({ block: 'start' })}
     >
       <b>Next</b>
-      <span className="one-line">{dueWords(next, textAt(draft, 'timezone'))}</span>
+      <span className="one-line"><DueWords time={next} zone={textAt(draft, 'timezone')} /></span>
       <span className="push" />
       <Icon name="down" />
     </button>

@@ -11,6 +11,7 @@ import { jobPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
+import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { zoneLabel } from '../../../format/zone.ts';
 import { JobMenu } from '../list/job-menu.tsx';
 import type { ActionKind } from '../list/use-job-actions.ts';
@@ -28,7 +29,7 @@ interface Props {
 
 export function JobHead({ job, state, next, start, runWith, backfill, rename }: Props) {
   const { name, displayname, owner, owner_email: email, disabled } = job;
-  const zone = zoneLabel(job);
+  const zone = zoneLabel(job, useClusterZone());
   const pause = pauseOf(usePauses(), job);
   return (
     <div className="job-head">

@@ -11,7 +11,7 @@ import { isWebPage } from '../../../format/web-page.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { Acknowledge, AcknowledgeButton, ReopenButton } from '../../problems/acknowledge.tsx';
 import { useProblemsOf, useRenewProblems } from '../../problems/count.tsx';
-import { othersOf, textOf, titleOf } from '../../problems/words.ts';
+import { hasPage, othersOf, problemPath, textOf, titleOf, workOf } from '../../problems/words.ts';
 
 /** Number of actions that are shown at first. */
 const fewActions = 4;
@@ -28,23 +28,19 @@ export function Incident({ job: { name, metadata } }: { readonly job: Job }) {
   const cause = answer?.body.causes[0];
   if (problem === undefined || cause === undefined) return null;
   const { acknowledged } = cause;
-  const others = othersOf(cause);
   const runbook = runbookOf(metadata);
   return (
     <section className="incident" aria-label="Current problem">
       <div className="item">
         <State state={problemStates[problem.state]} iconOnly />
         <div>
-          <h2>{problemSentence(problem, cause.title)}</h2>
-          <p>
-            {acknowledged === null
-              ? 'Nobody has acknowledged this problem.'
-              : `${acknowledged.who} is working on it since ${timeOfDay(acknowledged.at)}${untilWords(acknowledged.until)}${noteWords(acknowledged.note)}`}
-          </p>
-          {others !== null && (
+          <h2>{problemSentence(problem, cause)}</h2>
+          <p>{workOf(acknowledged)}</p>
+          {problem.alarm !== undefined && problem.alarm !== problem.error && <p>Overdue: {problem.alarm}</p>}
+          {hasPage(cause) && (
             <p>
-              {others}{' '}
-              <Link className="link" href="/problems">
+              {othersOf(cause)}{' '}
+              <Link className="link" href={problemPath(cause.id)}>
                 View problem
               </Link>
             </p>
@@ -75,9 +71,6 @@ function runbookOf(metadata: Job['metadata']): string | null {
   const url = metadata?.runbook ?? '';
   return isWebPage(url) ? url : null;
 }
-
-const untilWords = (until: string | null): string => (until === null ? '' : `, until ${timeOfDay(until)}`);
-const noteWords = (note: string): string => (note === '' ? '' : `: ${note}`);
 
 /** What users have done with the job since the problem began. */
 function Actions({ name, since }: { readonly name: string; readonly since: string | undefined }) {

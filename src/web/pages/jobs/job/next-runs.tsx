@@ -5,7 +5,7 @@ import { request } from '../../../api/client.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
-import { DueTimes, zoneWords } from '../../../components/due-times.tsx';
+import { DueTimes, ZoneWords } from '../../../components/due-times.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { afterWords, awaitedBy } from '../../../format/after.ts';
 import { nextRun } from '../../../format/job-state.ts';
@@ -52,7 +52,7 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
       <div className="section-head">
         <h2>Next runs</h2>
         <span className="push" />
-        <span className="quiet">{times.length > 0 && zoneWords(times, timezone)}</span>
+        <span className="quiet"><ZoneWords times={times} zone={timezone} /></span>
         {times.length > 0 && next !== null && <SkipNext job={job} next={next} renew={renew} />}
       </div>
       {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} />}

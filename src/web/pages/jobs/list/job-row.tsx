@@ -14,6 +14,7 @@ import { countText } from '../../../format/formats.ts';
 import { isUnwell, jobState, nextRun } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
+import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { zoneLabel } from '../../../format/zone.ts';
 import { JobMenu } from './job-menu.tsx';
 import type { ShownJob } from './steady-order.ts';
@@ -82,7 +83,7 @@ export const JobRow = memo(function JobRow(props: Props) {
 
 /** Shows the time zone of the job's schedule, if its local time differs from that of the browser. */
 function ZoneLabel({ job }: { readonly job: ListedJob }) {
-  const label = zoneLabel(job);
+  const label = zoneLabel(job, useClusterZone());
   return label === '' ? null : <span className="quiet"> {label}</span>;
 }
 

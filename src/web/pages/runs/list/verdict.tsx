@@ -1,6 +1,7 @@
 import type { ReactNode } from 'react';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { countText, locale } from '../../../format/formats.ts';
+import { missedWords } from './missed-words.ts';
 import { type JobToRun, jobsToRun, type RunSummary } from './summary.ts';
 
 interface Props {
@@ -19,8 +20,8 @@ export function Verdict({ summary, rerun }: Props) {
       <Figure count={jobs.failing} state="failed" section="failing">
         {jobs.failing === 1 ? 'job' : 'jobs'} still failing
       </Figure>
-      <Figure count={jobs.missed} state="missed" section="missed">
-        {jobs.missed === 1 ? 'job' : 'jobs'} did not run
+      <Figure count={runs.missed} state="missed" section="missed">
+        {missedWords(summary)}
       </Figure>
       <Figure count={jobs.recovered} section="recovered">
         {jobs.recovered === 1 ? 'job' : 'jobs'} failed, then recovered

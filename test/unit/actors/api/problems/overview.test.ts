@@ -304,7 +304,7 @@ describe('job problems', () => {
     api.state.setJob('a');
     for (const _ of [1, 2]) run('a', 'failed', 'signal: killed\ncopying file 4711\n');
     const { causes: all, problems } = get('/v1/problems');
-    expect(problemSentence(problems[0], all[0].title)).toMatch(
+    expect(problemSentence(problems[0], all[0])).toMatch(
       /^Failed 2 times in a row since .*: Ended by a signal \(killed\)$/,
     );
   });

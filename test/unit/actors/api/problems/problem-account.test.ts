@@ -1,7 +1,10 @@
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { uploadErrorTag } from '../../../../../src/state/nodes/targets.ts';
 import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
+import { jobState } from '../../../../../src/web/format/job-state.ts';
 import { effectOf } from '../../../../../src/web/pages/problems/words.ts';
+import { missedWords } from '../../../../../src/web/pages/runs/list/missed-words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
@@ -67,6 +70,8 @@ it('the page of a problem has its jobs, log, blocked jobs, runbook and actions, 
     ],
     runbooks: ['https://wiki/db'],
   });
+  const [{ run: stop }] = get('/v1/problems').causes[0].blocked;
+  expect(get(`/v1/runs/${stop}/chain`).runs.map(({ job }: { job: string }) => job)).toEqual(['extract', 'load', 'report']);
   run('extract', 'success');
   expect(get(`/v1/problems/${id}`)).toMatchObject({
     resolved_at: expect.stringContaining('07:05:40'),
@@ -192,6 +197,11 @@ it('an outage of the server is one problem with its missed, late and interrupted
     job_count: 4,
     runs: { failed: 1, missed: 46, late: 1 },
   });
+  run('often', 'success');
+  pass(1_000);
+  const summary = get('/v1/runs/summary');
+  expect(`${summary.runs.missed} ${missedWords(summary)}`).toBe('46 runs of 2 jobs did not start');
+  expect([...summary.failing, ...summary.missed].map(({ problem }) => problem)).toEqual([onlyId(), onlyId()]);
 });
 
 it('an overdue job is a problem until it succeeds, or belongs to the problem that makes it fail', () => {
@@ -261,4 +271,38 @@ it('the title of an outage has the times of the requested time zone', () => {
   const item = { name: jobName('a'), scheduleRevision: api.state.job('a').scheduleRevision, next: null };
   api.state.apply({ type: 'missed', items: [{ ...item, fromMs: nowMs, toMs: nowMs, count: 1, reason: '' }], nowMs });
   expect(get('/v1/problems?timezone=Asia/Singapore').causes).toMatchObject([{ title: 'No server at 15:05' }]);
+});
+
+it('nodes whose uploads to S3 are refused are one problem, until all can upload again', () => {
+  const refused = (name: string) => ({ ...testMember, name: nodeName(name), tags: { [uploadErrorTag]: 'status 403' } });
+  api.members = [testMember, refused('a'), refused('b')];
+  const id = onlyId();
+  expect(acknowledge(id).status).toBe(200);
+  expect(get('/v1/problems').nodes).toMatchObject([{ title: "2 nodes can't store outputs in S3: status 403" }]);
+  const index = api.state.reader.appliedIndex();
+  api.watchProblems();
+  expect(api.state.reader.appliedIndex()).toBe(index);
+  api.members = [testMember, refused('b')];
+  const title = "Node b can't store outputs in S3: status 403";
+  expect(get(`/v1/problems/${id}`)).toMatchObject({ kind: 'upload', title, node: 'b', resolved_at: null });
+  api.members = [testMember];
+  expect(get('/v1/resolved-problems')).toMatchObject([{ id, title }]);
+});
+
+it.each(['open', 'resolved'])('deleting the executions of a job removes their lines from its %s problem', (when) => {
+  api.state.setJob('a');
+  run('a', 'failed', 'ERROR wrong password hunter2');
+  const id = onlyId();
+  if (when === 'resolved') run('a', 'success');
+  api.send('DELETE', '/v1/jobs/a/executions');
+  expect(get(`/v1/problems/${id}`)).toMatchObject({ title: 'Error no longer stored', log: null });
+  expect(JSON.stringify([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')])).not.toContain('hunter2');
+});
+
+it('a job that waits for a retry is shown as waiting, and is no problem yet', () => {
+  api.state.setJob('a', { retries: 1 });
+  pass(1_000);
+  api.state.launch('a', 0);
+  for (const record of api.state.running('a')) api.state.finish(record, 'failed');
+  expect([jobState(get('/v1/jobs?runs=1')[0]), get('/v1/problems').causes]).toEqual(['waiting', []]);
 });

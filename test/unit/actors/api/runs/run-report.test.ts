@@ -104,6 +104,26 @@ describe('GET /v1/runs/summary', () => {
     expect(names(summary().failing)).toEqual(['Exit code 3: b', 'Ended by a signal (killed): a']);
   });
 
+  it('groups jobs as their problems do, even if their last errors differ', () => {
+    for (const name of ['a', 'b']) set(name);
+    for (const name of ['a', 'b']) run(name, 1, 'failed', 'exit status 1\nno route\n');
+    for (let hour = 2; hour < 15; hour += 1) run('b', hour, 'failed', 'exit status 1\ndisk full\n');
+    const [{ id }] = JSON.parse(textOf(api.send('GET', '/v1/problems'))).causes;
+    // The problem only counts the runs of the first period, and lists those of the second one.
+    for (const hour of [3, 15]) {
+      const { failing } = get(`/summary?from=${timeText(0)}&to=${timeText(hour)}`);
+      expect([names(failing), failing[0].problem]).toEqual([['no route: b a'], id]);
+    }
+  });
+
+  it('names the error of a run that belongs to no problem', () => {
+    set('a', 'Data', { disabled: true });
+    api.state.nowMs = at(1);
+    api.state.run('a');
+    end('a', 'failed', 'exit status 1\nno route\n');
+    expect(names(summary().failing)).toEqual(['no route: a']);
+  });
+
   it('lists runs that a user has stopped, but does not count them as failed', () => {
     set('a');
     api.state.nowMs = at(1);

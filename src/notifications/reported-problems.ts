@@ -1,0 +1,117 @@
+import type { TimeSliced } from '../common/time-slices.ts';
+import { type ExecutionId, executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
+import type { StateReads } from '../state/machine/reads.ts';
+import { causeOfFailure, groupOf } from '../state/problems/causes.ts';
+import { jobSlices, openProblems, resolvedProblems } from '../state/problems/problem-reads.ts';
+import type { AffectedJob, Problem } from '../state/problems/records.ts';
+import { readFailure } from '../state/problems/stored-failure.ts';
+import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
+import { findExecution } from '../state/runs/history/stored-outcomes.ts';
+import type { ExecutionRecord } from '../state/runs/records.ts';
+import { reportLimits } from '../state/runs/report/limits.ts';
+import type { TroubledJob } from '../state/runs/report/report.ts';
+import { capital, titleOfCause, titleOfProblem } from './problem-titles.ts';
+
+/** A job in a group. */
+export interface GroupedJob extends TroubledJob {
+  /** The last failed execution. Null if it is no longer stored. */
+  readonly execution: ExecutionId | null;
+}
+
+/** The jobs of a report whose last failed or missed runs belong to the same problem. */
+export interface JobGroup {
+  readonly status: TroubledJob['status'];
+  /** Null if the runs are older than the stored problems, or if their jobs were disabled. */
+  readonly problem: string | null;
+  /** Null if the jobs were missed because no server could launch them, or if the error is no longer stored. */
+  readonly error: string | null;
+  readonly jobs: GroupedJob[];
+}
+
+type Sources = Pick<StateReads, 'get' | 'scan' | 'run' | 'outputPart'>;
+
+/** Number of jobs whose executions are read in one slice, which takes a few milliseconds. */
+const JOBS_PER_SLICE = 10;
+/** Maximum length of an error in a report. Longer ones are cut off. */
+const MAX_ERROR_CHARACTERS = 256;
+
+/** Groups the jobs of a report, latest first. Returns at most `reportLimits.reportedJobs` jobs with each status. */
+export function* groupByProblem(state: Sources, all: readonly TroubledJob[]): TimeSliced<readonly JobGroup[]> {
+  const sorted = all.toSorted((a, b) => b.lastMs - a.lastMs || (a.job < b.job ? -1 : 1));
+  const jobs = [...Map.groupBy(sorted, ({ status }) => status).values()].flatMap((same) =>
+    same.slice(0, reportLimits.reportedJobs),
+  );
+  const problems = yield* findProblemsOf(state, jobs);
+  const groups = new Map<string, JobGroup>();
+  for (const [read, job] of jobs.entries()) {
+    if (read % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+    const { status, job: name, lastMs: dueMs } = job;
+    const record = status === 'missed' ? undefined : findExecution(state, { job: name, dueMs }, true);
+    const problem = problems.get(job);
+    const { key, title } =
+      problem === undefined ? describeRun(state, job, record) : { key: problem.id, title: titleIn(status, problem) };
+    const error = title?.slice(0, MAX_ERROR_CHARACTERS) ?? null;
+    const group = groups.get(`${status} ${key}`) ?? { status, problem: problem?.id ?? null, error, jobs: [] };
+    groups.set(`${status} ${key}`, group);
+    const execution = record === undefined ? null : executionId(record.stamp, record.node);
+    group.jobs.push({ ...job, execution, recoveredMs: recoveryOf(state, job) });
+  }
+  return [...groups.values()];
+}
+
+function titleIn(status: TroubledJob['status'], problem: Problem): string | null {
+  const { code } = problem.cause;
+  const hasNoError = code === 'unknown_error' || (code === 'no_server' && status === 'missed');
+  return hasNoError ? null : titleOfProblem(problem, null);
+}
+
+/** Returns the stored problem of the last failed or missed run of each job. */
+function* findProblemsOf(state: Sources, jobs: readonly TroubledJob[]): TimeSliced<ReadonlyMap<TroubledJob, Problem>> {
+  const found = new Map<TroubledJob, Problem>();
+  if (jobs.length === 0) return found;
+  const byName: ReadonlyMap<JobName, readonly TroubledJob[]> = Map.groupBy(jobs, ({ job }) => job);
+  const sinceMs = wallMs(Math.min(...jobs.map(({ lastMs }) => lastMs)));
+  for (const problem of [...resolvedProblems(state, sinceMs), ...openProblems(state)]) {
+    for (const slice of jobSlices(state, problem.id)) {
+      for (const affected of slice)
+        for (const job of byName.get(affected.job) ?? []) if (hasRun(problem, affected, job)) found.set(job, problem);
+      yield;
+    }
+  }
+  return found;
+}
+
+function hasRun({ openedMs }: Problem, { runs, totals }: AffectedJob, { status, lastMs }: TroubledJob): boolean {
+  const isMissed = status === 'missed';
+  const stored = runs.filter(({ state }) => state !== 'late' && (state === 'missed') === isMissed);
+  if (stored.some(({ dueMs, atMs }) => dueMs <= lastMs && lastMs <= (isMissed ? atMs : dueMs))) return true;
+  // Runs before the stored ones are only counted.
+  const isCounted = stored.reduce((sum, { count }) => sum + count, 0) < totals[isMissed ? 'missed' : 'failed'];
+  return isCounted && openedMs <= lastMs && lastMs < (runs[0]?.dueMs ?? 0);
+}
+
+/** Names a run that belongs to no stored problem. Runs with the same key are listed together. */
+function describeRun(
+  state: Sources,
+  { job, status, result, reason }: TroubledJob,
+  record: ExecutionRecord | undefined,
+): { readonly key: string; readonly title: string | null } {
+  if (status === 'missed' && reason !== undefined && reason.code !== 'not_in_time') {
+    const title = capital(explainSkip(reason).text);
+    return { key: title, title };
+  }
+  if (record === undefined) return { key: '', title: null };
+  const { error = '', lastLine = '' } = readFailure(state, record) ?? {};
+  const { node, values } = record;
+  const cause = causeOfFailure({ job, isLost: result === 'lost', node, error, lastLine, values });
+  return cause.key === '' ? { key: job, title: 'Failed' } : { key: groupOf(cause), title: titleOfCause(cause) };
+}
+
+/**
+ * Returns when the job recovered: the end of its first successful run after the failures. If that run is no longer
+ * stored, returns its due time. Null if the job has not recovered.
+ */
+function recoveryOf(state: Sources, { job, recoveredMs }: TroubledJob): WallMs | null {
+  const record = recoveredMs === null ? undefined : findExecution(state, { job, dueMs: recoveredMs }, false);
+  return record === undefined ? recoveredMs : wallMsOf(record.finishedAtNs);
+}

@@ -1,0 +1,48 @@
+import type { JobName, Stamp } from '../../common/units.ts';
+import { childrenOf } from '../jobs/apply-rename.ts';
+import type { StateReads } from '../machine/reads.ts';
+import type { AffectedJob } from './records.ts';
+
+export const limits = {
+  /** Maximum number of blocked jobs that are listed for a problem, and of its jobs that are examined to find them. */
+  blockedJobs: 100,
+} as const;
+
+/** A job of a chain that won't start, because the problem affects a job before it. */
+export interface BlockedJob {
+  readonly job: JobName;
+  /** The parent whose success it waits for. */
+  readonly after: JobName;
+  /** The failed run at which the chain has stopped. Null if the chain didn't begin. */
+  readonly stop: { readonly job: JobName; readonly runStamp: Stamp } | null;
+}
+
+const isStopped = ({ failures, misses, condition }: AffectedJob): boolean =>
+  failures + misses > 0 || (condition !== null && condition.state !== 'slow' && condition.state !== 'runs_twice');
+
+/** Returns the jobs that only start after a success of the affected ones. */
+export function findBlockedJobs(
+  state: Pick<StateReads, 'job'>,
+  affected: readonly AffectedJob[],
+): readonly BlockedJob[] {
+  const stopped = affected.filter((one) => one.end === null && isStopped(one));
+  const isAffected = new Set(stopped.map(({ job }) => job));
+  const parents = new Map(
+    stopped
+      .slice(0, limits.blockedJobs)
+      .map(({ job, latest }) => [job, latest?.run.runStamp ? { job, runStamp: latest.run.runStamp } : null]),
+  );
+  const blocked: BlockedJob[] = [];
+  // The map grows while it is iterated, because a blocked job blocks its own children.
+  for (const [name, stop] of parents) {
+    const parent = state.job(name);
+    for (const { name: job, disabled, after } of parent === undefined ? [] : childrenOf(state, parent)) {
+      const hasOtherParent = after?.when === 'any' && after.jobs.some((other) => !parents.has(other as JobName));
+      const needsSuccess = (after?.on ?? 'success') === 'success';
+      if (disabled || isAffected.has(job) || parents.has(job) || hasOtherParent || !needsSuccess) continue;
+      if (blocked.push({ job, after: name, stop }) === limits.blockedJobs) return blocked;
+      parents.set(job, stop);
+    }
+  }
+  return blocked;
+}
