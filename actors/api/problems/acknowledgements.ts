@@ -1,4 +1,4 @@
-import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import { lenient, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
@@ -67,6 +67,7 @@ const acknowledgeCause = route('PUT /v1/causes/:cause/acknowledgement', {
   answers: { 200: ['The cause of the problem.', causeSchema] },
   handle(input, services: AcknowledgingServices) {
     const { state, rules, nowMs } = services;
+    const prefix = visibleJobs(input.caller, input.call.request.headers);
     return acknowledge(
       services,
       input.path.cause,
@@ -77,9 +78,9 @@ const acknowledgeCause = route('PUT /v1/causes/:cause/acknowledgement', {
           readActivity(
             services,
             () => false,
-            ({ jobs }) => {
+            (activity) => {
               const times = new LocalTimes(zoneOfJob(rules), nowMs(), 'minute');
-              const situation = { state, times, nowMs: nowMs(), isRunning: (job: JobName) => jobs.has(job) };
+              const situation = { state, prefix, times, nowMs: nowMs(), activity };
               reply(() => causeJson(found, value, situation) ?? refuse('cause_not_found'));
             },
           ),
@@ -89,7 +90,7 @@ const acknowledgeCause = route('PUT /v1/causes/:cause/acknowledgement', {
 
 const acknowledgeProblem = route('PUT /v1/problems/:problem/acknowledgement', {
   id: 'acknowledgeProblem',
-  summary: 'Like `PUT /v1/causes/{cause}/acknowledgement`, but also for a node that is down and affects no job.',
+  summary: 'Like `PUT /v1/causes/{cause}/acknowledgement`, but also for problems that affect no job.',
   ...acknowledging,
   answers: { 200: ['The acknowledgement.', objectOf({ acknowledged: acknowledgedSchema })] },
   handle: (input, services: AcknowledgingServices) =>

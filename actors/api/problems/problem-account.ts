@@ -15,7 +15,14 @@ import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import { type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
-import { acknowledgementJson, causeJson, jobProblemJson, leadingJob, type Situation } from './problem-views.ts';
+import {
+  acknowledgementJson,
+  causeJson,
+  isRunning,
+  jobProblemJson,
+  leadingJob,
+  type Situation,
+} from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
 
 export const limits = {
@@ -42,7 +49,7 @@ const getProblem = route('GET /v1/problems/:problem', {
         services,
         () => false,
         (activity) => {
-          const situation = { state, nowMs: nowMs(), prefix, times, isRunning: (job: JobName) => activity.jobs.has(job) };
+          const situation = { state, nowMs: nowMs(), prefix, times, activity };
           runInSlices(readAccount(problem, situation), after, (account) =>
             reply(() => account ?? refuse('problem_not_found')),
           );
@@ -98,11 +105,8 @@ const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueO
   job: jobs.length === 1 ? jobs[0]?.job : undefined,
 });
 
-function* readAccount(
-  problem: Problem,
-  situation: Situation,
-): TimeSliced<ValueOf<typeof accountSchema> | null> {
-  const { state, nowMs, prefix, times, isRunning } = situation;
+function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueOf<typeof accountSchema> | null> {
+  const { state, nowMs, prefix, times } = situation;
   const jobs = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
   if (jobs.length === 0 && !isOfNode(problem)) return null;
   const open = jobs.filter(({ end }) => end === null);
@@ -135,7 +139,7 @@ function* readAccount(
       if (isDuring && type !== 'acknowledged') done.push({ atMs, by, text, job: name });
     }
     shown.push({
-      problem: { ...jobProblemJson(one, situation), running: (end === null && isRunning(name)) || undefined },
+      problem: { ...jobProblemJson(one, situation), running: (end === null && isRunning(one, situation)) || undefined },
       owner,
       end: end && { how: end.how, at: timeOf(end.atMs) },
       runs: runs.map(({ state, dueMs, count, execution }) => ({

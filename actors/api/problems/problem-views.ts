@@ -9,6 +9,7 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, RunEvidence } from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import type { Activity } from '../runs/activity.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
@@ -22,8 +23,13 @@ export interface Situation {
   readonly prefix: string;
   /** Formats times in the zone of the cluster. */
   readonly times: LocalTimes;
-  /** Whether a job is running, or will be started by a rerun. */
-  readonly isRunning: (job: JobName) => boolean;
+  readonly activity: Activity;
+}
+
+/** Whether a job is running, or will be started by a rerun. A run that can't start isn't running. */
+export function isRunning({ job, condition }: AffectedJob, { activity }: Situation): boolean {
+  const isStuck = condition?.state === 'late' || condition?.state === 'never_runs';
+  return (isStuck ? activity.executing : activity.jobs).has(job);
 }
 
 /** Returns what says most about the trouble of a job: its condition, its latest run, or an alarm. */
@@ -142,7 +148,7 @@ export function causeJson(
   situation: Situation,
   hasEmails = false,
 ): ValueOf<typeof causeSchema> | null {
-  const { state, nowMs, prefix, times, isRunning } = situation;
+  const { state, nowMs, prefix, times } = situation;
   const lead = leadingJob(jobs);
   if (lead === undefined) return null;
   const kind = kindOf(problem.cause);
@@ -174,7 +180,7 @@ export function causeJson(
     jobs: listed.map(({ job }) => job),
     acknowledged: acknowledgementJson(acknowledged),
     job_count: jobs.length,
-    running: jobs.filter(({ job }) => isRunning(job)).length,
+    running: jobs.filter((one) => isRunning(one, situation)).length,
     owners: [...ofOwners.keys()].filter((owner) => owner !== '').sort(),
     context: leadOf(lead).latest?.context ?? [],
     latest: jobProblemJson(lead, situation),
@@ -184,6 +190,10 @@ export function causeJson(
     next: nexts.sort()[0],
     blocked: findBlockedJobs(state, jobs)
       .filter(({ job, after }) => job.startsWith(prefix) && after.startsWith(prefix))
-      .map(({ job, after, stop }) => ({ job, after, run: stop && state.run(stop) ? String(stop.runStamp) : undefined })),
+      .map(({ job, after, stop }) => ({
+        job,
+        after,
+        run: stop && state.run(stop) ? String(stop.runStamp) : undefined,
+      })),
   };
 }

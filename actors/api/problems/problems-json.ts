@@ -11,6 +11,7 @@ import { type ProblemState, problemStates, type problemsSchema } from './problem
 import {
   acknowledgementJson,
   causeJson,
+  isRunning,
   jobProblemJson,
   leadingJob,
   rankOf,
@@ -89,7 +90,7 @@ export function problemsJson(
     counts,
     problems: part.map((one) => ({
       ...jobProblemJson(one, situation),
-      running: situation.isRunning(one.job) || undefined,
+      running: isRunning(one, situation) || undefined,
     })),
     causes: ordered.flatMap((one) => causeJson(one, one.acknowledged, situation, id !== '') ?? []),
     nodes: nodes.slice(0, problemListLimits.listedProblemJobs).map(({ problem, acknowledged }) => ({

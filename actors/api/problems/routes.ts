@@ -51,11 +51,16 @@ const listProblems = route('GET /v1/problems', {
       readOpenProblems(services, (open) =>
         readCurrentOutage(services, (outage) =>
           readActivity(services, isCounted, (activity) => {
-            const isRunning = (job: JobName): boolean => activity.jobs.has(job);
             answer({
               no_leader_since: timeOrNull(cluster.leaderlessSince()),
               settings: settingsDifferences(cluster.regionMembers()),
-              ...problemsJson([...outage, ...open], view, { state, prefix: view.prefix, times, isRunning, nowMs: nowMs() }),
+              ...problemsJson([...outage, ...open], view, {
+                state,
+                prefix: view.prefix,
+                times,
+                activity,
+                nowMs: nowMs(),
+              }),
               active: activity.counts,
             });
           }),

@@ -8,8 +8,10 @@ import type { Services } from '../server/services.ts';
 
 /** The work that is running or waiting at the moment. */
 export interface Activity {
-  /** Jobs that are running, or will be started by a rerun. */
+  /** Jobs that have an open run, or will be started by a rerun. */
   readonly jobs: ReadonlySet<JobName>;
+  /** Jobs that have an execution on a node. */
+  readonly executing: ReadonlySet<JobName>;
   /**
    * Number of executions that are running (`running`), wait for capacity (`slot`), wait for a retry (`retry`), or wait
    * for the end of the previous run (`previous`).
@@ -60,7 +62,7 @@ function* activityOf(
     if (kind !== null && isCounted(work.job)) counts[kind] += 1;
     if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
-  return { jobs, counts };
+  return { jobs, executing: new Set(running.map(({ job }) => job)), counts };
 }
 
 /** Returns what the waiting execution needs before it can start. Null if it only waits until a node has been chosen. */

@@ -63,10 +63,7 @@ export function Solution(props: Props) {
     return <CrontabsLink>View crontabs</CrontabsLink>;
   }
   // As long as there is no node for the runs, they can't be repeated.
-  if (
-    state === 'never_runs' ||
-    (state === 'missed' && (code === 'no_node' || isNodeDown))
-  ) {
+  if (state === 'never_runs' || (state === 'missed' && (code === 'no_node' || isNodeDown))) {
     return (
       <Link className="button low" href="/nodes">
         View nodes

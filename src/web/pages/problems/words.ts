@@ -68,8 +68,7 @@ export function effectOf(cause: Cause, nowMs = Date.now()): Sentence {
   const { job_count: count, latest, running, state } = cause;
   if (cause.kind === 'overdue') return { job: latest.job, words: `is overdue since ${timeOfDay(latest.since ?? '')}` };
   if (count > 1) {
-    // Runs that wait for their node count as running, too.
-    const isAgain = running > 0 && state !== 'slow' && cause.kind !== 'node' && !isUnstarted(latest);
+    const isAgain = running > 0 && state !== 'slow' && !isUnstarted(latest);
     return { job: null, words: `${effectOnJobs(cause)}${isAgain ? `, ${number(running)} running now` : ''}` };
   }
   const { usual_ms: usualMs = null, since, changed_at: changed } = latest;

@@ -142,7 +142,9 @@ export function NextLine({ draft }: { readonly draft: Draft }) {
       onClick={() => document.querySelector('.next-runs')?.scrollIntoView({ block: 'start' })}
     >
       <b>Next</b>
-      <span className="one-line"><DueWords time={next} zone={textAt(draft, 'timezone')} /></span>
+      <span className="one-line">
+        <DueWords time={next} zone={textAt(draft, 'timezone')} />
+      </span>
       <span className="push" />
       <Icon name="down" />
     </button>

@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import type { Job, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
@@ -11,7 +12,6 @@ import { jobPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
-import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { zoneLabel } from '../../../format/zone.ts';
 import { JobMenu } from '../list/job-menu.tsx';
 import type { ActionKind } from '../list/use-job-actions.ts';

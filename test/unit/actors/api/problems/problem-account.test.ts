@@ -71,7 +71,11 @@ it('the page of a problem has its jobs, log, blocked jobs, runbook and actions, 
     runbooks: ['https://wiki/db'],
   });
   const [{ run: stop }] = get('/v1/problems').causes[0].blocked;
-  expect(get(`/v1/runs/${stop}/chain`).runs.map(({ job }: { job: string }) => job)).toEqual(['extract', 'load', 'report']);
+  expect(get(`/v1/runs/${stop}/chain`).runs.map(({ job }: { job: string }) => job)).toEqual([
+    'extract',
+    'load',
+    'report',
+  ]);
   run('extract', 'success');
   expect(get(`/v1/problems/${id}`)).toMatchObject({
     resolved_at: expect.stringContaining('07:05:40'),
@@ -162,6 +166,17 @@ it.each(['before', 'after'])(
     expect(effectOf(causes[0]).words).toBe('3 jobs were interrupted, or need this node');
   },
 );
+
+it('a run that waits for a dead node is not running', () => {
+  api.state.setJob('a', { tags: { gpu: 'yes' }, onLost: 'rerun' });
+  pass(1_000);
+  api.state.launch('a', 0, ['gpu1']);
+  api.members = [testMember, { ...gpuNode, status: 'failed' }];
+  for (const record of api.state.running('a')) api.state.finish(record, 'lost');
+  pass(30_000);
+  expect(api.state.job('a').openRuns).toBe(1);
+  expect(get('/v1/problems').causes).toMatchObject([{ title: 'Node gpu1 is down', job_count: 1, running: 0 }]);
+});
 
 it('an outage of the server is one problem with its missed, late and interrupted runs', () => {
   for (const name of ['lost', 'often', 'rare', 'late']) api.state.setJob(name);
@@ -296,7 +311,9 @@ it.each(['open', 'resolved'])('deleting the executions of a job removes their li
   if (when === 'resolved') run('a', 'success');
   api.send('DELETE', '/v1/jobs/a/executions');
   expect(get(`/v1/problems/${id}`)).toMatchObject({ title: 'Error no longer stored', log: null });
-  expect(JSON.stringify([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')])).not.toContain('hunter2');
+  expect(JSON.stringify([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')])).not.toContain(
+    'hunter2',
+  );
 });
 
 it('a job that waits for a retry is shown as waiting, and is no problem yet', () => {
