@@ -38,8 +38,8 @@ const MAX_ERROR_CHARACTERS = 256;
 /** Groups the jobs of a report, latest first. Returns at most `reportLimits.reportedJobs` jobs with each status. */
 export function* groupByProblem(state: Sources, all: readonly TroubledJob[]): TimeSliced<readonly JobGroup[]> {
   const sorted = all.toSorted((a, b) => b.lastMs - a.lastMs || (a.job < b.job ? -1 : 1));
-  const jobs = [...Map.groupBy(sorted, ({ status }) => status).values()].flatMap((same) =>
-    same.slice(0, reportLimits.reportedJobs),
+  const jobs = (['failed', 'missed', 'recovered'] as const).flatMap((wanted) =>
+    sorted.filter(({ status }) => status === wanted).slice(0, reportLimits.reportedJobs),
   );
   const problems = yield* findProblemsOf(state, jobs);
   const groups = new Map<string, JobGroup>();
@@ -69,7 +69,8 @@ function titleIn(status: TroubledJob['status'], problem: Problem): string | null
 function* findProblemsOf(state: Sources, jobs: readonly TroubledJob[]): TimeSliced<ReadonlyMap<TroubledJob, Problem>> {
   const found = new Map<TroubledJob, Problem>();
   if (jobs.length === 0) return found;
-  const byName: ReadonlyMap<JobName, readonly TroubledJob[]> = Map.groupBy(jobs, ({ job }) => job);
+  const byName = new Map<JobName, readonly TroubledJob[]>();
+  for (const one of jobs) byName.set(one.job, [...(byName.get(one.job) ?? []), one]);
   const sinceMs = wallMs(Math.min(...jobs.map(({ lastMs }) => lastMs)));
   for (const problem of [...resolvedProblems(state, sinceMs), ...openProblems(state)]) {
     for (const slice of jobSlices(state, problem.id)) {

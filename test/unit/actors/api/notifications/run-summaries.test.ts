@@ -36,21 +36,25 @@ it('"Send now" sends what failed, what did not run and what is running, with lin
   api.state.assignAll();
   api.state.nowMs = at(5);
   const answer = api.send('POST', '/v1/summaries/night/send');
-  expect(JSON.parse(textOf(answer)).text).toMatch(/^Data: 1 job failed/);
+  expect(JSON.parse(textOf(answer)).text).toMatch(/^Data: 1 open problem, 1 job failed/);
   const [sent] = api.summaries;
   if (sent === undefined) throw new Error('nothing was sent');
   expect(sent.to).toEqual(['mail:ops@example.com']);
   const options = { prefix: '', publicUrl: 'https://jobs.example.com/' };
   const { subject, text } = mailTexts(summaryNotification(sent.message), { title: '', times: null }, options);
-  expect(subject).toMatchInlineSnapshot(`"Data: 1 job failed, 1 run still running, 1 run succeeded"`);
-  expect(text.replace(/runs\/\d+-n0/g, 'runs/ID')).toMatchInlineSnapshot(`
-    "Data: 1 job failed, 1 run still running, 1 run succeeded
+  expect(subject).toMatchInlineSnapshot(`"Data: 1 open problem, 1 job failed, 1 run still running, 1 run succeeded"`);
+  expect(text.replace(/runs\/\d+-n0/g, 'runs/ID').replace(/problems\/\w{8}/g, 'problems/ID')).toMatchInlineSnapshot(`
+    "Data: 1 open problem, 1 job failed, 1 run still running, 1 run succeeded
 
     Runs from 00:00 to 05:00 (UTC) of Data
 
+    Open problems:
+    - disk full (backup; since 01:00)
+      https://jobs.example.com/ui/problems/ID
+
     Failed:
     - backup (due at 01:00): disk full
-      https://jobs.example.com/ui/jobs/backup/runs/ID
+      https://jobs.example.com/ui/problems/ID
 
     Still running:
     - import on n0 (for 2 h)
@@ -58,7 +62,7 @@ it('"Send now" sends what failed, what did not run and what is running, with lin
 
     Failed, but succeeded later:
     - report (due at 02:00, succeeded at 03:00)
-      https://jobs.example.com/ui/jobs/report/runs/ID
+      https://jobs.example.com/ui/problems/ID
 
     https://jobs.example.com/ui/runs?range=2026-11-21T00%3A00%3A00.000Z%2F2026-11-21T05%3A00%3A00.000Z&owner=Data
     "

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { uploadErrorTag } from '../../../../../src/state/nodes/targets.ts';
@@ -311,7 +312,7 @@ it.each(['open', 'resolved'])('deleting the executions of a job removes their li
   if (when === 'resolved') run('a', 'success');
   api.send('DELETE', '/v1/jobs/a/executions');
   expect(get(`/v1/problems/${id}`)).toMatchObject({ title: 'Error no longer stored', log: null });
-  expect(JSON.stringify([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')])).not.toContain(
+  expect(inspect([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')], { depth: null })).not.toContain(
     'hunter2',
   );
 });

@@ -117,9 +117,10 @@ describe('GET /v1/runs/summary', () => {
   });
 
   it('names the error of a run that belongs to no problem', () => {
-    set('a', 'Data', { disabled: true });
+    set('a');
     api.state.nowMs = at(1);
     api.state.run('a');
+    set('a', 'Data', { disabled: true });
     end('a', 'failed', 'exit status 1\nno route\n');
     expect(names(summary().failing)).toEqual(['no route: a']);
   });
