@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
+import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 const page = readFileSync(path.resolve(import.meta.dirname, '../../docs/reference/plugins.md'), 'utf8');
@@ -57,6 +58,35 @@ it('the output of a job passes through processors that send it, and through cust
     });
   } finally {
     await receivers.close();
+    folder.remove();
+  }
+});
+
+it('uploads that S3 refuses are a problem until one succeeds', { timeout: 150_000 }, async () => {
+  const folder = new TemporaryFolder();
+  const storage = new MessageReceivers();
+  await storage.start();
+  storage.answers.push(403, 403, 403);
+  folder.write('carillon.yaml', '{}\n');
+  folder.write(
+    'carillon-processor-s3.yml',
+    `main: { bucket: logs, access_key: a, secret_key: b, endpoint: '${storage.url}' }\n`,
+  );
+  try {
+    await withNode({ flags: [fewThreads, `--config=${folder.path}/carillon.yaml`] }, async (node) => {
+      const dkron = new DkronClient(node);
+      await dkron.create({ name: 'report', processors: { s3: {} }, executor_config: { command: 'echo a' } });
+      await dkron.run('report', '?wait');
+      for (const path of ['/v1/problems', '/v1/resolved-problems']) {
+        const isListed = async (): Promise<boolean> =>
+          (await node.request({ method: 'GET', path })).text.includes(
+            "Node n0 can't store outputs in S3: the storage responded with 403",
+          );
+        await waitUntil(isListed, { what: `${path} lists the problem`, deadlineMs: 70_000 });
+      }
+    });
+  } finally {
+    await storage.close();
     folder.remove();
   }
 });

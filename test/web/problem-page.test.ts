@@ -67,6 +67,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
 
   it('a database fails, recovers and fails again', async () => {
     const broken = `${node().dataDir}/database-is-broken`;
+    const error = 'ERROR <b>db-4</b> refused connections to postgres://db-4.internal.example.com/orders_and_invoices';
     const names = ['orders', 'invoices'];
     await create(
       ...names.map((name) => ({
@@ -74,7 +75,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
         owner: 'Finance',
         notify: notify('finance'),
         metadata: { runbook: 'https://wiki.example.com/db' },
-        executor_config: shell(`if [ -e ${broken} ]; then echo 'ERROR <b>db-4</b> refused connections'; exit 1; fi`),
+        executor_config: shell(`if [ -e ${broken} ]; then echo '${error}'; exit 1; fi`),
       })),
       { name: 'report', schedule: '', parent_job: 'orders' },
     );
@@ -89,7 +90,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       await visit(
         path,
         async (page) => {
-          await page.getByRole('heading', { level: 1, name: 'ERROR <b>db-4</b> refused connections' }).waitFor();
+          await page.getByRole('heading', { level: 1, name: error }).waitFor();
           await page.getByText('It affects 2 jobs. 2 runs did not succeed.').waitFor();
           await page.getByText('report will not start until orders succeeds.').waitFor();
           expect(await page.getByRole('link', { name: 'Runbook' }).getAttribute('href')).toBe(
@@ -165,7 +166,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
     const backMs = Date.now() + outageMs;
     await waitUntil(() => Date.now() > backMs, { what: 'the outage has lasted long enough', deadlineMs: 2 * outageMs });
     await node().boot();
-    const path = linkIn(await mailTo('ops', /No server|was lost/));
+    const path = linkIn(await mailTo('ops', /No server/));
     await visit(
       path,
       async (page) => {

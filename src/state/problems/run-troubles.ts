@@ -196,9 +196,11 @@ export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: 
   const isWorthTelling = total !== 'failed' || failures >= (job.notify?.afterFailures ?? 1);
   // An outage begins with the first due time in it, and lasts until the leader records these due times.
   const isOutage = kindOf(cause) === 'outage';
+  // A lost run may have worked for hours before its node went down.
+  const beganMs = run.state === 'lost' && nowMs !== null ? run.atMs : sinceMs;
   const times =
     kind !== 'outage'
-      ? { sinceMs, atMs: run.atMs }
+      ? { sinceMs: beganMs, atMs: run.atMs }
       : isOutage
         ? { sinceMs, atMs: wallMs(Math.max(run.atMs, nowMs ?? 0)) }
         : { sinceMs: problem.openedMs, atMs: problem.lastMs };

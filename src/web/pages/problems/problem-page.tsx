@@ -51,7 +51,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
   const runbooks = problem.runbooks.filter(isWebPage);
   return (
     <>
-      <div className="head wraps">
+      <div className="head wraps problem-head">
         <h1>{title}</h1>
       </div>
       <section className="incident" aria-label="Status">
@@ -91,7 +91,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
         <div className="stack">
           {log !== null && (
             <Section title={`Error of ${log.job}`}>
-              <div className="tail">
+              <div className="tail whole">
                 <pre>{terminalLines(log.lines.join('\n')).map(plainText).join('\n')}</pre>
                 <Link className="link" href={runPath(log.job, log.execution)}>
                   View log

@@ -8,6 +8,7 @@ import { effectOf } from '../../../../../src/web/pages/problems/words.ts';
 import { missedWords } from '../../../../../src/web/pages/runs/list/missed-words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
+import { finishItem } from '../../../../support/state/state-harness.ts';
 
 let api: ApiHarness;
 beforeEach(() => {
@@ -167,6 +168,20 @@ it.each(['before', 'after'])(
     expect(effectOf(causes[0]).words).toBe('3 jobs were interrupted, or need this node');
   },
 );
+
+it('the problem of a node begins when its run is lost, not when the run has started', () => {
+  api.state.setJob('a');
+  api.state.run('a');
+  pass(3_600_000);
+  const atNs = wallNsOf(api.state.nowMs);
+  for (const record of api.state.running('a'))
+    api.state.apply({
+      type: 'finish',
+      nowNs: atNs,
+      items: [{ ...finishItem(record, 'lost', '', api.state.nowMs), finishedAtNs: atNs }],
+    });
+  expect(Date.parse(get(`/v1/problems/${onlyId()}`).opened_at)).toBe(api.state.nowMs);
+});
 
 it('a run that waits for a dead node is not running', () => {
   api.state.setJob('a', { tags: { gpu: 'yes' }, onLost: 'rerun' });
