@@ -136,16 +136,11 @@ class SteadyJobs {
     return fromMs;
   }
 
-  /**
-   * Runs each job manually until retention begins, which also warms up the JIT compilers. The jobs get different numbers
-   * of runs, so that they don't all delete their old runs in the same second.
-   */
+  /** Runs each job manually until retention begins, which also warms up the JIT compilers. */
   async #fillHistory(): Promise<void> {
     const { jobs } = this.#workload;
     const fullRuns = this.#workload.isSpread ? warmUpRuns : maxStoredRuns;
-    const names = Array.from({ length: fullRuns + deletedTogether }, (_, run) =>
-      jobs.filter((_job, index) => run <= fullRuns + (index % deletedTogether)).map(({ name }) => name),
-    ).flat();
+    const names = Array.from({ length: fullRuns + 1 }, () => jobs.map(({ name }) => name)).flat();
     await closedLoop(Math.min(clientConnections, jobs.length), names.length, (index) =>
       askUntilTaken(this.#pool, { method: 'POST', path: `/v1/jobs/${names[index]}`, status: 200 }),
     );

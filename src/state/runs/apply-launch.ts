@@ -15,6 +15,7 @@ import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
@@ -43,7 +44,7 @@ import type {
 import { reasonText } from './explanations/reason-texts.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
-import { dropSurplus, hasSurplusExecutions } from './history/retention.ts';
+import { dropSurplus, hasSurplusExecutions, isTurnToDrop } from './history/retention.ts';
 import {
   defaultInput,
   findRunObstacle,
@@ -220,7 +221,8 @@ function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: 
   const executionsKept = job.executionsKept + 1;
   const executionsRunning = job.executionsRunning + 1;
   const kept = { executionsKept, executionsRunning, retention };
-  const dropped = hasSurplusExecutions(kept) ? dropSurplus(ledger, job.name, kept) : 0;
+  const drops = hasSurplusExecutions(kept) || (ledger.hasRules(release07Level) && isTurnToDrop(job));
+  const dropped = drops ? dropSurplus(ledger, job.name, kept) : 0;
   ledger.putJob(changedJob(job, { executionsKept: executionsKept - dropped, executionsRunning }));
   const start = executionStart(job, record, ledger.pools.of(job));
   const change = { type: 'executionOpened', start } as const;

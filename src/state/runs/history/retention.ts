@@ -1,4 +1,5 @@
 import { type JobName, type WallMs, type WallNs, wallMs, wallNs, wallNsOf } from '../../../common/units.ts';
+import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
@@ -34,12 +35,19 @@ function countSurplusExecutions(kept: Kept): number {
 const maxExecutions = ({ retention }: Pick<Kept, 'retention'>): number =>
   retention?.count ?? runLimits.executionsPerJob;
 
+/** Executions are deleted in groups, because finding the oldest one takes a tenth of the time for a launch and its end. */
+const groupSize = (kept: Pick<Kept, 'retention'>): number => Math.ceil(maxExecutions(kept) / 10);
+
+export const hasSurplusExecutions = (kept: Kept): boolean => countSurplusExecutions(kept) >= groupSize(kept);
+
 /**
- * Whether so many executions exceed the job's limit that they should be deleted. They are deleted in groups of a tenth of
- * the limit, because finding the oldest one takes a tenth of the time for applying a launch and its end.
+ * Whether the job deletes its surplus executions with this launch, even if they are fewer than a group. Each job has its
+ * own turn. Otherwise, jobs with the same schedule would all delete a group in the same second, and delay their starts:
+ * by 50 ms with 100 jobs.
  */
-export const hasSurplusExecutions = (kept: Kept): boolean =>
-  countSurplusExecutions(kept) >= Math.max(1, maxExecutions(kept) / 10);
+export function isTurnToDrop({ name, retention, successCount, errorCount }: JobRecord): boolean {
+  return (successCount + errorCount + crc32c(Buffer.from(name))) % groupSize({ retention }) === 0;
+}
 
 /**
  * Deletes surplus executions and their outputs, oldest first, and returns their number. One command deletes a limited

@@ -45,21 +45,27 @@ describe('execution history', () => {
     expect(harness.job('few')).toMatchObject({ executionsKept: 3, executionsRunning: 0, successCount: 10 });
   });
 
-  it('removes old executions in groups of a tenth of the retention count', () => {
+  it('removes old executions in groups of a tenth of the retention count, at another launch for each job', () => {
     const harness = new StateHarness();
     harness.adoptRules();
-    harness.setJob('few', { retention: { count: 3, age: null } });
-    harness.setJob('many');
-    fill(harness, 'few', 4);
-    fill(harness, 'many', 109);
-    expect([kept(harness, 'few'), kept(harness, 'many')]).toEqual([3, 109]);
+    const names = Array.from({ length: 20 }, (_, index) => `job-${index}`);
+    for (const name of names) {
+      harness.setJob(name);
+      fill(harness, name, 110);
+    }
+    const dropsByRound = Array.from({ length: 10 }, () =>
+      names.flatMap((name) => {
+        const before = harness.executions(name);
+        fill(harness, name, 1);
+        const after = harness.executions(name);
+        if (after.length > before.length) return [];
+        expect([after[0], after.length, outputs(harness, name)]).toEqual([before[10], 100, 100]);
+        return [name];
+      }),
+    );
+    expect(dropsByRound.flat().sort()).toEqual(names.toSorted());
+    expect(Math.max(...dropsByRound.map((drops) => drops.length))).toBeLessThan(names.length / 2);
     expect(harness.changesOf('executionEnded').some(({ hasSurplus }) => hasSurplus)).toBe(false);
-    const [eleventh] = harness.executions('many').slice(10);
-    fill(harness, 'many', 1);
-    expect(harness.executions('many')[0]).toEqual(eleventh);
-    expect([kept(harness, 'many'), outputs(harness, 'many'), harness.job('many').executionsKept]).toEqual([
-      100, 100, 100,
-    ]);
   });
 
   it('is trimmed when the retention count is lowered or removed', () => {
