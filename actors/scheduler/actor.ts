@@ -138,7 +138,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#context = context;
     this.#reader = new StateReader(ports.store.open('state', 'read'));
     this.#proposer = new Proposer(context, config.nodeName, { mayForward: false });
-    this.#rules = new RuleAdoption(this.#reader);
+    this.#rules = new RuleAdoption(context, this.#reader, config.nodeName);
     this.#zone = new DefaultZone(context, this.#reader, ports.localZone);
     this.#pauseEnds = new PauseEnds(this.#reader);
     this.#plannedStarts = new PlannedStarts(this.#reader);

@@ -6,7 +6,7 @@ import { type Actor, type ActorDefinition, type Context, localRef, type ReplyTok
 import { applyCommand } from '../../src/state/machine/apply.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { verifyingReader } from '../../src/state/machine/checksums.ts';
-import { release07Level } from '../../src/state/machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../../src/state/machine/command-levels.ts';
 import { singleKey } from '../../src/state/machine/keys.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
@@ -283,6 +283,8 @@ class StateActor implements Applier {
         return;
       case 'leadership':
         this.#checkPlan.leadershipChanged(message.isLeader);
+        // Such a state doesn't change until a check has told the other servers to copy it.
+        if (this.#ledger.hasUnknownRules) this.#checkPlan.changedAt(this.#appliedIndex);
         this.#planCheck();
         this.#barrier = message.readableFrom;
         this.#caughtUp();
@@ -425,8 +427,9 @@ class StateActor implements Applier {
   }
 
   #compare(index: LogIndex, check: CheckState): void {
-    // Once all servers are upgraded, the leader's state replaces those with another origin.
-    const isReplaced = this.#ledger.hasRules(release07Level) && this.#consistency.isOfOtherState(check);
+    // The leader's state replaces those with another origin, except during a rolling upgrade.
+    const isUpgrading = this.#ledger.hasRules(oldestLevel) && !this.#ledger.hasRules(release07Level);
+    const isReplaced = !isUpgrading && this.#consistency.isOfOtherState(check);
     this.#shared.compared(isReplaced);
     const difference = isReplaced ? null : this.#consistency.describeDifference(check);
     if (difference !== null) this.#stopForDifference(difference);

@@ -2,6 +2,7 @@ import { type LogIndex, logIndex, monoMs, type NodeName } from '../../src/common
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type Actor, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import { isPositionKey, needsConversion } from '../../src/state/machine/keys.ts';
+import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { type Store, type StoreDirectory, StoreFull, type StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import { StateConversion } from './conversion.ts';
@@ -147,6 +148,9 @@ export class StateLifecycle implements Actor<StateCommand> {
         return;
       case 'closeSnapshot':
         this.#sender.closeOne(message.id);
+        return;
+      case 'readOrigin':
+        if (reply !== null) this.#context.reply(reply, { origin: new StateReader(this.#store).meta().origin });
         return;
       default:
         if (message.type === 'leadership') this.#leaderChanged(message.isLeader ? null : message.leader);

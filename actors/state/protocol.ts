@@ -29,7 +29,13 @@ type SnapshotCommand =
    * because the log will need a newer one next time.
    */
   | { readonly type: 'closeSnapshot'; readonly id: string }
+  | ({ readonly type: 'readOrigin' } & Replies<OriginReply>)
   | SnapshotQuestion;
+
+export interface OriginReply {
+  /** See `StateMeta`. */
+  readonly origin: number | null;
+}
 
 /** Subscribes to changes of the state. The reply `following` contains the last entry that is in the store. */
 export type WatchState =

@@ -203,7 +203,7 @@ describe('entries that a release before the previous one has not applied', () =>
     return copy;
   }
 
-  it.each(seeds)('start nothing, and nothing is launched until the rules are adopted (seed %i)', (seed) => {
+  it.each(seeds)('start nothing, and nothing is launched until the servers share one state (seed %i)', (seed) => {
     const { entries, stores } = recordingOf(seed);
     const [early, middle] = stores;
     const states = [middle, seed % 2 === 0 ? early : middle, middle].map(asOfRelease05);
@@ -217,7 +217,7 @@ describe('entries that a release before the previous one has not applied', () =>
     const upgradedAt = BigInt(fleet.simulation.options.startWallMs) * 1_000_000n;
     const isOfEntries = (stamp: bigint): boolean => stamp > appliedUntil && stamp < upgradedAt;
     cluster.upgradeLastServer();
-    cluster.runFor(5_000);
+    cluster.runFor(2_000);
     const dueTimes = startTicking(cluster);
     const leader = readerOf(fleet.awaitLeader());
     const left = leader
@@ -225,9 +225,12 @@ describe('entries that a release before the previous one has not applied', () =>
       .flatMap((job) => leader.executions(job).filter(({ stamp }) => isOfEntries(stamp)));
     expect([...new Set(left.map(({ outcome }) => outcome))]).toEqual(['lost']);
     // The other servers don't have the state of this leader yet.
-    cluster.runFor(2_000);
-    fleet.simulation.runFor(new Prng(seed).below(2_000));
+    fleet.simulation.runFor(new Prng(seed).below(6_000));
     crash(fleet.leader(), false);
+    for (let seconds = 0; seconds < 180 && cluster.origins.length > 1; seconds += 1) {
+      expect(dueTimes).toEqual([]);
+      cluster.runFor(1_000);
+    }
     awaitOneState(cluster);
     const begun = fleet.servers.flatMap(({ machine }) => machine.begun.map(({ executionId }) => executionId));
     expect(begun.filter((id) => isOfEntries(BigInt(id.slice(0, id.indexOf('-')))))).toEqual([]);
