@@ -184,7 +184,7 @@ const refusalTexts: Readonly<Record<Exclude<AttachRefusal, 'undecided'>, string>
 };
 
 const NOT_REPORTING =
-  'A NODE RUNS NO JOBS FOR THIS CLUSTER: it is connected, but does not respond to the leader. If the cluster was restored from a copy or a backup, and the node runs an older release: stop the node, delete work/ in its data directory, and start the node again';
+  'A NODE RUNS NO JOBS FOR THIS CLUSTER: it is connected, but does not respond to the leader. Check the log of the node';
 
 const TAKE_OVER_TIMER = 'take over';
 
@@ -418,7 +418,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#begunTerm = null;
     this.#quorum.ended();
     if (term === null || leadership === null || this.#knownIndex < leadership.barrier) return;
-    // Until the cluster has adopted newer rules, the state would record each launch as lost.
+    // Until the servers share one state and adopt newer rules, each launch would be recorded as lost.
     if (!this.#reader.hasUnknownRules()) this.#begin(term, out);
   }
 

@@ -20,7 +20,7 @@ export interface ManualRun {
   readonly name: JobName;
   readonly tags: StringMap | null;
   readonly by?: Requester;
-  /** True if the releases of all servers can record a manual run for which no node was found. */
+  /** Whether the run is recorded as skipped if no node is found. */
   readonly notesRefusal?: boolean;
   readonly input?: RunInput;
   /** The client's `Idempotency-Key`. */

@@ -6,11 +6,11 @@ import type { AttachRefusal, RefusedAttach } from '../executor/core/leader-fence
 export interface TakeOverReport {
   readonly taken: readonly NodeName[];
   readonly refused: readonly { readonly node: NodeName; readonly reason: TakeOverRefusal }[];
-  /** Nodes that worked for this cluster even before the take-over. Absent if the leader runs an older release. */
+  /** Nodes that worked for this cluster even before the take-over. */
   readonly working?: readonly NodeName[];
 }
 
-/** `no_answer`: the node hasn't responded, because it runs an older release or is busy. */
+/** `no_answer`: the node hasn't responded, for example because it is busy. */
 export type TakeOverRefusal = 'has_leader' | 'other_cluster' | 'no_answer';
 
 /** The nodes at the beginning of a take-over: `asked` are the agents that don't follow this leader yet. */

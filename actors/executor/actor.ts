@@ -157,11 +157,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     const { term: claimed, dispatcher, clusterId } = claim;
     const out: WorkerEffect[] = [];
     const verdict = worker.judge(claim, this.#now(), out);
-    if (verdict === 'ignore') {
-      // A server of an older release doesn't understand `attachRefused`, so this node sends no response. The server
-      // notices that its term is outdated when this node refuses its requests to start jobs.
-      this.#remember(claimed, dispatcher);
-    } else if (verdict === 'follow') {
+    if (verdict === 'follow') {
       this.#refusals.clear();
       this.#remember(claimed, dispatcher);
       this.#step({ type: 'attach', term: claimed, ...(clusterId === undefined ? {} : { clusterId }) });

@@ -165,12 +165,12 @@ export class DiskJournalFile implements JournalFile {
     }
   }
 
-  /** Doesn't truncate the file, because another process could take the space that this frees. */
+  /** Opens the successor with its reserved bytes. If it were truncated first, another process could take that space. */
   #openNext(): number {
     return openSync(this.#nextPath, constants.O_RDWR | constants.O_CREAT, 0o600);
   }
 
-  /** Doesn't use the mode for appending, because Windows can't truncate such a file. */
+  /** Opens the file for writes at any position, because Windows can't truncate a file that was opened for appending. */
   #open(): OpenFile {
     if (this.#current !== null) return this.#current;
     const descriptor = openSync(this.#path, 'r+');

@@ -14,11 +14,9 @@ export type ExecutorCommand =
   | ({ readonly type: 'attach'; readonly dispatcher: Ref<ExecutorEvent> } & LeaderClaim)
   /**
    * Starts an execution. Refused if `start.epoch` is not this node's epoch or if the term is outdated. If the execution
-   * is already known, the request is acknowledged, but the execution is not started again. `waitMs` is set if the
-   * request was sent before the job is due. The execution then begins after this delay, and is acknowledged at that
-   * time.
+   * is already known, the request is acknowledged, but the execution is not started again.
    */
-  | { readonly type: 'start'; readonly term: Term; readonly start: ExecutionStart; readonly waitMs?: number }
+  | { readonly type: 'start'; readonly term: Term; readonly start: ExecutionStart }
   /**
    * Sends SIGTERM to all processes of the execution, and SIGKILL after `graceMs`. Repeated requests have no effect.
    * Unknown IDs are ignored: if the start request arrives later, it also contains the stop request.

@@ -234,8 +234,7 @@ class LogActor implements Actor<LogCommand> {
       case 'dropped': {
         for (const proposal of this.#proposals.dropped(effect.from)) {
           // If another leader replaced the entry, only proposers on this node are notified.
-          // Proposers on other nodes repeat the proposal to the next leader anyway, and older releases don't know the
-          // reason `superseded`.
+          // Proposers on other nodes repeat the proposal to the next leader anyway.
           const isKnown = effect.reason === 'storage_full' || proposal.refusals.node === null;
           if (isKnown) this.#refuse(proposal, effect.reason);
         }

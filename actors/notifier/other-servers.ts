@@ -37,7 +37,6 @@ export class OtherServers {
     this.#options = options;
   }
 
-  /** Older releases don't announce their settings. They don't support these messages either. */
   update(members: readonly Member[]): void {
     const own = members.find(({ name }) => name === this.#options.nodeName);
     this.#settings = new Map(

@@ -320,10 +320,7 @@ class TransportActor implements Actor<TransportCommand> {
     else this.#context.log.debug("can't connect to a node", { node, channel, why });
   }
 
-  /**
-   * Whether the node counts as linked while this connection is open. That is always the case for `control`: agents of
-   * older releases may also use this channel, and the node may not be in the member list yet.
-   */
+  /** Whether the node counts as linked while this connection is open. It may not be in the member list yet. */
   #isMain(node: string, channel: ChannelName): boolean {
     return channel === 'control' || this.#mainChannel(node) === 'bulk';
   }

@@ -252,18 +252,15 @@ const startFields = struct<Omit<ExecutionStart, 'startedAs'>>({
 });
 
 const WITH_PARAMS = ' with params';
-const needsRelease02 = ({ params, secrets }: ExecutionStart): boolean => params !== undefined || secrets !== undefined;
+const hasValues = ({ params, secrets }: ExecutionStart): boolean => params !== undefined || secrets !== undefined;
 
-/**
- * Nodes of release 0.1 ignore parameters and secrets, and would run the job without them. So if there are any, the name
- * of the executor gets a suffix. These nodes don't know an executor with this name, so they don't run the job.
- */
+/** On the wire, the name of the executor has a suffix if there are parameters or secrets, because release 0.6 removes it. */
 export const executionStart: Shape<ExecutionStart> = {
   write: (start, here) =>
-    startFields.write(needsRelease02(start) ? { ...start, executor: `${start.executor}${WITH_PARAMS}` } : start, here),
+    startFields.write(hasValues(start) ? { ...start, executor: `${start.executor}${WITH_PARAMS}` } : start, here),
   read(plain, here) {
     const start = startFields.read(plain, here);
-    return needsRelease02(start) ? { ...start, executor: start.executor.slice(0, -WITH_PARAMS.length) } : start;
+    return hasValues(start) ? { ...start, executor: start.executor.slice(0, -WITH_PARAMS.length) } : start;
   },
 };
 

@@ -53,7 +53,7 @@ import type { LeaveReply, MembershipCommand, StayReply } from '../membership/pro
 import type { HandedMessage } from '../notifier/core/handed-messages.ts';
 import type { NotifierCommand, TestReport } from '../notifier/protocol.ts';
 import type { ProcessorCommand } from '../processor/protocol.ts';
-import type { StateCommand } from '../state/protocol.ts';
+import type { OriginReply, StateCommand } from '../state/protocol.ts';
 import {
   executionStart,
   foundingOffer,
@@ -291,6 +291,7 @@ export const messageRows: readonly MessageRow[] = [
     { reply: snapshotOpening, ...bulk },
   ),
   toState(8, 'readSnapshot', { id: text(), after: bytes }, { reply: snapshotPart, ...bulk }),
+  toState(9, 'readOrigin', {}, { reply: struct<OriginReply>({ origin: nullable(count()) }) }),
 
   toExecutor(
     10,
@@ -298,7 +299,7 @@ export const messageRows: readonly MessageRow[] = [
     { term: count(), dispatcher: ref(), clusterId: optional(text()), takesOver: optional(text()) },
     toAgents,
   ),
-  toExecutor(11, 'start', { term: count(), start: executionStart, waitMs: optional(amount()) }, toAgents),
+  toExecutor(11, 'start', { term: count(), start: executionStart }, toAgents),
   toExecutor(12, 'stopExecution', { id: text(), graceMs: amount(), reason: stopReason }, toAgents),
   toExecutor(13, 'committed', { ids }, toAgents),
   toExecutor(14, 'leaseGranted', { epoch: count(), sentAtMs: amount(), lastStamp: optional(long<Stamp>()) }, toAgents),

@@ -101,3 +101,5 @@ export function earliestOf(deadlines: readonly (MonoMs | null)[]): MonoMs | null
   for (const deadline of deadlines) if (deadline !== null) next = Math.min(next, deadline);
   return next === Number.POSITIVE_INFINITY ? null : monoMs(next);
 }
+
+export const msUntil = (atMs: WallMs, nowNs: WallNs): number => Number(wallNsOf(atMs) - nowNs) / 1e6;

@@ -1,4 +1,4 @@
-import { instantOfMs, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import {
   lenient,
   listOf,
@@ -11,9 +11,9 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { type AccessToken, roles } from '../../../src/state/access/records.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
+import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -39,8 +39,6 @@ const properties = {
   expires_at: { ...nullable(time), description: 'Null if the token never expires.' },
 };
 const tokenSchema = objectOf(properties);
-
-const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
 
 const tokenJson = ({ name, role, jobs, createdAtMs, expiresAtMs }: AccessToken): ValueOf<typeof tokenSchema> => ({
   name,

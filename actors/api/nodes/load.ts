@@ -37,7 +37,7 @@ export const nodeLoadSchema = named(
     },
     started_at: {
       ...nullable(time),
-      description: 'Start time of the process. Null if the node runs an older version of Carillon.',
+      description: 'Start time of the process. Null if it is not known.',
     },
     recent: optional({
       ...objectOf({ ended: count, failed: count }),
@@ -114,7 +114,7 @@ const getLoad = route('GET /v1/load', {
   },
 });
 
-/** When the node's process started. Null if the node runs an older release. */
+/** When the node's process started. Null if it isn't a member. */
 function startOf(member: ClusterMember | undefined): WallMs | null {
   const seconds = Number(member?.tags.carillon_started ?? '');
   return seconds > 0 ? wallMs(seconds * 1_000) : null;

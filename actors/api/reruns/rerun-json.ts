@@ -1,4 +1,4 @@
-import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
+import type { WallMs } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -13,7 +13,6 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { selectorSchema } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import type { LeftOutRuns, RerunPlan } from '../../../src/state/reruns/plan.ts';
@@ -31,6 +30,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { because } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
+import { timeOf } from '../server/answers.ts';
 
 const limits = {
   /** Maximum number of concurrent steps of a rerun. */
@@ -159,7 +159,6 @@ export const stepsOf = (state: Pick<StateReads, 'list'>, rerun: Rerun): readonly
 export const firstStepOf = (state: Pick<StateReads, 'get'>, rerun: Rerun): RerunStep | undefined =>
   state.get('rerunSteps', stepKey(rerun, 0));
 
-const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
 const timeOrNull = (atMs: WallMs | null): string | null => (atMs === null ? null : timeOf(atMs));
 
 const requestFields = ({ fromMs, toMs, causes, selector, skipsRecovered }: RerunRequest) => ({

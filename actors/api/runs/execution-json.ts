@@ -12,7 +12,7 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { definitionAt } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { isLateExecution, latenessNs, type StateReads, startNs } from '../../../src/state/machine/reads.ts';
+import { isLateExecution, latenessNs, type StateReads } from '../../../src/state/machine/reads.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
 import { dateOfRun, fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
@@ -53,7 +53,7 @@ export function datesFrom({
     const known = changes.get(name) ?? state.jobChanges(name);
     changes.set(name, known);
     const job = state.job(name);
-    const definition = job && definitionAt(job, known, wallMsOf(startNs(execution)));
+    const definition = job && definitionAt(job, known, wallMsOf(execution.startedAtNs));
     const date = dateOfRun(state, execution, definition);
     return { ...execution, input: { ...input, params: fillRunDates(input.params, rules, date.job, date.dueMs) } };
   };
@@ -76,7 +76,7 @@ function executionWith<const More>(
   return {
     id: executionId(execution.stamp, execution.node),
     job_name: execution.job,
-    started_at: zoned(startNs(execution)),
+    started_at: zoned(execution.startedAtNs),
     finished_at: execution.outcome === 'running' ? notFinished : zoned(execution.finishedAtNs),
     success: hasSucceeded(execution),
     output: output.length === 0 ? undefined : output,

@@ -3,7 +3,7 @@ import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { httpStatus } from '../../../src/notifications/problem-causes.ts';
-import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
@@ -86,7 +86,7 @@ export function latestRunsJson(
   const runs = latest.slice(0, count).map((record) => ({
     id: executionId(record.stamp, record.node),
     state: stateOf(record),
-    started_at: formatInstant(instantOfNs(startNs(record))),
+    started_at: formatInstant(instantOfNs(record.startedAtNs)),
     duration_ms: record.outcome === 'running' ? undefined : durationMs(record),
     stop: record.stop ?? undefined,
   }));

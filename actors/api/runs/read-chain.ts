@@ -1,7 +1,7 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { awaitedParents, followsStatus, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ChainTimes } from '../../../src/state/runs/chains/chain-delays.ts';
 import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
@@ -187,7 +187,7 @@ function withTimes(
   positions: ReadonlyMap<Stamp, number>,
   usualMs: number | null,
 ): ChainRun {
-  const starts = executions.map((one) => wallMsOf(startNs(one)));
+  const starts = executions.map((one) => wallMsOf(one.startedAtNs));
   const ends = executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
   return {
     job,

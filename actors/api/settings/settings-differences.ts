@@ -28,8 +28,7 @@ interface Server {
 
 /**
  * Compares the settings of all live servers. They are only used by the leader, so without this comparison, emails or
- * logins would stop working when another server becomes the leader. Servers of older releases don't announce their
- * settings, so they are ignored.
+ * logins would stop working when another server becomes the leader.
  */
 export function settingsDifferences(members: readonly ClusterMember[]): readonly SettingsDifference[] {
   const servers = members

@@ -2,6 +2,7 @@ import {
   type JobName,
   type MonoMs,
   monoMs,
+  msUntil,
   type NodeName,
   type Now,
   type Stamp,
@@ -11,7 +12,6 @@ import {
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { keyOfRun, type RunRef } from '../../../src/state/runs/records.ts';
-import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { dispatcherLimits } from './limits.ts';

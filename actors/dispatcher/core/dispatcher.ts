@@ -24,7 +24,6 @@ import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
@@ -505,7 +504,7 @@ export class DispatcherCore {
     } else if (pending.type === 'reassign') {
       if (isRefused) this.#reassignments.requeue(now.monoMs, pending.items);
     } else if (pending.type === 'rollback') {
-      if (!isRefused || end.reason === 'servers_too_old') this.#rollbackNoted(now, pending.stamp, out);
+      if (!isRefused) this.#rollbackNoted(now, pending.stamp, out);
     } else if (pending.type === 'stamps') {
       this.#rollbackNoted(now, null, out);
     } else if (pending.type === 'assign') {
@@ -600,10 +599,9 @@ export class DispatcherCore {
       this.#executions.unsent(execution);
       return;
     }
-    const waitMs = getStartDelayMs(execution.start, now.wallNs);
     const start = withEarlierStart(this.#stored, execution);
     this.#executions.sent(execution, now.monoMs);
-    out.push({ type: 'start', node, term: this.#term, start, waitMs });
+    out.push({ type: 'start', node, term: this.#term, start });
   }
 
   #runs(now: Now, execution: OpenExecution, out: Effect[]): void {

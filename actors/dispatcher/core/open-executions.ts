@@ -7,14 +7,12 @@ import {
   type NodeName,
   type Stamp,
   type WallNs,
-  wallNsOf,
 } from '../../../src/common/units.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
 import type { ExecutionState, StopReason } from '../../../src/state/runs/records.ts';
-import { getStartDelayMs } from '../../../src/state/runs/start-delay.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { WorkerReport } from '../../executor/core/types.ts';
 import type { Nodes } from './nodes.ts';
@@ -93,10 +91,7 @@ export class OpenExecutions {
     to: Pick<Worker, 'node' | 'epoch'>,
   ): OpenExecution {
     const moved = this.add({ ...start, node: to.node, epoch: to.epoch }, true, leasedAtMs);
-    // An execution can be assigned to its node shortly before it is due.
-    const isEarly = getStartDelayMs(start, start.assignedAtNs) > 0;
-    const firstAtNs = isEarly ? wallNsOf(start.scheduledAtMs) : start.assignedAtNs;
-    moved.begunAtNs = begunAtNs ?? (phase === 'running' ? startedAtNs : firstAtNs);
+    moved.begunAtNs = begunAtNs ?? (phase === 'running' ? startedAtNs : start.assignedAtNs);
     return moved;
   }
 

@@ -4,6 +4,7 @@ import {
   type JobName,
   type MonoMs,
   monoMs,
+  msUntil,
   type NodeName,
   type Now,
   type Stamp,
@@ -19,7 +20,6 @@ import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs
 import { isCapacityWait, isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
-import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {

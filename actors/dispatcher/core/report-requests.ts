@@ -66,10 +66,7 @@ export class ReportRequests {
     return (askedAtMs ?? 0) + (isPatient ? limits.refusedAttachRetryMs : limits.attachRetryIntervalMs);
   }
 
-  /**
-   * Adds a `notReporting` effect for each node that is connected but never sends its report. Older releases don't
-   * respond after they have followed a later leader.
-   */
+  /** Adds a `notReporting` effect for each node that is connected but never sends its report. */
   #logSilent(node: NodeRecord, nowMs: MonoMs, out: Effect[]): void {
     const isSilent = node.worker !== null && node.status === 'unreported' && node.link !== 'lost';
     node.unansweredSinceMs = isSilent ? (node.unansweredSinceMs ?? nowMs) : null;

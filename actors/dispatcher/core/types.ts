@@ -22,14 +22,7 @@ export type Effect =
   | { readonly type: 'notReporting'; readonly node: NodeName }
   /** Nodes have followed a leader of this term, so this server must win an election with a higher one. */
   | { readonly type: 'raiseTerm'; readonly term: Term }
-  /** `waitMs`: how long the node must wait before it starts the job. 0 if the job is already due. */
-  | {
-      readonly type: 'start';
-      readonly node: NodeName;
-      readonly term: Term;
-      readonly start: ExecutionStart;
-      readonly waitMs: number;
-    }
+  | { readonly type: 'start'; readonly node: NodeName; readonly term: Term; readonly start: ExecutionStart }
   | { readonly type: 'stopExecution'; readonly node: NodeName; readonly id: ExecutionId; readonly reason: StopReason }
   | { readonly type: 'acknowledgeEnds'; readonly node: NodeName; readonly ids: readonly ExecutionId[] }
   /**

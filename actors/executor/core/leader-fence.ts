@@ -5,7 +5,7 @@ import type { SeenState } from './seen-state.ts';
 /** A new leader asks this node to follow it. */
 export interface LeaderClaim {
   readonly term: Term;
-  /** The cluster of the leader. Absent if the server runs an older release. */
+  /** The cluster of the leader. Absent while its log knows none. */
   readonly clusterId?: string;
   /**
    * The cluster from whose backup the leader's cluster was restored. The leader may take over the agents of that
@@ -37,10 +37,7 @@ export interface RefusedAttach {
    * it sent before the take-over began.
    */
   readonly takesOver?: string;
-  /**
-   * How far the cluster's state had progressed when the node last heard about it. Absent if the node runs an older
-   * release.
-   */
+  /** How far the cluster's state had progressed when the node last heard about it. Absent if it never has. */
   readonly seen?: SeenState;
 }
 
@@ -48,8 +45,6 @@ type Verdict =
   | { readonly type: 'follow' }
   /** First check whether the leader that the node has followed so far is still alive. */
   | { readonly type: 'ask' }
-  /** Don't respond, because the server runs an older release and doesn't understand refusals. */
-  | { readonly type: 'ignore' }
   | { readonly type: 'refuse'; readonly reason: AttachRefusal };
 
 const FOLLOW: Verdict = { type: 'follow' };
@@ -93,7 +88,6 @@ export class LeaderFence {
   judge({ term, clusterId, takesOver }: LeaderClaim, nowMs: MonoMs): Verdict {
     const isOurs = clusterId === undefined || this.#clusterId === null || clusterId === this.#clusterId;
     if (isOurs && term >= this.#term) return FOLLOW;
-    if (clusterId === undefined) return { type: 'ignore' };
     if (!isOurs && takesOver !== this.#clusterId) return refuse('other_cluster');
     if (this.#askedAtMs === null) {
       this.#askedAtMs = nowMs;

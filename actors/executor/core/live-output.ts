@@ -17,12 +17,9 @@ export interface OutputPart {
   readonly offset: number;
   readonly chunk: Uint8Array;
   readonly closing: Uint8Array;
-  /** When the output was written, to be decoded by `unpackMarks`. Absent if the node runs an older release. */
+  /** When the output was written, to be decoded by `unpackMarks`. */
   readonly times?: Uint8Array;
-  /**
-   * Number of line breaks before the chunk. Absent if the executor hasn't reported all output before it, or if the node
-   * runs an older release.
-   */
+  /** Number of line breaks before the chunk. Absent if the executor hasn't reported all output before it. */
   readonly linesBefore?: number;
 }
 

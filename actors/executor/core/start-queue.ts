@@ -1,8 +1,15 @@
 import { assert } from '../../../src/common/assert.ts';
-import { type ExecutionId, earliestOf, type MonoMs, monoMs, type Now, type WallMs } from '../../../src/common/units.ts';
+import {
+  type ExecutionId,
+  earliestOf,
+  type MonoMs,
+  monoMs,
+  msUntil,
+  type Now,
+  type WallMs,
+} from '../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
-import { msUntil } from '../../../src/state/runs/start-delay.ts';
 import type { StartInput } from './types.ts';
 
 export const limits = {
@@ -96,9 +103,8 @@ export class StartQueue {
   add(input: Omit<StartInput, 'term'>, now: Now): void {
     const { id, scheduledAtMs, cause, attempt } = input.start;
     assert(!this.#underWay.has(id), 'an execution must only be started once');
-    const { waitMs = 0 } = input;
     const untilDueMs = cause === 'schedule' && attempt === 1 ? msUntil(scheduledAtMs, now.wallNs) : 0;
-    const delayMs = Math.max(waitMs, untilDueMs <= waitMs + slightlyBehindMs ? Math.ceil(untilDueMs) : 0);
+    const delayMs = untilDueMs <= slightlyBehindMs ? Math.ceil(untilDueMs) : 0;
     if (delayMs > 0) this.#early.set(id, { beginAtMs: monoMs(now.monoMs + delayMs), scheduledAtMs });
     else this.#waiting.add(id, scheduledAtMs);
   }

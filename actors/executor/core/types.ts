@@ -90,8 +90,6 @@ export interface StartInput {
   readonly type: 'start';
   readonly term: Term;
   readonly start: ExecutionStart;
-  /** Set if the request was sent before the execution is due. The execution must begin after this delay. */
-  readonly waitMs?: number;
 }
 
 export type WorkerInput =
@@ -214,7 +212,7 @@ export interface LeaseRenewal {
 
 export interface FinishedWork extends ResultDetails {
   readonly id: ExecutionId;
-  /** The job of the execution. Null if the node runs an older release. */
+  /** The job of the execution. Null if it isn't in the journal. */
   readonly job: JobName | null;
   readonly startedAtNs: WallNs;
   readonly finishedAtNs: WallNs;

@@ -312,13 +312,13 @@ export class Worker {
   }
 
   /** Decides whether to follow a leader. Must be called before each `attach`. */
-  judge(claim: LeaderClaim, now: Now, out: WorkerEffect[]): 'follow' | 'ignore' | RefusedAttach {
+  judge(claim: LeaderClaim, now: Now, out: WorkerEffect[]): 'follow' | RefusedAttach {
     const before = this.#fence.clusterId;
     const verdict = this.#fence.judge(claim, now.monoMs);
     const { term, clusterId } = this.#fence;
     // If another cluster has taken over this node, its ID is recorded, so that its later leaders are accepted too.
     if (clusterId !== before) this.#recordLeader();
-    if (verdict.type === 'follow' || verdict.type === 'ignore') return verdict.type;
+    if (verdict.type === 'follow') return verdict.type;
     if (verdict.type === 'ask' && this.#attached) this.#renewLease(now, out);
     const reason = verdict.type === 'ask' ? 'undecided' : verdict.reason;
     const { takesOver } = claim;

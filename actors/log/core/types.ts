@@ -136,7 +136,7 @@ export interface HeartbeatRequest extends Envelope {
   readonly type: 'heartbeatRequest';
   /** The last entry that is committed and that the receiver has acknowledged. */
   readonly commit: LogIndex;
-  /** Term of the entry at `commit`. Null if the leader has compacted it, or if an earlier release sent the message. */
+  /** Term of the entry at `commit`. Null if the leader has compacted it. */
   readonly commitTerm: Term | null;
   /** Number of the latest round of heartbeats for reads. The reply contains the same number (thesis section 6.4). */
   readonly round: number;

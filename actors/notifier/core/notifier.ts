@@ -31,7 +31,6 @@ import type { NotificationSettings } from '../../../src/notifications/settings.t
 import { parseMemoryLimit } from '../../../src/state/jobs/definition/shell-config.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { type Change, type DroppedEnd, isFailedStatus, isLateStart } from '../../../src/state/machine/changes.ts';
-import { startNs } from '../../../src/state/machine/reads.ts';
 import {
   alarmEvents,
   hasNotificationFor,
@@ -312,8 +311,7 @@ export class NotifierCore {
     const { job, id, runStamp, node, scheduledAtMs, assignedAtNs, attempt } = change.start;
     const [stored] = change.start.cause === 'manual' ? this.#options.reads.executions(job, runStamp) : [];
     if (change.isMoved !== true) {
-      const startedAtNs = startNs({ startedAtNs: assignedAtNs, scheduledAtMs, outcome: 'running' });
-      const begun = { startedAtNs, finishedAtNs: wallNs(0n), outcome: 'running', node } as const;
+      const begun = { startedAtNs: assignedAtNs, finishedAtNs: wallNs(0n), outcome: 'running', node } as const;
       const { cause } = change.start;
       const isTrial = stored !== undefined && isTrialRun(stored);
       const startedBy = stored?.startedBy;

@@ -17,8 +17,7 @@ const refusals: Readonly<Record<string, string>> = {
   has_leader: 'was not moved: its old cluster still has a leader. Stop the servers of that cluster first',
   other_cluster:
     "was not moved: it belongs to a different cluster. The node's log shows the cluster's id as ownCluster: pass it as --from-cluster",
-  no_answer:
-    'did not respond. Repeat the command. If the node runs an older release, stop it, delete work/ in its data directory, and start it again',
+  no_answer: 'did not respond. Repeat the command',
 };
 
 /** How long to wait for agents that haven't joined yet, in ms. Running agents find the new servers within seconds. */

@@ -5,7 +5,6 @@ import {
   type NodeName,
   type Stamp,
   type WallMs,
-  type WallNs,
   wallNsOf,
 } from '../../common/units.ts';
 import type { AccessReads } from '../access/access.ts';
@@ -70,19 +69,6 @@ export interface RecentPage<Value> {
 export const hasRun = (
   job: Pick<JobRecord, 'successCount' | 'errorCount' | 'executionsRunning'> | undefined,
 ): boolean => job !== undefined && job.successCount + job.errorCount + job.executionsRunning > 0;
-
-/**
- * Returns when an execution started. The leader assigns executions to nodes shortly before they are due, and a running
- * execution only has the time of this assignment. So if that time is earlier, the due time is returned.
- */
-export function startNs({
-  startedAtNs,
-  scheduledAtMs,
-  outcome,
-}: Pick<ExecutionRecord, 'startedAtNs' | 'scheduledAtMs' | 'outcome'>): WallNs {
-  const dueNs = wallNsOf(scheduledAtMs);
-  return outcome === 'running' && startedAtNs < dueNs ? dueNs : startedAtNs;
-}
 
 /** Delay between due time and start. Negative if the clock of the node is behind. */
 export const latenessNs = ({ startedAtNs, scheduledAtMs }: ExecutionRecord): bigint =>

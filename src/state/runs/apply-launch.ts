@@ -58,10 +58,10 @@ import {
   tooManyRuns,
 } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
+import { dueAsBefore } from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, RunInput, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
-import { earlyLaunchMs } from './start-delay.ts';
 
 /**
  * Applies launches requested by the scheduler. Whether each one starts, waits or is skipped is only decided here,
@@ -320,7 +320,7 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   if (full !== null) return refused('limit_reached', reasonText(full));
   const { name, nowNs, targets, series } = command;
   const isRerun = series !== undefined;
-  const scheduledAtMs = earlyLaunchDueMs(job, nowNs) ?? wallMsOf(nowNs);
+  const scheduledAtMs = dueAsBefore(ledger, job, nowNs) ?? wallMsOf(nowNs);
   const planned: NewRun = {
     job: name,
     cause: 'manual',
@@ -375,17 +375,6 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
   }
   const isGiven = job.params !== null || given !== undefined;
   return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };
-}
-
-/**
- * If a scheduled launch of the job was committed before its due time, and the job's runs must not overlap, returns this
- * due time. Until then, manual runs have to wait, because they would block the scheduled run. In all other cases,
- * returns null.
- */
-export function earlyLaunchDueMs(job: JobRecord, nowNs: WallNs): WallMs | null {
-  const aheadMs = job.highWaterMs - wallMsOf(nowNs);
-  const isEarly = isExclusive(job) && job.openRuns > 0 && aheadMs > 0 && aheadMs <= earlyLaunchMs;
-  return isEarly ? job.highWaterMs : null;
 }
 
 /** The command `missed` contains the reason as a text, because servers of release 0.6 store that. */

@@ -44,10 +44,7 @@ export type PodFacts = Static<typeof podFacts>;
 export const resultDetails = {
   /** Values that are passed to the jobs that follow this one. */
   values: later(sortedStringMap),
-  /**
-   * When the parts of the output were written. See `marksOf`. Absent if everything was written at the start, or if the
-   * node runs an older release.
-   */
+  /** When the parts of the output were written. See `marksOf`. Absent if everything was written at the start. */
   outputTimes: later(bytes),
   /** Number of line breaks in the dropped output. Absent if none was dropped, or if its node didn't count them. */
   droppedLines: later(count()),

@@ -1,7 +1,10 @@
-import { executionId, type WallNs, wallMsOf } from '../../common/units.ts';
+import { executionId, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { type Refused, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { PlannedStep } from '../reruns/records.ts';
+import { isExclusive } from './launch-rules.ts';
 import { hasJob, type PlannedRecord, withoutStart } from './plan-ledger.ts';
 import { because } from './reasons.ts';
 import type { Begun, ExecutionRecord, endedStatuses, Run, UnplacedWork } from './records.ts';
@@ -140,3 +143,10 @@ export function guessRepetitions(
 /** Whether waiting work is assumed to repeat an attempt. A lost attempt may be repeated on any node. */
 export const mayRepeat = ({ runStamp, attempt, node }: UnplacedWork, before: ExecutionRecord): boolean =>
   runStamp === before.runStamp && attempt === before.attempt + 1 && (node === null || node === before.node);
+
+/** If the clock is slightly behind the last launch of an exclusive job, a manual run gets the due time of that launch. */
+export function dueAsBefore(ledger: Ledger, job: JobRecord, nowNs: WallNs): WallMs | null {
+  const aheadMs = job.highWaterMs - wallMsOf(nowNs);
+  const isEarly = isExclusive(job) && job.openRuns > 0 && aheadMs > 0 && aheadMs <= 250;
+  return isEarly && !ledger.hasRules(release07Level) ? job.highWaterMs : null;
+}

@@ -38,7 +38,7 @@ const executionTail = record({
   stop: later(oneOf('request', 'replaced'), null),
   wiped: later(flag, false, false),
   input: later(runInput),
-  // If a later field is set, releases 0.2 and 0.3 can't read null in place of these two.
+  // Stored records contain these empty values instead of null.
   values: withFiller(values, []),
   outputTimes: withFiller(outputTimes, new Uint8Array(0)),
   droppedLines,

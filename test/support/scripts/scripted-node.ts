@@ -167,7 +167,7 @@ export class ScriptedNode {
     const out: WorkerEffect[] = [];
     const verdict = worker.judge(claim, this.#surroundings.now, out);
     if (verdict === 'follow') this.#step(claim);
-    else if (verdict !== 'ignore') this.#send(claim.term, { type: 'attachRefused', ...verdict });
+    else this.#send(claim.term, { type: 'attachRefused', ...verdict });
     for (const effect of out) this.#perform(effect);
   }
 

@@ -1,7 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
-import { executionId, instantOfMs, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import { executionId, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import type { GroupedJob } from '../../../../src/notifications/job-groups.ts';
 import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
@@ -10,6 +9,7 @@ import { isRepetition, isRequestedRun } from '../../../../src/state/runs/runs.ts
 import { type Caller, mayAccessJob } from '../../access/authentication.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { Repetitions } from '../../reruns/repetitions.ts';
+import { timeOf } from '../../server/answers.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
@@ -101,8 +101,6 @@ function summaryJson(
       .map(([owner, { runs, failed, missed, recovered }]) => ({ owner, runs, failing: failed, missed, recovered })),
   };
 }
-
-const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
 
 function sumOf(steps: readonly StepTotals[]): StepTotals {
   const sum = (kind: keyof StepTotals): number => steps.reduce((total, step) => total + step[kind], 0);

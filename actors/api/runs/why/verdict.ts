@@ -1,7 +1,7 @@
 import { wallMsOf } from '../../../../src/common/units.ts';
 import { capital } from '../../../../src/notifications/problem-causes.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
-import { latenessNs, startNs } from '../../../../src/state/machine/reads.ts';
+import { latenessNs } from '../../../../src/state/machine/reads.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
@@ -41,7 +41,7 @@ const LATE_MS = runLimits.lateStartThresholdMs;
 /** How long after its due time a run started. Negative if the clock of the node is behind. */
 export const latenessMs = (run: ExecutionRecord): number => Number(latenessNs(run) / 1_000_000n);
 
-export const startOf = (run: ExecutionRecord): number => wallMsOf(startNs(run));
+export const startOf = (run: ExecutionRecord): number => wallMsOf(run.startedAtNs);
 
 export const ranFor = (run: ExecutionRecord): string => formatDuration(durationMs(run));
 

@@ -120,7 +120,7 @@ interface SkipContext {
   readonly pauses: readonly SchedulePause[];
 }
 
-/** Like `explainSkip`, but also says until when a pause lasts. */
+/** Explains the reason to people, with the end of the pause if schedules are still paused. */
 export function describeSkip(reason: Reason, { times, pauses, nowMs }: SkipContext): SkipText {
   if (!isPause(reason)) return explainSkip(reason);
   const [value = ''] = reason.values;

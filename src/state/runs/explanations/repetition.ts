@@ -1,5 +1,4 @@
 import { type Stamp, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
-import { startNs } from '../../machine/reads.ts';
 import type { RunResult } from '../records.ts';
 import { describeTrigger, isRepetition, type StoredRun } from '../runs.ts';
 
@@ -18,7 +17,7 @@ export const findRepetition = (runs: readonly StoredRun[], dueMs: WallMs, after:
 
 /** Returns when a run ended or, if it is still running, when it started. */
 export function endOrStartOf({ result, executions }: Pick<StoredRun, 'result' | 'executions'>): WallMs {
-  const times = executions.map((one) => wallMsOf(result === null ? startNs(one) : one.finishedAtNs));
+  const times = executions.map((one) => wallMsOf(result === null ? one.startedAtNs : one.finishedAtNs));
   return wallMs(Math.max(0, ...times));
 }
 

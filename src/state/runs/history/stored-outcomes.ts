@@ -21,7 +21,7 @@ export type DueRange = OutcomeRange & { readonly kind: DueOutcome };
 
 export type OutcomeReads = Pick<StateReads, 'list' | 'scan' | 'get'>;
 
-/** A run can be committed shortly before it is due, so the time in its stamp can be earlier than its due time. */
+/** If a clock was behind, the time in the stamp of a run can be earlier than its due time. */
 const EARLY_MS = 1_000;
 
 /** Returns the key of the first run of a job that may be due at this time or later. */

@@ -69,11 +69,11 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
     expect(core.launchDemand.term).toBe(2);
   });
 
-  it('a leader raises its term even if the release of a server is too old to record the rollback', () => {
+  it('a leader raises its term when it has recorded the rollback', () => {
     refuse(3_300, 'old_term');
     const [note] = take('propose');
     const proposal = note?.type === 'propose' ? note.proposal : -1;
-    core.proposalEnded(at(3_400), proposal, { type: 'refused', reason: 'servers_too_old' }, out);
+    core.proposalEnded(at(3_400), proposal, { type: 'done' }, out);
     expect(take('raiseTerm')).toHaveLength(1);
     core.begin(at(5_000), term(3), [], [], out, {
       lastStamp: stamp(9n),

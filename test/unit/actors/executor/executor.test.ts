@@ -500,8 +500,9 @@ describe('a node whose process was killed', () => {
     run.events();
     run.harness.deliver({ type: 'start', term: term(7), start: startOf(1, before.epoch, {}) });
     expect(run.events()).toMatchObject([{ type: 'startRefused', reason: 'other_epoch' }]);
-    run.attach(6);
-    run.harness.deliver({ type: 'start', term: term(6), start: startOf(1, run.epoch, {}) });
+    run.attach(8);
+    run.events();
+    run.harness.deliver({ type: 'start', term: term(7), start: startOf(1, run.epoch, {}) });
     expect(run.events()).toMatchObject([{ type: 'startRefused', reason: 'stale_term' }]);
   });
 });

@@ -11,7 +11,6 @@ describe('a node that followed a leader of its cluster in term 7', () => {
   it('a node follows a leader with a later term, and a leader of an older release, which sends no cluster ID', () => {
     expect(fenceOf().judge({ term: term(8), clusterId: 'own' }, monoMs(0))).toEqual({ type: 'follow' });
     expect(fenceOf().judge({ term: term(7) }, monoMs(0))).toEqual({ type: 'follow' });
-    expect(fenceOf().judge({ term: term(6) }, monoMs(0))).toEqual({ type: 'ignore' });
   });
 
   it('a node never follows the leader of an unrelated cluster, whatever its term', () => {

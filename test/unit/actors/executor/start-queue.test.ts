@@ -10,7 +10,6 @@ import {
   wallMs,
   wallNs,
 } from '../../../../src/common/units.ts';
-import { getStartDelayMs } from '../../../../src/state/runs/start-delay.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
 const idOf = (number: number): ExecutionId => executionId(stamp(BigInt(number)), nodeName('n0'));
@@ -62,36 +61,24 @@ describe('a start request that arrives before the job is due', () => {
     wallNs: wallNs(BigInt(dueMs - ms) * 1_000_000n),
   });
   /** Returns how long the execution waits if its request arrives `beforeMs` before it is due by the clock of the node. */
-  function waited(beforeMs: number, waitMs: number, fields: { cause?: 'manual'; attempt?: number } = {}): number {
+  function waited(beforeMs: number, fields: { cause?: 'manual'; attempt?: number } = {}): number {
     const queue = new StartQueue(new Set());
     const start = { ...executionStart(1n), scheduledAtMs: dueMs, cause: 'schedule', attempt: 1, ...fields } as const;
-    queue.add({ type: 'start', start, waitMs }, timeBefore(beforeMs));
+    queue.add({ type: 'start', start }, timeBefore(beforeMs));
     const beginAtMs = queue.nextDeadline() ?? timeBefore(beforeMs).monoMs;
-    expect(queue.takeNext({ ...timeBefore(beforeMs), monoMs: monoMs(beginAtMs - 1) })).toEqual([]);
+    if (queue.nextDeadline() !== null)
+      expect(queue.takeNext({ ...timeBefore(beforeMs), monoMs: monoMs(beginAtMs - 1) })).toEqual([]);
     expect(queue.takeNext({ ...timeBefore(beforeMs), monoMs: beginAtMs })).toEqual([start.id]);
     return beginAtMs - timeBefore(beforeMs).monoMs;
   }
 
-  it('waits until the job is due', () => {
-    expect(waited(200, 200)).toBe(200);
-  });
-
-  it('also waits for the clock of the node if it is slightly behind, so that a job at midnight sees the new date', () => {
-    expect(waited(300, 0)).toBe(300);
-    expect(waited(500, 200)).toBe(500);
+  it('waits for the clock of the node if it is slightly behind, so that a job at midnight sees the new date', () => {
+    expect(waited(300)).toBe(300);
+    expect(waited(500)).toBe(500);
   });
 
   it('ignores the clock of the node if it is far behind or ahead', () => {
-    expect(waited(5_200, 200)).toBe(200);
-    expect(waited(-4_800, 200)).toBe(200);
-  });
-
-  it('the leader only delays executions that an earlier leader has assigned before they were due', () => {
-    const start = { ...executionStart(1n), scheduledAtMs: dueMs };
-    const early = { ...start, assignedAtNs: timeBefore(250).wallNs };
-    expect([200, 0, -1, 3_600_000].map((ms) => getStartDelayMs(early, timeBefore(ms).wallNs))).toEqual([
-      200, 0, 0, 250,
-    ]);
-    expect(getStartDelayMs({ ...start, assignedAtNs: timeBefore(0).wallNs }, timeBefore(200).wallNs)).toBe(0);
+    expect(waited(5_200)).toBe(0);
+    expect(waited(-4_800)).toBe(0);
   });
 });

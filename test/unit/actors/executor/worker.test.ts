@@ -195,7 +195,7 @@ describe('a start request to a node', () => {
     bench.step({ type: 'journalled' });
     const early = startOf(1, { scheduledAtMs: wallMs(bench.nowMs + 200) });
     for (let time = 0; time < 2; time += 1) {
-      expect(bench.step({ type: 'start', term: term(3), start: early, waitMs: 200 })).toEqual([]);
+      expect(bench.step({ type: 'start', term: term(3), start: early })).toEqual([]);
       expect(bench.tick()).toEqual([]);
     }
     expect([bench.worker.nextDeadline(), bench.worker.runningCount]).toEqual([bench.nowMs + 200, 1]);
@@ -215,7 +215,7 @@ describe('a start request to a node', () => {
   ] as const)('a job does not run if its execution is %s before its due time', (_what, input) => {
     const bench = new Bench().running();
     const early = startOf(1, { scheduledAtMs: wallMs(bench.nowMs + 200) });
-    bench.step({ type: 'start', term: term(3), start: early, waitMs: 200 });
+    bench.step({ type: 'start', term: term(3), start: early });
     bench.step(input);
     expect(typesOf(bench.tick())).toEqual(['journal']);
     expect(typesOf(bench.step({ type: 'journalled' }))).toEqual(['startAcknowledged', 'executionFinished']);
@@ -700,10 +700,10 @@ describe('stopping a node', () => {
     expect(eventsOf(bench.renewals)).toMatchObject([{ isStopping: true }, { isStopping: true }]);
   });
 
-  it('a stopping node waits for executions that were assigned before their due time', () => {
+  it('a stopping node waits for executions that are not yet due by its clock', () => {
     const bench = new Bench().running();
     bench.settle();
-    bench.step({ type: 'start', term: term(3), start: startOf(1), waitMs: 200 });
+    bench.step({ type: 'start', term: term(3), start: startOf(1, { scheduledAtMs: wallMs(bench.nowMs + 200) }) });
     bench.step({ type: 'stop' });
     expect(bench.tick()).toEqual([]);
     bench.nowMs += 200;

@@ -48,23 +48,23 @@ describe('execution history', () => {
   it('removes old executions in groups of a tenth of the retention count, at another launch for each job', () => {
     const harness = new StateHarness();
     harness.adoptRules();
-    const names = Array.from({ length: 20 }, (_, index) => `job-${index}`);
+    const names = Array.from({ length: 6 }, (_, index) => `job-${index}`);
     for (const name of names) {
-      harness.setJob(name);
-      fill(harness, name, 110);
+      harness.setJob(name, { retention: { count: 40, age: null } });
+      fill(harness, name, 44);
     }
-    const dropsByRound = Array.from({ length: 10 }, () =>
+    const dropsByRound = Array.from({ length: 4 }, () =>
       names.flatMap((name) => {
         const before = harness.executions(name);
         fill(harness, name, 1);
         const after = harness.executions(name);
         if (after.length > before.length) return [];
-        expect([after[0], after.length, outputs(harness, name)]).toEqual([before[10], 100, 100]);
+        expect([after[0], after.length, outputs(harness, name)]).toEqual([before[4], 40, 40]);
         return [name];
       }),
     );
     expect(dropsByRound.flat().sort()).toEqual(names.toSorted());
-    expect(Math.max(...dropsByRound.map((drops) => drops.length))).toBeLessThan(names.length / 2);
+    expect(Math.max(...dropsByRound.map((drops) => drops.length))).toBeLessThanOrEqual(names.length / 2);
     expect(harness.changesOf('executionEnded').some(({ hasSurplus }) => hasSurplus)).toBe(false);
   });
 

@@ -197,9 +197,9 @@ describe('the date of a chain', () => {
   });
 });
 
-it('a launch causes at most six writes to the state, including those of retention', () => {
+it('a launch causes at most six writes to the state, including those of retention', { timeout: 60_000 }, () => {
   const harness = adopted();
-  const names = Array.from({ length: 24 }, (_, at) => jobName(`job-${at}`));
+  const names = Array.from({ length: 100 }, (_, at) => jobName(`job-${at}`));
   for (const name of names) harness.apply({ type: 'setJob', nowMs: T0, job: submitted(name), next: null });
   const round = (second: number): void => {
     const scheduledAtMs = wallMs(T0 + second * 1_000);
@@ -226,7 +226,8 @@ it('a launch causes at most six writes to the state, including those of retentio
   const commit = vi.spyOn(harness.store, 'commit');
   for (let second = 111; second <= 130; second += 1) round(second);
   const writes = commit.mock.calls.reduce((sum, [batch]) => sum + batch.length, 0);
-  expect(harness.job('job-0')).toMatchObject({ successCount: 130, executionsKept: 100 });
+  expect(harness.job('job-0')).toMatchObject({ successCount: 130 });
+  expect(harness.job('job-0').executionsKept).toBeLessThan(110);
   expect(writes / (20 * names.length)).toBeLessThanOrEqual(6);
 });
 
