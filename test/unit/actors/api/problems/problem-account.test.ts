@@ -327,9 +327,9 @@ it.each(['open', 'resolved'])('deleting the executions of a job removes their li
   if (when === 'resolved') run('a', 'success');
   api.send('DELETE', '/v1/jobs/a/executions');
   expect(get(`/v1/problems/${id}`)).toMatchObject({ title: 'Error no longer stored', log: null });
-  expect(inspect([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')], { depth: null })).not.toContain(
-    'hunter2',
-  );
+  expect(
+    inspect([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')], { depth: null }),
+  ).not.toContain('hunter2');
 });
 
 it('a job that waits for a retry is shown as waiting, and is no problem yet', () => {
