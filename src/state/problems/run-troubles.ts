@@ -62,7 +62,7 @@ export function troubleOfFailure(runs: RunLedger, run: Run): Trouble {
   const executions = runs.executionsOf(run);
   const attempts = lastAttempts(executions);
   // If the run has only failed because it didn't start on all nodes, it has no failed execution.
-  const last = attempts.find((one) => !hasSucceeded(one)) ?? attempts.at(-1);
+  const last = attempts.findLast((one) => !hasSucceeded(one)) ?? attempts.at(-1);
   // If a rerun on the failed nodes fails everywhere, the job has still succeeded on the other nodes before.
   const isPartial = result === 'partially_failed' || (run.series?.succeeded.length ?? 0) > 0;
   const state = isPartial ? 'partially_failed' : result === 'lost' ? result : 'failed';

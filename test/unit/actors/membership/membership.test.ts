@@ -55,9 +55,12 @@ describe('membership of one node', () => {
     boot({ maxExecutions: 4, kubernetes: 'only', managesCrontabs: true });
     membership.deliver({ type: 'announceCertificate', until: '2030-01-31' });
     membership.deliver({ type: 'announceSecretKeys', ids: ['a', 'b'] });
+    membership.deliver({ type: 'announceUploadError', reason: 'refused' });
     membership.deliver({ type: 'announceStop' });
     membership.deliver({ type: 'replaceUserTags', tags: {}, sharedSettings: 'mail-host:1a' });
     expect(Object.keys(list()[0]?.tags ?? {}).sort()).toEqual([...ownTags, 'role'].sort());
+    membership.deliver({ type: 'announceUploadError', reason: '' });
+    expect(list()[0]?.tags).not.toHaveProperty('carillon_upload_error');
   });
 
   it('user tags can replace `role`, but not `server`', () => {

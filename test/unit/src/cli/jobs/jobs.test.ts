@@ -55,6 +55,7 @@ describe('carillon jobs list', () => {
     api.create({ name: 'homeless', schedule: '@every 1h', tags: { rack: '7' } });
     await api.cli(['jobs', 'run', 'breaks']);
     api.harness.runToEnd();
+    api.harness.watchProblems();
     const { out } = await api.cli(['jobs', 'list']);
     const rows = out.split('\n').map((line) => line.split(/ {2,}/));
     expect(rows[0]?.slice(-1)).toEqual(['WHY']);
