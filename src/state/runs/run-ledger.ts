@@ -74,7 +74,9 @@ export function attemptsOf(scan: Scan, { job, runStamp, attempts, more }: Run): 
   if (more === undefined) return attempts;
   const all = [...attempts];
   const add = (_: string, record: ExecutionRecord): boolean => {
-    if (record.runStamp === runStamp) all.push(record);
+    // While a job is converted, the table still has the first attempts that are now part of the run.
+    const isInRun = record.stamp === runStamp && attempts.some(({ node }) => node === record.node);
+    if (record.runStamp === runStamp && !isInRun) all.push(record);
     return all.length < attempts.length + more.count && record.stamp <= more.lastStamp;
   };
   scan('attempts', `${job}\0`, add, `${job}\0${runStamp}`);
