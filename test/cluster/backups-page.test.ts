@@ -12,6 +12,9 @@ const shell = (command: string) => ({ executor: 'shell', executor_config: { shel
 const setUp = [
   ['PUT', 'secrets/password', { value: 'correct horse' }],
   ['PUT', 'vars/region', { value: 'north' }],
+  ['PUT', 'settings', { timezone: 'Asia/Tokyo' }],
+  ['PUT', 'settings', { untagged_jobs: 'one' }],
+  ['POST', 'tokens', { name: 'ci', role: 'viewer' }],
   ['PUT', 'pools/tapes', { size: 2 }],
   ['PUT', 'calendars/holidays', { days: { '2040-01-01': 'New Year' } }],
   ['PUT', 'webhooks/chat', { url: 'http://127.0.0.1:1/chat' }],
@@ -25,7 +28,7 @@ const setUp = [
   ['POST', 'schedule-pauses', { selector: { names: ['paused'] }, until: '2040-01-01T00:00:00Z', reason: 'upgrade' }],
   ['POST', 'jobs', { name: 'paused', schedule: '@every 1s', ...shell('true') }],
 ] as const;
-const lists = ['secrets', 'vars', 'pools', 'calendars', 'webhooks', 'planned-runs'];
+const lists = ['secrets', 'vars', 'pools', 'calendars', 'webhooks', 'planned-runs', 'settings', 'tokens'];
 
 it('everything is back after the disk is lost and the page about backups is followed', {
   timeout: 180_000,

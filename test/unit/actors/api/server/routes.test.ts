@@ -444,6 +444,13 @@ describe('an execution in the API', () => {
 });
 
 describe('cluster routes of the API', () => {
+  it('GET /health says whether the node is the leader', () => {
+    const health = () => JSON.parse(outcome('GET', '/health')[1]);
+    expect(health()).toEqual({ leader: true, status: 'healthy' });
+    api.leader = null;
+    expect(health()).toEqual({ leader: false, status: 'healthy' });
+  });
+
   it('responses report since when there has been no leader', () => {
     api.leader = null;
     const leader = api.send('GET', '/v1/leader');
