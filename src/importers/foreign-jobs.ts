@@ -1,5 +1,5 @@
 import type { JsonObject } from '../encoding/json-object.ts';
-import { type HarmlessKey, Refusal, TrackedValue } from './tracked-value.ts';
+import { type Conclusion, Refusal, TrackedValue } from './tracked-value.ts';
 
 /** What a job of another scheduler is called. */
 export interface Identity {
@@ -22,11 +22,7 @@ export interface Converted {
 }
 
 /** A job of another scheduler than cron, converted to a job of Carillon. */
-export interface ForeignJob extends Identity, Converted {
-  /** What the job does differently in Carillon, in sentences without a period. */
-  readonly differences: readonly string[];
-  readonly harmless: readonly HarmlessKey[];
-}
+export interface ForeignJob extends Identity, Converted, Conclusion {}
 
 /** A job of another scheduler that can't be converted. */
 export interface RefusedJob extends Identity {
@@ -40,6 +36,13 @@ export interface ForeignJobs {
   readonly refused: readonly RefusedJob[];
   /** Notes that concern all jobs. */
   readonly notes: readonly string[];
+}
+
+/** Settings of the old server that its files don't contain. Undefined if the user hasn't specified them. */
+export interface ServerDefaults {
+  readonly timezone?: string;
+  /** The user that runs commands. */
+  readonly user?: string;
 }
 
 /** A file can't be imported. The message says why, and is shown to the user. */
@@ -66,14 +69,7 @@ export function convertEach(
     try {
       identity = identify(definition);
       const converted = convert(definition, identity);
-      const { harmless, differences, unread } = definition.account();
-      const essential = unread.filter(({ isEssential }) => isEssential).map(({ path }) => path);
-      if (essential.length > 0)
-        throw new Refusal(
-          `Carillon has no counterpart for ${essential.join(', ')}, which may change what the job does: remove this from the file, or create the job yourself`,
-        );
-      const unknown = unread.map(({ path }) => `${path} is not imported, because Carillon has no counterpart`);
-      jobs.push({ ...identity, ...converted, harmless, differences: [...differences, ...unknown] });
+      jobs.push({ ...identity, ...converted, ...definition.conclude() });
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       refused.push({ ...identity, reason: error.message });
@@ -91,7 +87,7 @@ export const withoutEmpty = (object: JsonObject): JsonObject =>
 
 /** Sentences that apply to several schedulers. */
 export const sharedTexts = {
-  user: 'The jobs run as the user of the Carillon agent, in its working directory. To change this, set "su" and "cwd" in executor_config',
+  user: 'The file does not say which user runs the jobs, so they run as the user of the Carillon agent. For another one, use --user',
   timezone: 'it has no time zone, so it is imported in UTC. For another one, use --timezone',
   years: 'it only runs in certain years: create a job, and set its starts_at and expires_at',
   webhook: 'its webhook gets the JSON of Carillon, which has other keys. Check that the receiver can read it',

@@ -1,4 +1,5 @@
-import { isJsonObject } from '../encoding/json-object.ts';
+import { isJsonObject, type JsonObject } from '../encoding/json-object.ts';
+import { visible } from '../encoding/visible-text.ts';
 
 /** A job can't be converted without a change of its meaning. The message says why, and what to do instead. */
 export class Refusal extends Error {
@@ -22,11 +23,29 @@ export interface UnreadKey {
 }
 
 /** What became of the keys of one definition, except for those that were converted. */
-export interface Account {
+export interface Conclusion {
   readonly harmless: readonly HarmlessKey[];
-  /** What the job does differently in Carillon, in sentences without a period. */
+  /** What is different in Carillon, in sentences without a period. */
   readonly differences: readonly string[];
+}
+
+export interface Account extends Conclusion {
   readonly unread: readonly UnreadKey[];
+}
+
+/** Lists the keys that were left out because they are harmless, once for each reason. */
+export function describeHarmless(keys: readonly HarmlessKey[]): readonly string[] {
+  const paths = new Map<string, Set<string>>();
+  for (const { path, reason } of keys)
+    paths.set(reason, (paths.get(reason) ?? new Set()).add(visible(path.replace(/\[\d+\]/g, ''))));
+  return [...paths].map(([reason, all]) => `Left out: ${[...all].join(', ')} (${reason})`);
+}
+
+/** Converts names and values, such as the attributes of an element, to a map. A repeated name gets a list of values. */
+export function mapOfMembers(members: Iterable<readonly [name: string, value: unknown]>): JsonObject {
+  const lists = new Map<string, unknown[]>();
+  for (const [name, value] of members) if (lists.get(name)?.push(value) === undefined) lists.set(name, [value]);
+  return Object.fromEntries([...lists].map(([name, values]) => [name, values.length === 1 ? values[0] : values]));
 }
 
 interface Findings {
@@ -40,7 +59,7 @@ const isEmpty = (value: unknown): boolean =>
     : value === undefined || value === null || (typeof value === 'string' && value.trim() === '');
 
 /**
- * A part of a job definition in JSON, YAML or XML, which records how it was used. Going to a key doesn't count as a use.
+ * A part of an imported job, crontab line or calendar, which records how it was used. Going to a key is not a use.
  * Only reading its value does, so `account` finds every value that an importer has overlooked, at any depth. A value of
  * an unexpected type is never replaced with a default, but throws a `Refusal`.
  */
@@ -172,6 +191,21 @@ export class TrackedValue {
 
   account(): Account {
     return { ...this.#findings, unread: [this, ...this.#related].flatMap((root) => root.#unread(false)) };
+  }
+
+  /**
+   * Ends the conversion. Refuses the definition if an unread key may change its meaning, and reports the other unread
+   * keys as differences.
+   */
+  conclude(): Conclusion {
+    const { harmless, differences, unread } = this.account();
+    const essential = unread.filter(({ isEssential }) => isEssential).map(({ path }) => path);
+    if (essential.length > 0)
+      throw new Refusal(
+        `Carillon has no counterpart for ${essential.join(', ')}, which may change the meaning: remove this from the file`,
+      );
+    const unknown = unread.map(({ path }) => `${path} is not imported, because Carillon has no counterpart`);
+    return { harmless, differences: [...differences, ...unknown] };
   }
 
   #child(key: string, value: unknown, path: string): TrackedValue {

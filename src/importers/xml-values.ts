@@ -1,7 +1,7 @@
 import { parseXml, XmlElement, XmlText } from '@rgrove/parse-xml';
 import type { JsonObject } from '../encoding/json-object.ts';
 import { ImportError } from './foreign-jobs.ts';
-import { textKey } from './tracked-value.ts';
+import { mapOfMembers, textKey } from './tracked-value.ts';
 
 /**
  * Converts XML to the values that JSON has, for a `TrackedValue`. No attribute, element or text is lost. The result has
@@ -18,16 +18,9 @@ export function readXml(text: string): JsonObject {
 
 /** Attributes and child elements become keys. If a name occurs several times, its value is a list. */
 function contentOf({ attributes, children }: XmlElement): JsonObject | string {
-  const members = new Map<string, unknown[]>(Object.entries(attributes).map(([name, value]) => [name, [value]]));
-  let text = '';
-  for (const child of children) {
-    if (child instanceof XmlText) text += child.text;
-    if (!(child instanceof XmlElement)) continue;
-    const values = members.get(child.name) ?? [];
-    values.push(contentOf(child));
-    members.set(child.name, values);
-  }
-  if (members.size === 0) return text;
-  if (text.trim() !== '') members.set(textKey, [text]);
-  return Object.fromEntries([...members].map(([name, values]) => [name, values.length === 1 ? values[0] : values]));
+  const elements = children.filter((child) => child instanceof XmlElement);
+  const members = [...Object.entries(attributes), ...elements.map((one) => [one.name, contentOf(one)] as const)];
+  const text = children.map((child) => (child instanceof XmlText ? child.text : '')).join('');
+  if (members.length === 0) return text;
+  return mapOfMembers(text.trim() === '' ? members : [...members, [textKey, text]]);
 }

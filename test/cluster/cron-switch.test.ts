@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
@@ -76,9 +76,11 @@ describe.skipIf(!isRoot)('jobs import --machine --switch', () => {
 
   beforeEach(() => {
     folder = new TemporaryFolder();
-    folder.write('etc/passwd', readFileSync('/etc/passwd', 'utf8'));
+    // The user `nowhere` only exists in this copy, so the node can't run jobs as this user.
+    folder.write('etc/passwd', `${readFileSync('/etc/passwd', 'utf8')}nowhere:x:54321:54321::/:/bin/sh\n`);
     folder.write(files.table, table);
     folder.write(files.own, own);
+    chmodSync(path.join(folder.path, files.own), 0o600);
   });
   afterEach(async () => {
     folder.remove();

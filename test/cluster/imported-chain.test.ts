@@ -11,7 +11,11 @@ it('the last step of a Rundeck job gets the options of the run, also after a ste
     { exec: 'true' },
     { script: "echo '<@option.db@|@option.empty@|@option.year@>'" },
   ];
-  const { out } = await imported(JSON.stringify([{ name: 'a', options, sequence: { keepgoing: true, commands } }]));
+  const { out } = await imported(
+    JSON.stringify([{ name: 'a', options, sequence: { keepgoing: true, commands } }]),
+    '--host',
+    'n0',
+  );
   const node = await NodeProcess.start({ flags: [fewThreads] });
   try {
     const run = (args: readonly string[], input = '') =>

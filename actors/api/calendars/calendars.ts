@@ -146,6 +146,7 @@ const readCalendarFile = route('POST /v1/calendar-files', {
           ...listOf(text),
           description: 'Names of days that were left out because they are only observances, not days off.',
         },
+        notes: { ...listOf(text), description: 'What else the file contains that was not imported.' },
       }),
     ],
   },
@@ -156,12 +157,13 @@ const readCalendarFile = route('POST /v1/calendar-files', {
       readCalendar({ file, nowMs: nowMs(), observances: query.observances === true }, (outcome) =>
         reply(() => {
           if (!outcome.ok) return refuse(fileInvalid, outcome.error);
-          const { days, observances } = outcome.calendar;
+          const { days, observances, notes } = outcome.calendar;
           if (Object.keys(days).length === 0 && observances.length === 0)
             refuse(fileInvalid, 'the file contains no days');
           return {
             days: readJson(givenDays, days, 'days'),
             observances: observances.slice(0, calendarLimits.calendarDays),
+            notes: notes.slice(0, calendarLimits.calendarDays),
           };
         }),
       );

@@ -93,13 +93,14 @@ async function setCalendar(name: string, file: string, options: SetOptions, host
   const zone = options.timezone === undefined ? null : findZone(options.timezone);
   const isKept = `the calendar ${visible(name)} was not changed`;
   const text = await readText(file, host);
-  const { days, observances } = await readCalendarFile(text, {
+  const { days, observances, notes } = await readCalendarFile(text, {
     nowMs: host.clock.nowMs(),
     zone,
     observances: options.observances === true,
   }).catch((error: unknown) => {
     throw error instanceof InputError ? new InputFileError(`${file}: ${error.message}; ${isKept}`) : error;
   });
+  for (const note of notes) host.output.error(`${visible(note)}\n`);
   const [observance] = observances;
   if (observance !== undefined) {
     const others = observances.length === 1 ? '' : ` and ${observances.length - 1} more`;

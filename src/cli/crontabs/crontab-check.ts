@@ -1,7 +1,7 @@
 import { instantOfMs, wallMs } from '../../common/units.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { cronTimes, findStepWithoutRange } from '../../importers/crontab/cron-times.ts';
-import { translateSchedule, zonedSchedule, zoneOf } from '../../importers/crontab/crontab-jobs.ts';
+import { translateSchedule, zonedSchedule, zoneOf } from '../../importers/crontab/line-job.ts';
 import type { CrontabSource } from '../../importers/crontab/machine-crontabs.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
@@ -25,10 +25,10 @@ export function checkTimes(sources: readonly CrontabSource[], host: CliHost): vo
   for (const { crontab, origin } of sources) {
     for (const entry of crontab.entries) {
       const { line, schedule, variables, anacron } = entry;
-      const translated = translateSchedule(entry, origin.cron.kind);
+      const translated = translateSchedule(schedule, origin.cron.kind);
       // For a field with `~`, cron chooses a new random value whenever it starts, so the times can't be compared.
       if (!translated.ok || anacron !== undefined || schedule.some((field) => field.includes('~'))) continue;
-      const timezone = zoneOf(variables, origin.cron);
+      const timezone = zoneOf(variables.get('CRON_TZ'), origin.cron);
       const found = zones.find(timezone);
       if (!found.ok) throw new CliError(`${origin.source}, line ${line}: CRON_TZ=${visible(timezone)}: ${found.error}`);
       const isRejected = origin.cron.kind === 'debian' && findStepWithoutRange(schedule) !== undefined;

@@ -8,7 +8,8 @@ import {
   type MachineFiles,
   uncomment,
 } from '../../importers/crontab/crontab-files.ts';
-import { crontabId, lineIds } from '../../importers/crontab/crontab-jobs.ts';
+import { lineIds } from '../../importers/crontab/crontab-jobs.ts';
+import { crontabId } from '../../importers/crontab/line-job.ts';
 import type { MachineSource } from '../../importers/crontab/machine-crontabs.ts';
 import {
   type CrontabChange,

@@ -2,16 +2,9 @@ import type ical from 'ical.js';
 import { SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
 
-type Component = InstanceType<(typeof ical)['Component']>;
 type Time = InstanceType<(typeof ical)['Time']>;
 
 const HOUR = 3600;
-
-/** Outlook, Outlook.com and Funambol mark all-day events with these properties, because they write times, not dates. */
-const marks = ['x-microsoft-cdo-alldayevent', 'x-microsoft-msncalendar-alldayevent', 'x-funambol-allday'];
-
-const isMarked = (event: Component): boolean =>
-  marks.some((name) => /^(?:true|1)$/i.test(String(event.getFirstPropertyValue(name) ?? '')));
 
 /** Names of UTC in `TZID`. The second one is Microsoft's `tzone://Microsoft/Utc`. */
 const utcNames = /^(?:(?:etc\/)?(?:utc|gmt|zulu)|.*\/utc)$/i;
@@ -29,11 +22,10 @@ function lastsWholeDays(start: Time, end: Time): boolean {
 /**
  * An all-day event begins at local midnight. If its times are in UTC, its date can therefore be the day before, as for
  * an event in Berlin that begins at 23:00 UTC. This function returns how many days to add to the date, or null if the
- * event has normal times. `zone`: the time zone of the calendar. Null if it is unknown.
+ * event has normal times. `marked`: whether the event is marked as all-day. `zone`: that of the calendar, if known.
  */
-export function allDayShift(event: Component, start: Time, end: Time, zone: ZoneTable | null): 0 | 1 | null {
+export function allDayShift(marked: boolean, start: Time, end: Time, zone: ZoneTable | null): 0 | 1 | null {
   if (start.isDate) return null;
-  const marked = isMarked(event);
   if (!marked && !lastsWholeDays(start, end)) return null;
   const second = start.hour * HOUR + start.minute * 60 + start.second;
   if (!utcNames.test(start.zone.tzid)) return marked || second === 0 ? 0 : null;

@@ -1,10 +1,11 @@
 import { parse } from 'yaml';
 import { civilDay } from '../../encoding/calendar.ts';
 import { InputError } from '../../encoding/input-text.ts';
-import { isJsonObject } from '../../encoding/json-object.ts';
+import { isJsonObject, type JsonObject } from '../../encoding/json-object.ts';
 import { dayOfDate } from '../../schedule/calendars.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
 import { calendarLimits } from '../../state/calendars/limits.ts';
+import { type Conclusion, describeHarmless, TrackedValue } from '../tracked-value.ts';
 import { readEventDays } from './event-days.ts';
 
 export interface CalendarFileOptions {
@@ -17,6 +18,8 @@ export interface CalendarFile {
   /** Maps dates to their labels. The server validates both dates and labels. */
   readonly days: Readonly<Record<string, unknown>>;
   readonly observances: readonly string[];
+  /** What the file contains besides its days, one sentence each. */
+  readonly notes: readonly string[];
 }
 
 const expansionMs = 10_000;
@@ -27,14 +30,34 @@ export const isICalendar = (text: string): boolean => /^\s*BEGIN:VCALENDAR/i.tes
 /** Reads an iCalendar file, a YAML or JSON list, or a text with one date per line. Throws `InputError`. */
 export async function readCalendarFile(text: string, options: CalendarFileOptions): Promise<CalendarFile> {
   if (isICalendar(text)) {
-    const { days, observances } = await readEventDays(text, { ...options, expansionMs });
-    return { days: dropOldestDays(Object.fromEntries(labelledDates(days)), options.nowMs), observances };
+    const { days, observances, conclusions } = await readEventDays(text, { ...options, expansionMs });
+    return {
+      days: dropOldestDays(Object.fromEntries(labelledDates(days)), options.nowMs),
+      observances,
+      notes: notesOf(conclusions),
+    };
   }
   if (text.trim() === '') throw new InputError('the file is empty');
-  const days = daysOfLines(text) ?? daysOfList(text);
-  if (days === null) throw new InputError('expected an iCalendar file or a list of dates such as 2026-12-25');
-  return { days: dropOldestDays(days, options.nowMs), observances: [] };
+  const file = new TrackedValue(contentOfLines(text) ?? contentOfList(text));
+  file.at('heading').harmless('the lines before the first date contain a title or column names');
+  const days = file.at('days').whole();
+  const labels = Array.isArray(days)
+    ? days.map((date) => [String(date), ''])
+    : isJsonObject(days)
+      ? Object.entries(days).map(([date, label]) => [date, label ?? ''])
+      : null;
+  if (labels === null) throw new InputError('expected an iCalendar file or a list of dates such as 2026-12-25');
+  return {
+    days: dropOldestDays(Object.fromEntries(labels), options.nowMs),
+    observances: [],
+    notes: notesOf([file.conclude()]),
+  };
 }
+
+const notesOf = (conclusions: readonly Conclusion[]): readonly string[] => [
+  ...new Set(conclusions.flatMap(({ differences }) => differences)),
+  ...describeHarmless(conclusions.flatMap(({ harmless }) => harmless)),
+];
 
 function* labelledDates(days: ReadonlyMap<number, string>): Generator<[date: string, label: string]> {
   for (const [number, label] of [...days].sort(([a], [b]) => a - b)) {
@@ -64,7 +87,8 @@ const looksDated = /^[["']*(?:\d{1,4}([-/.])\d{1,2}\1\d|(?:19|20)\d{6}(?!\d))/;
 const cleanLabel = (cell: string): string => cell.replace(/[\s,;]+$/, '').replace(/^(["'])(.*)\1$/, '$2');
 
 /** Reads a text or CSV file with a date and an optional label in each line. Null if no line starts with a date. */
-function daysOfLines(text: string): Record<string, string> | null {
+function contentOfLines(text: string): JsonObject | null {
+  const heading: string[] = [];
   const days: Record<string, string> = {};
   const wrong: string[] = [];
   for (const [index, written] of text.split(/\r?\n/).entries()) {
@@ -72,6 +96,8 @@ function daysOfLines(text: string): Record<string, string> | null {
     const [, , year, , month, day, plainMonth, plainDay, label = ''] = datedLine.exec(line) ?? [];
     const date = [year, month ?? plainMonth, day ?? plainDay].map((part) => part?.padStart(2, '0')).join('-');
     const isBeforeDays = Object.keys(days).length === 0;
+    if (datedLine.test(cleanLabel(label.split(/[,;\t]/, 1).join())))
+      wrong.push(`line ${index + 1} contains two dates: write each day in a line of its own`);
     if (dayOfDate(date) !== null) days[date] = cleanLabel(label).slice(0, calendarLimits.calendarLabelCharacters);
     // Lines before the first date are ignored unless they look like a date, because they may contain a title or column
     // names.
@@ -79,23 +105,19 @@ function daysOfLines(text: string): Record<string, string> | null {
       wrong.push(
         `line ${index + 1} must begin with a date such as 2026-12-25, but is ${JSON.stringify(line.slice(0, 60))}`,
       );
-    }
+    } else if (isBeforeDays && !line.startsWith('#')) heading.push(line);
   }
   if (Object.keys(days).length === 0) return null;
   const [first] = wrong;
   if (first !== undefined) throw new InputError(first);
-  return days;
+  return { heading, days };
 }
 
-/** Reads a list of dates, or a map from dates to labels. Null if the value is neither. */
-function daysOfList(text: string): Readonly<Record<string, unknown>> | null {
+/** Reads YAML or JSON with a list of dates, or a map from dates to labels, which may be under the key `days`. */
+function contentOfList(text: string): JsonObject | null {
   try {
     const value: unknown = parse(text);
-    const days = isJsonObject(value) && 'days' in value ? value.days : value;
-    if (Array.isArray(days)) return Object.fromEntries(days.map((date) => [String(date), '']));
-    return isJsonObject(days)
-      ? Object.fromEntries(Object.entries(days).map(([date, label]) => [date, label ?? '']))
-      : null;
+    return isJsonObject(value) && 'days' in value ? value : { days: value };
   } catch {
     return null;
   }

@@ -1,15 +1,20 @@
 import { createContext, Script } from 'node:vm';
-import type ical from 'ical.js';
 import { dayNumber, SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import { InputError } from '../../encoding/input-text.ts';
 import { dayOfDate } from '../../schedule/calendars.ts';
-import { IntlZones } from '../../schedule/time-zones.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
 import { calendarLimits } from '../../state/calendars/limits.ts';
+import type { Conclusion } from '../tracked-value.ts';
 import { allDayShift, wholeDays } from './all-day.ts';
+import {
+  type CalendarEvent,
+  type Component,
+  type Library,
+  nameEvent,
+  type ParsedComponent,
+  readEvents,
+} from './calendar-events.ts';
 
-type Library = typeof ical;
-type Component = InstanceType<Library['Component']>;
 type Event = InstanceType<Library['Event']>;
 type Time = InstanceType<Library['Time']>;
 
@@ -31,6 +36,7 @@ export interface EventDays {
   readonly days: ReadonlyMap<number, string>;
   /** Titles of observances that were ignored. */
   readonly observances: readonly string[];
+  readonly conclusions: readonly Conclusion[];
 }
 
 /** Number of future years for which the occurrences of recurring events are determined. */
@@ -41,8 +47,6 @@ const stepsPerPart = 500;
 /** Maximum number of occurrences per event. This is enough for a daily event over more than two centuries. */
 const MAX_OCCURRENCES = 100_000;
 
-const zones = new IntlZones('UTC');
-
 /**
  * Returns the days of all events in an iCalendar file, which may contain several calendars. Throws an error with the
  * name of the event if one can't be read. If it were skipped, jobs could run on a holiday.
@@ -51,44 +55,22 @@ export async function readEventDays(text: string, options: EventOptions): Promis
   const { default: library } = await import('ical.js');
   // Accepts dates without VALUE=DATE, as in the holiday calendars of the US government.
   library.design.strict = false;
-  registerZones(library, text);
-  const calendars = parseCalendars(library, text);
-  const events = calendars.flatMap((calendar) => calendar.getAllSubcomponents('vevent'));
-  const changes = new Map<string, Component[]>();
-  for (const change of events.filter(isChangedOccurrence)) {
-    changes.set(uidOf(change), [...(changes.get(uidOf(change)) ?? []), change]);
-  }
+  const { events, zones, conclusions } = readEvents(library, parseCalendars(library, text));
+  registerZones(library, zones);
+  const changes = new Map<string, CalendarEvent[]>();
+  for (const change of events.filter(isChangedOccurrence))
+    changes.set(change.uid, [...(changes.get(change.uid) ?? []), change]);
   const expansion = new Expansion(library, options);
-  for (const event of events) {
-    if (!isChangedOccurrence(event)) expansion.addSeries(event, changes.get(uidOf(event)) ?? []);
-  }
+  for (const event of events) if (!isChangedOccurrence(event)) expansion.addSeries(event, changes.get(event.uid) ?? []);
   // Some files contain a changed occurrence without its series, for example an invitation to a single meeting.
   for (const event of events) if (isChangedOccurrence(event)) expansion.addSingle(event);
-  return expansion;
+  return { days: expansion.days, observances: expansion.observances, conclusions };
 }
 
-const isChangedOccurrence = (event: Component): boolean => event.hasProperty('recurrence-id');
-const uidOf = (event: Component): string => textOf(event, 'uid');
-const isCancelled = (event: Component): boolean => textOf(event, 'status').toUpperCase() === 'CANCELLED';
-
-function textOf(component: Component, property: string): string {
-  const value = component.getFirstPropertyValue(property);
-  return typeof value === 'string' ? value : '';
-}
-
-/**
- * Whether the event is an observance, which isn't a day off. In Google's holiday calendars, only the description shows
- * this. Its first line is translated, so this function looks for the second one, which explains how to hide such days
- * in Google Calendar.
- */
-function isObservance(event: Component): boolean {
-  const description = textOf(event, 'description');
-  const isGoogleHoliday = /^\d{8}_\w+@google\.com$/.test(uidOf(event));
-  return /^observance\s*(?:\n|$)/i.test(description) || (isGoogleHoliday && /\n.*Google/.test(description));
-}
+const isChangedOccurrence = ({ component }: CalendarEvent): boolean => component.hasProperty('recurrence-id');
 
 /** Collects the days of events. */
-class Expansion implements EventDays {
+class Expansion {
   readonly days = new Map<number, string>();
   readonly observances: string[] = [];
   readonly #library: Library;
@@ -97,7 +79,7 @@ class Expansion implements EventDays {
   readonly #context = createContext({ work: null });
   readonly #script = new Script('work()');
   /** Changed occurrences that have replaced an occurrence of their series. */
-  readonly #replacements = new Set<Component>();
+  readonly #replacements = new Set<CalendarEvent>();
 
   constructor(library: Library, options: EventOptions) {
     this.#library = library;
@@ -105,17 +87,16 @@ class Expansion implements EventDays {
     this.#lastYear = new Date(options.nowMs).getUTCFullYear() + YEARS_AHEAD;
   }
 
-  addSeries(component: Component, changes: readonly Component[]): void {
-    if (isCancelled(component) || this.#isLeftOut(component)) return;
-    const tooMany = (): InputError =>
-      new InputError(`the event ${nameOf(component)} has too many occurrences for a calendar`);
-    if (repeatsEveryMinute(component)) throw tooMany();
-    const steps = this.#addOccurrences(component, changes);
+  addSeries(entry: CalendarEvent, changes: readonly CalendarEvent[]): void {
+    if (entry.isCancelled || this.#isLeftOut(entry)) return;
+    const tooMany = (): InputError => new InputError(`the event ${entry.name} has too many occurrences for a calendar`);
+    if (repeatsEveryMinute(entry.component)) throw tooMany();
+    const steps = this.#addOccurrences(entry, changes);
     let isDone = false;
     // Each part of the series has its own time limit, because on a busy machine, the whole series may take longer.
     for (let step = 0; !isDone; step += stepsPerPart) {
       if (step > MAX_OCCURRENCES) throw tooMany();
-      this.#guard(component, () => {
+      this.#guard(entry, () => {
         for (let at = 0; at < stepsPerPart && !isDone; at++) isDone = steps.next().done === true;
       });
     }
@@ -125,52 +106,54 @@ class Expansion implements EventDays {
    * Adds the days of an event and all its occurrences. Each `yield` follows one occurrence, so that the caller can
    * limit the time of each step.
    */
-  *#addOccurrences(component: Component, changes: readonly Component[]): Generator<void, void> {
+  *#addOccurrences(entry: CalendarEvent, changes: readonly CalendarEvent[]): Generator<void, void> {
+    const { component } = entry;
     checkDates(component);
     const dates = valuesOf(component, 'rdate');
     const start = startOf(component);
-    const isExcluded = this.#exclusionOf(component, start);
+    const isExcluded = this.#exclusionOf(entry, start);
     for (const change of changes) this.#alignWithSeries(change, start);
-    const event = new this.#library.Event(component, { exceptions: [...changes] });
+    const event = new this.#library.Event(component, { exceptions: changes.map((change) => change.component) });
     for (const date of dates) {
       const period = date instanceof this.#library.Period ? date : null;
       const first = period === null ? date : period.start;
       if (first instanceof this.#library.Time && !isExcluded(first))
-        this.#addOccurrence(event, first, period?.getEnd() ?? null);
+        this.#addOccurrence(entry, changes, event, first, period?.getEnd() ?? null);
     }
     const isRepeated = component.hasProperty('rrule');
     const isInRule = ruleFilterOf(component, start);
     const occurrences = event.iterator();
     for (let next = occurrences.next(); next; next = occurrences.next()) {
       if (isRepeated && next.year > this.#lastYear) break;
-      if (!isExcluded(next) && isInRule(next)) this.#addOccurrence(event, next, null);
+      if (!isExcluded(next) && isInRule(next)) this.#addOccurrence(entry, changes, event, next, null);
       yield;
     }
   }
 
   /** Adds a changed occurrence if its series is missing or doesn't contain this occurrence. */
-  addSingle(component: Component): void {
-    if (this.#replacements.has(component) || isCancelled(component) || this.#isLeftOut(component)) return;
-    this.#guard(component, () => {
+  addSingle(entry: CalendarEvent): void {
+    if (this.#replacements.has(entry) || entry.isCancelled || this.#isLeftOut(entry)) return;
+    this.#guard(entry, () => {
+      const { component } = entry;
       checkDates(component);
       const start = startOf(component);
-      this.#addDays(component, start, endAfter(new this.#library.Event(component), start));
+      this.#addDays(entry, start, endAfter(new this.#library.Event(component), start));
     });
   }
 
-  #isLeftOut(component: Component): boolean {
-    if (this.#options.observances || !isObservance(component)) return false;
-    this.observances.push(textOf(component, 'summary'));
+  #isLeftOut(entry: CalendarEvent): boolean {
+    if (this.#options.observances || !entry.isObservance) return false;
+    this.observances.push(entry.title);
     return true;
   }
 
   /** Runs `work` with a time limit, because ical.js searches forever if a rule never matches. */
-  #guard(component: Component, work: () => void): void {
+  #guard(entry: CalendarEvent, work: () => void): void {
     try {
       this.#context.work = work;
       this.#script.runInContext(this.#context, { timeout: this.#options.expansionMs });
     } catch (error) {
-      throw new InputError(`the event ${nameOf(component)} can't be read: ${reasonOf(error, component)}`);
+      throw new InputError(`the event ${entry.name} can't be read: ${reasonOf(error, entry.component)}`);
     }
   }
 
@@ -178,12 +161,13 @@ class Expansion implements EventDays {
    * Writes the original start of a changed occurrence in the same format as the start of its series, because ical.js
    * compares the two as text.
    */
-  #alignWithSeries(change: Component, start: Time): void {
+  #alignWithSeries(entry: CalendarEvent, start: Time): void {
+    const change = entry.component;
     const original = change.getFirstPropertyValue('recurrence-id');
     if (!(original instanceof this.#library.Time)) return;
     const aligned = start.clone();
     if (start.isDate || original.isDate) {
-      const day = start.isDate ? new Date(this.#dayOf(change, original) * SECONDS_PER_DAY * 1000) : null;
+      const day = start.isDate ? new Date(this.#dayOf(entry, original) * SECONDS_PER_DAY * 1000) : null;
       aligned.year = day?.getUTCFullYear() ?? original.year;
       aligned.month = day === null ? original.month : day.getUTCMonth() + 1;
       aligned.day = day?.getUTCDate() ?? original.day;
@@ -193,50 +177,53 @@ class Expansion implements EventDays {
     }
   }
 
-  #addOccurrence(event: Event, start: Time, end: Time | null): void {
-    if (Object.keys(event.exceptions).length === 0) {
-      this.#addDays(event.component, start, end ?? endAfter(event, start));
+  #addOccurrence(
+    series: CalendarEvent,
+    changes: readonly CalendarEvent[],
+    event: Event,
+    start: Time,
+    end: Time | null,
+  ): void {
+    if (changes.length === 0) {
+      this.#addDays(series, start, end ?? endAfter(event, start));
       return;
     }
-    const details = event.getOccurrenceDetails(start);
-    const { component } = details.item;
-    if (component !== event.component) {
-      this.#replacements.add(component);
-      if (isCancelled(component)) return;
-    }
-    this.#addDays(component, details.startDate, end ?? endAfter(details.item, details.startDate));
+    const { item, startDate } = event.getOccurrenceDetails(start);
+    const entry = changes.find(({ component }) => component === item.component) ?? series;
+    this.#replacements.add(entry);
+    if (!entry.isCancelled) this.#addDays(entry, startDate, end ?? endAfter(item, startDate));
   }
 
   /**
    * Adds the days from `start` to `end`. `end` itself isn't part of the event, but an event without a duration still
    * counts for its day.
    */
-  #addDays(component: Component, start: Time, end: Time): void {
-    const shift = allDayShift(component, start, end, this.#zoneFor(component));
+  #addDays(entry: CalendarEvent, start: Time, end: Time): void {
+    const shift = allDayShift(entry.isAllDay, start, end, this.#zoneFor(entry));
     const isTimed = shift === null;
-    const first = isTimed ? this.#dayOf(component, start) : ownDay(start) + shift;
-    const lastTimed = end.compare(start) <= 0 ? first : this.#dayBefore(component, end);
+    const first = isTimed ? this.#dayOf(entry, start) : ownDay(start) + shift;
+    const lastTimed = end.compare(start) <= 0 ? first : this.#dayBefore(entry, end);
     const last = isTimed ? lastTimed : first + wholeDays(start, end) - 1;
-    const label = textOf(component, 'summary').slice(0, calendarLimits.calendarLabelCharacters);
+    const label = entry.title.slice(0, calendarLimits.calendarLabelCharacters);
     for (let day = first; day <= Math.min(last, first + calendarLimits.calendarDays); day++) this.days.set(day, label);
   }
 
-  #dayBefore(component: Component, end: Time): number {
+  #dayBefore(entry: CalendarEvent, end: Time): number {
     const before = end.clone();
     before.adjust(end.isDate ? -1 : 0, 0, 0, end.isDate ? 0 : -1);
-    return this.#dayOf(component, before);
+    return this.#dayOf(entry, before);
   }
 
-  #dayOf(component: Component, time: Time): number {
-    const zone = this.#zoneFor(component);
+  #dayOf(entry: CalendarEvent, time: Time): number {
+    const zone = this.#zoneFor(entry);
     const seconds = utcSeconds(time);
     if (time.isDate || zone === null || seconds === null) return ownDay(time);
     return Math.floor((seconds + zone.offsetAt(seconds)) / SECONDS_PER_DAY);
   }
 
   /** Returns the time zone that determines the days of events with a time. Null to use the time zone of each event. */
-  #zoneFor(component: Component): ZoneTable | null {
-    const zone = this.#options.zone ?? zoneOfCalendar(component);
+  #zoneFor(entry: CalendarEvent): ZoneTable | null {
+    const zone = this.#options.zone ?? entry.zone;
     // Many programs write UTC as the calendar's time zone even if the calendar uses another one.
     return this.#options.zone === null && zone?.name === 'UTC' ? null : zone;
   }
@@ -245,12 +232,12 @@ class Expansion implements EventDays {
    * Removes the EXDATEs and returns a filter for them, because ical.js misses some if one is repeated or doesn't match
    * the rule.
    */
-  #exclusionOf(component: Component, first: Time): (start: Time) => boolean {
-    const end = endAfter(new this.#library.Event(component), first);
-    const shift = allDayShift(component, first, end, this.#zoneFor(component)) ?? 0;
-    const times = valuesOf(component, 'exdate').filter((value) => value instanceof this.#library.Time);
-    const days = new Set(times.map((time) => this.#dayOf(component, time)));
-    const dates = new Set(times.filter((time) => time.isDate).map((time) => this.#dayOf(component, time)));
+  #exclusionOf(entry: CalendarEvent, first: Time): (start: Time) => boolean {
+    const end = endAfter(new this.#library.Event(entry.component), first);
+    const shift = allDayShift(entry.isAllDay, first, end, this.#zoneFor(entry)) ?? 0;
+    const times = valuesOf(entry.component, 'exdate').filter((value) => value instanceof this.#library.Time);
+    const days = new Set(times.map((time) => this.#dayOf(entry, time)));
+    const dates = new Set(times.filter((time) => time.isDate).map((time) => this.#dayOf(entry, time)));
     const instants = new Set(times.filter((time) => !time.isDate).map((time) => time.toUnixTime()));
     return (start) => {
       const day = ownDay(start) + shift;
@@ -309,17 +296,11 @@ function ruleFilterOf(component: Component, start: Time): (occurrence: Time) => 
   return days.some((day) => day < 0) ? all : (occurrence) => days.includes(occurrence.day);
 }
 
-/** Returns the calendar's time zone. Google and Apple write it into the property `X-WR-TIMEZONE`. */
-function zoneOfCalendar(component: Component): ZoneTable | null {
-  const found = zones.find(textOf(component.parent ?? component, 'x-wr-timezone') || 'none');
-  return found.ok ? found.zone : null;
-}
-
 /** Returns the Unix time of an event in seconds. Null for a time without a time zone. */
 const utcSeconds = (time: Time): number | null => (time.zone.tzid === 'floating' ? null : time.toUnixTime());
 
 /** Defines time zones for ical.js, because some files use names such as America/New_York without defining them. */
-function registerZones(library: Library, text: string): void {
+function registerZones(library: Library, zones: ReadonlyMap<string, ZoneTable>): void {
   class KnownZone extends library.Timezone {
     readonly #table: ZoneTable;
 
@@ -333,13 +314,8 @@ function registerZones(library: Library, text: string): void {
       return this.#table.offsetAt(local - this.#table.offsetAt(local));
     }
   }
-  for (const [, quoted, plain] of text.matchAll(/;TZID=(?:"([^"]+)"|([^:;]+))/gi)) {
-    const name = quoted ?? plain ?? '';
-    const found = zones.find(name);
-    if (found.ok && !library.TimezoneService.has(name)) {
-      library.TimezoneService.register(new KnownZone(found.zone), name);
-    }
-  }
+  for (const [name, zone] of zones)
+    if (!library.TimezoneService.has(name)) library.TimezoneService.register(new KnownZone(zone), name);
 }
 
 const dateProperties = ['dtstart', 'dtend', 'rdate', 'exdate', 'recurrence-id'];
@@ -354,16 +330,6 @@ function checkDates(component: Component): void {
     }
   }
 }
-
-function nameOf(event: Component): string {
-  const date = String(event.getFirstProperty('dtstart')?.toJSON()[3] ?? '').slice(0, 10);
-  return nameEvent(textOf(event, 'summary'), /^\d{4}-/.test(date) ? date : '');
-}
-
-const nameEvent = (summary: string, date: string): string =>
-  [summary === '' ? 'without a title (SUMMARY)' : JSON.stringify(summary), ...(date === '' ? [] : [`of ${date}`])].join(
-    ' ',
-  );
 
 /**
  * Returns the error message of ical.js without the allowed values, because they can be wrong, such as "must be < 1" for
@@ -380,12 +346,11 @@ function reasonOf(error: unknown, event: Component): string {
   return error instanceof TypeError ? `${rule} is incomplete` : messageOf(error);
 }
 
-function parseCalendars(library: Library, text: string): readonly Component[] {
+function parseCalendars(library: Library, text: string): readonly ParsedComponent[] {
   const unfolded = unfoldLines(text);
   try {
-    const parsed: readonly unknown[] = library.parse(unfolded);
-    const calendars = parsed.every((one) => Array.isArray(one)) ? parsed : [[...parsed]];
-    return calendars.map((calendar) => new library.Component(calendar));
+    const parsed = library.parse(unfolded);
+    return typeof parsed[0] === 'string' ? [parsed] : parsed;
   } catch (error) {
     throw new InputError(describeParseError(library, unfolded, messageOf(error)));
   }

@@ -5,6 +5,7 @@ import {
   convertEach,
   type ForeignJobs,
   ImportError,
+  type ServerDefaults,
   sharedTexts,
   withoutEmpty,
   wordsIn,
@@ -52,20 +53,25 @@ function readExport(text: string): Export {
   };
 }
 
-/** Converts the events in an export of Cronicle or cronicle-edge. `timezone`: for events that specify none. */
-export function convertCronicleExport(text: string, timezone: string | undefined): ForeignJobs {
+/** Converts the events in an export of Cronicle or cronicle-edge. */
+export function convertCronicleExport(text: string, defaults: ServerDefaults): ForeignJobs {
   const data = readExport(text);
   const converted = convertEach(data.events, {
     identify: (event) => {
       const id = event.at('id').text();
       return { id: id || null, title: event.at('title').text() || id };
     },
-    convert: (event, { title }) => convert(event, title, data, timezone),
+    convert: (event, { title }) => convert(event, title, data, defaults),
   });
-  return { source: 'cronicle', ...converted, notes: [sharedTexts.user] };
+  return { source: 'cronicle', ...converted, notes: defaults.user === undefined ? [sharedTexts.user] : [] };
 }
 
-function convert(event: TrackedValue, title: string, data: Export, usualZone: string | undefined): Converted {
+function convert(
+  event: TrackedValue,
+  title: string,
+  data: Export,
+  { timezone: usualZone, user }: ServerDefaults,
+): Converted {
   const category = event.relate('category', data.categories.get(event.at('category').text()));
   const plugin = event.relate('plugin', data.plugins.get(event.at('plugin').text()));
   for (const record of [event, category, plugin]) leaveOutOthers(record);
@@ -99,7 +105,7 @@ function convert(event: TrackedValue, title: string, data: Export, usualZone: st
     ...(retries === 0 ? {} : { retries, retry: { interval: `${delaySeconds || 1}s` } }),
     notify: notifyOf(event, inherited),
     metadata: withoutEmpty({ category: category.at('title').text(), description: event.at('notes').text() }),
-    ...readWork(event, plugin, memoryLimitOf(event, inherited)),
+    ...readWork(event, plugin, memoryLimitOf(event, inherited), user),
   });
   const switches = [event.at('enabled').flag(), category.at('enabled').flag(true), plugin.at('enabled').flag(true)];
   return { name: title, isStopped: switches.includes(false), settings };
@@ -111,7 +117,9 @@ function leaveOutOthers(record: TrackedValue): void {
     'it only affects the pages of Cronicle': ['color', 'gcolor', 'description', 'graph_icon', 'theme', 'silent'],
     'a node waits for its running jobs before it stops': ['detached'],
   });
-  for (const key of ['debug_sudo', 'concurrent_arg', 'log_expire_days'])
+  if (record.at('debug_sudo').flag())
+    throw new Refusal('it runs as another user than its plugin, because of debug_sudo: turn this off');
+  for (const key of ['concurrent_arg', 'log_expire_days'])
     if (!/^(?:|0|false)$/.test(record.at(key).text()))
       record.note(`${record.at(key).path} is not imported, because Carillon has no counterpart`);
 }
@@ -182,14 +190,12 @@ const placements: ReadonlyMap<string, string> = new Map([
   ['round_robin', 'round_robin'],
   ['least_cpu', 'least_loaded'],
   ['least_mem', 'least_loaded'],
-  ['prefer_first', 'sticky'],
-  ['prefer_last', 'sticky'],
 ]);
 
 function placeOf(event: TrackedValue, { groups, servers }: Export): JsonObject {
   const target = event.at('target').text();
   const isOnAll = event.at('multiplex').flag();
-  const placement = placements.get(event.at('algo').text());
+  const algorithm = event.at('algo').text() || 'random';
   const isStaggered = countOf(event.at('stagger')) > 0;
   const group = groups.get(target);
   if (group === undefined) return { tags: { node: target } };
@@ -199,9 +205,13 @@ function placeOf(event: TrackedValue, { groups, servers }: Export): JsonObject {
   event.note(
     `it runs on nodes with the tag group=${target}. Start the nodes of the server group ${JSON.stringify(textOf(group, 'title'))} with this tag: ${members.join(', ') || 'none'}`,
   );
-  if (isOnAll && isStaggered) event.note('stagger is not imported, so it runs on one node after the other');
-  if (isOnAll) return { tags: { group: target }, rollout: isStaggered ? { at_once: 1 } : null };
-  if (placement === 'sticky') event.note('it always runs on the same node, but this may not be the first or last one');
+  if (isOnAll && isStaggered)
+    throw new Refusal('its servers start it at different times: remove the stagger, and set "rollout" in the job');
+  if (isOnAll) return { tags: { group: target } };
+  const placement = placements.get(algorithm);
+  if (placement === undefined && algorithm !== 'random')
+    throw new Refusal(`Carillon can't choose its server with ${algorithm}: select a single server, or "Random"`);
+  if (placement === 'least_loaded') event.note('the load of a node is the number of its executions');
   return { tags: { group: `${target}:1` }, placement };
 }
 
@@ -213,13 +223,19 @@ function isMember(server: string, expression: string): boolean {
   }
 }
 
+/** The highest `queue_limit`. It is also the default in Cronicle. */
+const maxWaiting = 1000;
+
 function overlapOf(event: TrackedValue): JsonObject {
   const [most, queueLimit] = [countOf(event.at('max_children')), countOf(event.at('queue_max'))];
-  const isQueued = event.at('queue').flag();
+  // With catch-up, Cronicle tries to start each run until it succeeds.
+  const [hasQueue, catchesUp] = [event.at('queue').flag(), event.at('catch_up').flag()];
+  const waiting = catchesUp ? maxWaiting : hasQueue ? Math.min(queueLimit || maxWaiting, maxWaiting) : 0;
   if (most === 0) return {};
-  if (most > 1 && !isQueued) event.note('runs above its concurrency wait. Cronicle skips them');
-  if (most > 1) return { max_executions: most };
-  return isQueued
-    ? { concurrency: 'queue', queue_limit: Math.min(queueLimit || 1000, 1000) }
-    : { concurrency: 'forbid' };
+  if (most === 1) return waiting === 0 ? { concurrency: 'forbid' } : { concurrency: 'queue', queue_limit: waiting };
+  if (waiting < maxWaiting)
+    throw new Refusal(
+      `Cronicle skips runs if ${most} are active${hasQueue ? ' and its queue is full' : ''}, but in Carillon, they would wait: allow a queue of ${maxWaiting} jobs, or set the concurrency to 1 or to no limit`,
+    );
+  return { max_executions: most };
 }

@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../encoding/json-object.ts';
 import { withoutEmpty } from '../foreign-jobs.ts';
-import { scriptConfig } from '../script-config.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { scriptConfig } from './script-config.ts';
 import { countOf } from './timing.ts';
 
 /** The values that Cronicle adds to those of the event when it starts a job. */
@@ -13,8 +13,8 @@ const runKeys =
 /** Whether a job in Cronicle has a value with this name. Scripts get it as a variable, and requests as a placeholder. */
 const isJobKey = (event: TrackedValue, key: string): boolean => runKeys.includes(key) || event.keys.includes(key);
 
-/** Returns the job's keys `executor` and `executor_config`. `memoryBytes` is 0 if there is no limit. */
-export function readWork(event: TrackedValue, plugin: TrackedValue, memoryBytes: number): JsonObject {
+/** Returns the job's keys `executor` and `executor_config`. `memoryBytes` is 0 if there is no limit. `user`: for plugins without one. */
+export function readWork(event: TrackedValue, plugin: TrackedValue, memoryBytes: number, user = ''): JsonObject {
   const id = event.at('plugin').text();
   const title = plugin.at('title').text() || id;
   const program = id === 'shellplug' ? /shell-plugin\.js$|^$/ : id === 'urlplug' ? /url-plugin\.js$|^$/ : null;
@@ -41,6 +41,7 @@ export function readWork(event: TrackedValue, plugin: TrackedValue, memoryBytes:
           executor: 'shell',
           executor_config: withoutEmpty({
             ...scriptOf(event, plugin, param, declared),
+            su: accountOf(plugin, user),
             timeout: timeoutSeconds === 0 ? null : `${timeoutSeconds}s`,
             mem_limit: memoryBytes === 0 ? null : `${memoryBytes}`,
           }),
@@ -88,14 +89,17 @@ function scriptOf(
   }
   param('annotate').harmless('Carillon stores the time of each line');
   if (param('tty').flag()) event.note('the script runs without a terminal');
-  const [user, group] = [plugin.at('uid').text(), plugin.at('gid').text()];
-  if (user === '' && group !== '') throw new Refusal('its plugin has a group, but no user: set both');
   return {
     ...scriptConfig(script),
     cwd: plugin.at('cwd').text(),
-    su: group === '' ? user : `${user}:${group}`,
     env: environmentOf(event, plugin.at('env')),
   };
+}
+
+function accountOf(plugin: TrackedValue, usualUser: string): string {
+  const [user, group] = [plugin.at('uid').text() || usualUser, plugin.at('gid').text()];
+  if (user === '' && group !== '') throw new Refusal('its plugin has a group, but no user: use --user');
+  return group === '' ? user : `${user}:${group}`;
 }
 
 function environmentOf(event: TrackedValue, env: TrackedValue): string {

@@ -26,12 +26,23 @@ export function findCronKind(read: ReadFile): CronKind {
     : 'debian';
 }
 
+/** Returns the variables in pam_env.conf(5). The value is null if PAM computes it for each session. */
+export const readPamRules = (read: ReadFile): readonly (readonly [name: string, value: string | null])[] =>
+  [...(read('/etc/security/pam_env.conf') ?? '').matchAll(/^[ \t]*(\w+)([^#\n]*)/gm)].map(
+    ([, name = '', rule = '']) => {
+      const [, quoted, plain] = /^DEFAULT=(?:"([^"$@\\]*)"|([^\s"$@\\]*))$/.exec(rule.trim()) ?? [];
+      return [name, quoted ?? plain ?? null];
+    },
+  );
+
 /**
  * Returns the environment variables that PAM sets for cron jobs. As in pam_env(8), variables in a value aren't
  * expanded, and one pair of quotes around the value is removed.
  */
 export function readPamEnvironment(read: ReadFile): ReadonlyMap<string, string> {
-  const variables = new Map<string, string>();
+  const variables = new Map(
+    readPamRules(read).flatMap(([name, value]) => (value === null ? [] : [[name, value] as const])),
+  );
   for (const path of ['/etc/environment', '/etc/default/locale']) {
     for (const line of (read(path) ?? '').split('\n')) {
       const text = line

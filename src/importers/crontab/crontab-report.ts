@@ -3,8 +3,8 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { findPasswordsInVariable, maskPasswords } from '../../state/secrets/masked-command.ts';
 import { type CronEntry, carriageReturn } from './crontab.ts';
 import { anacrontab, type MachineFiles } from './crontab-files.ts';
-import { asLines, type ConvertedLine, convertLines, differencesOf, lineHash } from './crontab-jobs.ts';
-import { findLinesIgnoredByCron, type IgnoredLines } from './ignored-crontabs.ts';
+import { asLines, type ConvertedLine, convertLines, lineHash } from './crontab-jobs.ts';
+import { findLinesIgnoredByCron, type IgnoredLines, whyIgnored } from './ignored-crontabs.ts';
 import { type Need, needsOf, testCommands } from './job-needs.ts';
 import { type MachineSource, sourcesOfMachine } from './machine-crontabs.ts';
 import type { ReportedLine } from './reported-lines.ts';
@@ -56,7 +56,7 @@ export async function reportCrontabs(host: ReportedHost): Promise<CrontabReport>
     line: describeLine(candidate, ignored, dead.get(placeOf(candidate)), host.files),
   }));
   const ready = reported.filter(({ line }) => line.state === 'ready').map(({ candidate }) => candidate);
-  const differences = ready.flatMap(({ source, converted }) => [...differencesOf(converted.entry, source.origin)]);
+  const differences = ready.flatMap(({ converted }) => converted.differences);
   const zones = sources.flatMap(({ origin }) => origin.cron.notes);
   return {
     lines: [...reported.map(({ line }) => line), ...sources.flatMap(unreadLines)],
@@ -92,7 +92,7 @@ function describeLine(
   const { entry, id, job, problem } = converted;
   const user = entry.user ?? source.origin.user;
   const command = maskPasswords(entry.command.trimEnd());
-  const why = ignored.find((one) => one.path === source.of.path && (one.user === null || one.user === user));
+  const why = whyIgnored(ignored, source.of.path, user);
   const line = {
     path: source.of.path,
     line: entry.line,
@@ -109,7 +109,7 @@ function describeLine(
   if (entry.isSwitched) return { ...line, state: 'switched', reason: '' };
   if (!source.origin.homes.has(user)) return { ...line, state: 'dead', reason: `the user ${user} doesn't exist` };
   if (entry.endsWithCarriageReturn) return { ...line, state: 'dead', reason: carriageReturn };
-  if (why !== undefined) return { ...line, state: 'ignored', reason: why.reason };
+  if (why !== undefined) return { ...line, state: 'ignored', reason: why };
   if (entry.schedule[0] === '@reboot') return { ...line, state: 'reboot', reason: 'it runs when the host starts' };
   if (leavesWorkToSystemd(entry) && !files.isMissing('/run/systemd/system'))
     return { ...line, state: 'ignored', reason: 'it does nothing on hosts with systemd, where a timer does its work' };

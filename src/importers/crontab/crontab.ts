@@ -1,4 +1,5 @@
 import { fieldKinds } from '../../schedule/parse.ts';
+import { TrackedValue } from '../tracked-value.ts';
 import type { CronKind } from './cron-environment.ts';
 
 /** A line of a crontab that runs a command, with the variables and comments above it that apply to this line. */
@@ -17,8 +18,10 @@ export interface CronEntry {
   readonly variables: ReadonlyMap<string, string>;
   /** Comments directly above this line. */
   readonly comments: readonly string[];
-  /** Job name and period in days. Only in lines of anacron. */
-  readonly anacron?: { readonly name: string; readonly days: number };
+  /** A hyphen before the schedule. */
+  readonly prefix?: string;
+  /** Only in lines of anacron. `period` is a number of days, or a name such as `@monthly`. */
+  readonly anacron?: { readonly name: string; readonly period: string; readonly delayMinutes: number };
   /** Whether `--switch` has commented out this line, because its job runs instead. */
   readonly isSwitched: boolean;
   /** The line's ID from the mark of `--switch`. Null if there is no mark, or if it was written by an older release. */
@@ -148,22 +151,22 @@ function fieldsIn(line: string): { readonly schedule: readonly string[]; readonl
 export const tooManyFields =
   'expected five schedule fields, but found six or more: remove the fields for seconds and years';
 
-type Columns = Pick<CronEntry, 'schedule' | 'user' | 'command' | 'anacron'>;
+type Columns = Pick<CronEntry, 'schedule' | 'user' | 'command' | 'prefix' | 'anacron'>;
 
 /** Returns the columns of a line. If the line is invalid, returns a string with the reason instead. */
 function columnsOf(written: string, hasUsers: boolean): Columns | string {
   const anacron = anacronColumns(written);
   if (anacron !== null) return anacron;
-  // In SUSE's cron, a hyphen at the start of a line only means that its execution isn't logged.
-  const fields = fieldsIn(written.replace(/^-(?=[*@\d])/, ''));
+  const [prefix = ''] = /^-(?=[*@\d])/.exec(written) ?? [];
+  const fields = fieldsIn(written.slice(prefix.length));
   if (fields === null) return whyNoFields(written);
   const { schedule, rest } = fields;
   if (rest.trim() === '') return 'the line has no command';
   const [, sixth = ''] = /^(\S+)\s+\S/.exec(rest) ?? [];
   if (/^[*\d/,-]+$/.test(sixth)) return tooManyFields;
-  if (!hasUsers) return { schedule, user: null, command: rest };
+  if (!hasUsers) return { prefix, schedule, user: null, command: rest };
   const [, user = '', command = ''] = /^(\S+)\s*(.*)$/.exec(rest) ?? [];
-  return command === '' ? 'the line has no command after the user' : { schedule, user, command };
+  return command === '' ? 'the line has no command after the user' : { prefix, schedule, user, command };
 }
 
 function whyNoFields(line: string): string {
@@ -176,7 +179,7 @@ function whyNoFields(line: string): string {
 }
 
 /** Named periods of anacrontab(5), in days. */
-const periods: ReadonlyMap<string, number> = new Map([
+export const periods: ReadonlyMap<string, number> = new Map([
   ['@daily', 1],
   ['@weekly', 7],
   ['@monthly', 30],
@@ -201,10 +204,9 @@ function anacronColumns(line: string): Columns | string | null {
   const date = dates.get(days >= 28 && days <= 31 ? 30 : days);
   if (date === undefined)
     return `anacron runs this every ${days} days: create a job with the schedule "@every ${days * 24}h" instead`;
-  // Anacron has no fixed times, but usually starts its jobs in the morning. So the imported jobs run between 3:00 and
-  // 4:00.
+  // Anacron has no fixed times, but usually starts its jobs in the morning.
   const schedule = [String(Number(delay) % 60), '3', ...date];
-  return { schedule, user: 'root', command, anacron: { name, days } };
+  return { schedule, user: 'root', command, anacron: { name, period, delayMinutes: Number(delay) } };
 }
 
 /**
@@ -217,16 +219,39 @@ interface CronCommand {
   readonly input: string | null;
 }
 
-/** Returns the command of a line as cron or anacron runs it. Anacron and BusyBox give `%` no special meaning. */
-export const commandOf = ({ command, anacron }: CronEntry, kind: CronKind): CronCommand =>
-  anacron === undefined && kind !== 'busybox' ? splitAtPercent(command, kind) : { command, input: null };
+/** Variables that are also settings of cron or anacron itself. */
+const cronSetting =
+  /^(?:MAIL(?:TO|FROM)|NO_MAIL_OUTPUT|CONTENT_T(?:YPE|RANSFER_ENCODING)|CRON_(?:TZ|WITHIN)|RANDOM_DELAY|START_HOURS_RANGE|PREFERRED_HOUR|MLS_LEVEL|SHELL|HOME)$/;
+
+/**
+ * Returns everything that determines what a line does, for a conversion that must use all of it. Options such as `-n`
+ * and settings such as `MAILTO` are keys of their own, so passing a variable to the command doesn't count as their use.
+ */
+export function trackLine({
+  line,
+  text,
+  isSwitched,
+  markedId,
+  variables,
+  command,
+  ...columns
+}: CronEntry): TrackedValue {
+  const [options = ''] = /^(?:-[a-z]+\s+)+/.exec(command) ?? [];
+  return new TrackedValue({
+    ...columns,
+    ...Object.fromEntries((options.match(/\S+/g) ?? []).map((option) => [option, true])),
+    ...Object.fromEntries([...variables].filter(([name]) => cronSetting.test(name))),
+    command: command.slice(options.length),
+    variables: Object.fromEntries(variables),
+  }).essential();
+}
 
 /**
  * Whether cron opens a PAM session for a line, which sets variables, limits and the umask. Cronie doesn't do so for
- * root's lines in system crontabs.
+ * root's lines in system crontabs. `user`: the column for the user, if there is one.
  */
-export const opensSession = ({ user, anacron }: CronEntry, kind: CronKind): boolean =>
-  anacron === undefined && kind !== 'busybox' && !(kind === 'cronie' && user === 'root');
+export const opensSession = (user: string | null, kind: CronKind): boolean =>
+  kind !== 'busybox' && !(kind === 'cronie' && user === 'root');
 
 /**
  * Splits the last column of a line into the command and its standard input. The first `%` ends the command. In the

@@ -15,7 +15,7 @@ export interface IgnoredLines {
   readonly user: string | null;
   /** Continues a sentence such as `cron ignores the line, because`. */
   readonly reason: string;
-  /** A warning for users who import the line. */
+  /** A warning for users who switch to a job of the line. */
   readonly warning: string;
 }
 
@@ -49,7 +49,7 @@ export function findLinesIgnoredByCron(
       const warning = `Warning: ${of.path} needs the user ${unknown}, who wasn't found. Check whether a directory service such as LDAP has this user, and is running. Otherwise, ${consequence}`;
       return [{ ...ofFile, reason: `the user ${unknown} wasn't found`, warning }];
     }
-    const checked = entries.filter((entry) => opensSession(entry, kind)).map(({ user }) => user ?? origin.user);
+    const checked = entries.filter(({ user }) => opensSession(user, kind)).map(({ user }) => user ?? origin.user);
     return [...new Set(checked)]
       .filter((user) => expired.has(user))
       .map((user) => ({
@@ -60,6 +60,10 @@ export function findLinesIgnoredByCron(
       }));
   });
 }
+
+/** Returns why cron doesn't run the lines of a user in a file. Undefined if it does. */
+export const whyIgnored = (ignored: readonly IgnoredLines[], path: string, user: string): string | undefined =>
+  ignored.find((one) => one.path === path && (one.user === null || one.user === user))?.reason;
 
 /** Returns why Debian's cron rejects a whole crontab. Null if it accepts it. */
 function findSyntaxProblem(text: string, { entries, unread }: Crontab): string | null {

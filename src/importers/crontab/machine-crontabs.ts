@@ -13,12 +13,13 @@ import {
   type ReadFile,
   readAccounts,
   readPamEnvironment,
+  readPamRules,
 } from './cron-environment.ts';
 import { findUmasks } from './cron-umask.ts';
 import { type Crontab, parseCrontab } from './crontab.ts';
 import type { MachineCrontab, MachineFiles } from './crontab-files.ts';
-import type { CronSettings, CrontabOrigin, Homes } from './crontab-jobs.ts';
 import type { OwnerRule } from './job-owners.ts';
+import type { CronSettings, CrontabOrigin, Homes } from './line-job.ts';
 
 /** A crontab, and where it comes from. */
 export interface CrontabSource {
@@ -35,9 +36,6 @@ interface CronOptions {
   /** Rules for the owners of the jobs. */
   readonly ownerRules?: readonly OwnerRule[];
 }
-
-const pamRules =
-  'Variables from /etc/security/pam_env.conf, which cron sets for its jobs, are not imported. If the jobs need them, add them to the crontab';
 
 /** Returns the same name for all names of a time zone, such as `UTC` for `Etc/UTC`. */
 const canonicalZone = (timeZone: string): string =>
@@ -129,10 +127,8 @@ export function cronSettings(
     timezone: timezone ?? zone.name,
     environment,
     path: findCronPath(read, environment, { kind: installed, isContainer: machine.isContainer }),
-    notes: [
-      ...(timezone === undefined ? zone.notes : []),
-      ...(/^[ \t]*[^#\s]/m.test(read('/etc/security/pam_env.conf') ?? '') ? [pamRules] : []),
-    ],
+    computedVariables: readPamRules(read).flatMap(([name]) => (environment.has(name) ? [] : [name])),
+    notes: timezone === undefined ? zone.notes : [],
     limitsOf: (user) => limitsOf(user, accounts.get(user), files),
     umaskOf: (user) => umaskOf(accounts.get(user)),
     replacesAnacron: (folder) =>

@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
-import { zonedSchedule } from '../crontab/crontab-jobs.ts';
+import { zonedSchedule } from '../crontab/line-job.ts';
 import { type Converted, convertEach, type ForeignJobs, type Identity, withoutEmpty } from '../foreign-jobs.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
 import { objectAt, withoutDefaults } from './manifests.ts';
@@ -61,14 +61,13 @@ function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJ
   const retries = job.at('backoffLimit').count() ?? defaultRetries;
   const deadline = job.at('activeDeadlineSeconds').count();
   if (deadline !== null && retries > 0)
-    job.note('activeDeadlineSeconds becomes the timeout of each attempt, not of all attempts together');
+    throw new Refusal(
+      'its activeDeadlineSeconds limits all attempts together, but a timeout applies to each: set backoffLimit to 0, or move the deadline into the spec of the pod',
+    );
   const window = spec.at('startingDeadlineSeconds').count();
   if (window === 0)
     throw new Refusal('Kubernetes never starts it, because startingDeadlineSeconds is 0: set "suspend" instead');
-  if (retries > 0 && job.at('template', 'spec', 'restartPolicy').text() === 'OnFailure')
-    job.note(
-      'each retry gets a new pod, so init containers run again and emptyDir volumes are empty. Kubernetes only restarts the failed container',
-    );
+  if (retries > 0) checkRestarts(job.at('template', 'spec'));
   const successes = spec.at('successfulJobsHistoryLimit').count() ?? 3;
   const failures = spec.at('failedJobsHistoryLimit').count() ?? 1;
   const labels = cronJob.at('metadata', 'labels');
@@ -76,7 +75,7 @@ function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJ
   const settings = withoutEmpty({
     schedule: timing.schedule,
     timezone: timing.timezone || (timezone ?? 'UTC'),
-    concurrency: concurrencyOf(spec.at('concurrencyPolicy')),
+    concurrency: concurrencyOf(spec.at('concurrencyPolicy'), window),
     // If several runs were missed, Kubernetes only starts the latest.
     catchup: { policy: 'once', window: window === null ? longWindow : `${window}s` },
     ...(retries === 0 ? {} : { retries, retry: { interval: '10s', backoff: 2, max_interval: '10m' } }),
@@ -100,6 +99,9 @@ function leaveOutOthers(cronJob: TrackedValue, job: TrackedValue): void {
   metadata.at('ownerReferences').report('another object owns the CronJob, and may resume it after the switch');
   const jobMetadata = cronJob.at('spec', 'jobTemplate', 'metadata');
   jobMetadata.harmlessKeys({ 'Kubernetes ignores it': ['name', 'namespace', 'creationTimestamp'] });
+  jobMetadata
+    .at('labels', 'kueue.x-k8s.io/queue-name')
+    .refuse('Kueue decides when its Jobs start, but Carillon would start them at once: move the label to the pod');
   for (const key of ['labels', 'annotations'])
     jobMetadata.at(key).report(`the ${key} of the Job are not imported. Those of its pod are`);
   job
@@ -144,14 +146,33 @@ function scheduleOf(spec: TrackedValue): { readonly schedule: string; readonly t
   return { schedule: `0 ${fields.join(' ')}`, timezone };
 }
 
-function concurrencyOf(policy: TrackedValue): string | null {
+/** Kubernetes itself is not more punctual than this, so such a deadline means that late runs are skipped. */
+const shortDeadlineSeconds = 10;
+
+/** With `Forbid`, Kubernetes starts one of the delayed runs when the active one ends, unless its deadline has passed. */
+function concurrencyOf(policy: TrackedValue, deadlineSeconds: number | null): string | null {
   const text = policy.text() || 'Allow';
-  if (!['Allow', 'Forbid', 'Replace'].includes(text)) throw policy.invalid('Allow, Forbid or Replace');
-  if (text === 'Forbid')
-    policy.note(
-      'if a run is skipped because the previous one is still active, Carillon does not start it later. Kubernetes does. For the same behavior, set "concurrency: queue"',
+  if (text === 'Allow') return null;
+  if (text === 'Replace') return 'replace';
+  if (text !== 'Forbid') throw policy.invalid('Allow, Forbid or Replace');
+  if (deadlineSeconds === null) return 'queue';
+  if (deadlineSeconds <= shortDeadlineSeconds) return 'forbid';
+  throw new Refusal(
+    `a run waits up to ${deadlineSeconds} seconds for the previous one, but in Carillon, it waits without a limit or not at all: remove startingDeadlineSeconds to let it wait, or set it to ${shortDeadlineSeconds} to skip it`,
+  );
+}
+
+/** With `OnFailure`, Kubernetes only restarts the failed container. In Carillon, each retry gets a new pod. */
+function checkRestarts(pod: TrackedValue): void {
+  if (pod.at('restartPolicy').text() !== 'OnFailure') return;
+  const containers = [...pod.at('initContainers').items(), ...pod.at('containers').items()];
+  if (containers.filter((one) => one.at('restartPolicy').text() !== 'Always').length > 1)
+    throw new Refusal(
+      'Kubernetes only restarts the failed container, but a retry would also repeat the other containers: set restartPolicy to Never',
     );
-  return text === 'Allow' ? null : text.toLowerCase();
+  const volumes = pod.at('volumes').items();
+  if (volumes.some(({ keys }) => keys.includes('emptyDir') || keys.includes('ephemeral')))
+    pod.note('each retry gets a new pod, so its temporary volumes are empty. Kubernetes only restarts the container');
 }
 
 /** The default of Kubernetes. It is written into the template, because the default of Carillon is `--stop-grace`. */

@@ -7,7 +7,7 @@ import { Refusal, type TrackedValue } from '../tracked-value.ts';
 export interface Place {
   /** The job's keys `tags` and `rollout`. */
   readonly settings: JsonObject;
-  /** The name of the only node. Null if it isn't known. */
+  /** The name of the only node. Null if there are several. */
   readonly node: string | null;
   readonly hasSeveralNodes: boolean;
 }
@@ -15,7 +15,7 @@ export interface Place {
 const onNode = (node: string): Place => ({ settings: { tags: { node } }, node, hasSeveralNodes: false });
 
 /** `host`: the node that runs the jobs of the Rundeck server itself. */
-export function readPlace(job: TrackedValue, host: string | undefined): Place {
+export function readPlace(job: TrackedValue, host: string): Place {
   const filters = job.at('nodefilters').essential();
   const dispatch = (job.at('dispatch').isSet ? job.at('dispatch') : filters.at('dispatch')).essential();
   const filter = filters.at('filter').text().trim() || filterOf(filters.at('include'));
@@ -37,9 +37,8 @@ export function readPlace(job: TrackedValue, host: string | undefined): Place {
   if (excluded === '' && (filter === '' || name !== '')) {
     for (const value of [dispatch, job.at('orchestrator')]) value.harmless('the job runs on one node');
     if (name !== '') return onNode(name.replace(/["']/g, ''));
-    if (host !== undefined) return onNode(host);
-    job.note('Rundeck runs it on its own server. To run it on a certain node, use --host');
-    return { settings: {}, node: null, hasSeveralNodes: false };
+    job.note(`Rundeck runs it on its own server, so it runs on the node ${host}. For another one, use --host`);
+    return onNode(host);
   }
   if (!isSelected)
     throw new Refusal('users choose its nodes for each run, but it would run on all of them: select them by default');
@@ -70,9 +69,9 @@ function groupOf(filter: string, excluded: string): string {
 }
 
 function rolloutOf(dispatch: TrackedValue): JsonObject {
-  const order = 'Carillon does not run the nodes in the order of their rank';
-  dispatch.at('rankAttribute').report(order);
-  if (dispatch.at('rankOrder').text() === 'descending') dispatch.note(order);
+  const rank = [dispatch.at('rankAttribute').text() || 'nodename', dispatch.at('rankOrder').text() || 'ascending'];
+  if (rank.join() !== 'nodename,ascending')
+    throw new Refusal('its nodes run in the order of their rank, which Carillon does not know: remove the ranking');
   dispatch.at('successOnEmptyNodeFilter').harmless('a run without nodes is recorded as skipped');
   const atOnce = dispatch.at('threadcount').count() || 1;
   return dispatch.at('keepgoing').flag() ? { at_once: atOnce } : { at_once: atOnce, stop_after: 1 };

@@ -19,22 +19,22 @@ export interface JobOption {
   readonly secret: string | null;
 }
 
-/** `timezone`: that of the job. */
-export function readOptions(job: TrackedValue, timezone: string): readonly JobOption[] {
+/** Carillon computes dates in the time zone of the job, and Rundeck in that of its server. */
+type Zones = Readonly<Record<'job' | 'server', string>>;
+
+export function readOptions(job: TrackedValue, zones: Zones): readonly JobOption[] {
   const inXml = job.at('context', 'options');
   inXml.at('preserveOrder').harmless('it only affects the form in Rundeck');
   const written = job.at('options');
   const options = written.isMap
-    ? written.keys.map((name) => readOption(name, written.at(name), timezone))
-    : [...written.items(), ...inXml.at('option').items()].map((one) =>
-        readOption(one.at('name').text(), one, timezone),
-      );
+    ? written.keys.map((name) => readOption(name, written.at(name), zones))
+    : [...written.items(), ...inXml.at('option').items()].map((one) => readOption(one.at('name').text(), one, zones));
   const twice = options.find((one) => options.some((other) => other !== one && other.param === one.param));
   if (twice !== undefined) throw new Refusal(`several options would be called ${twice.param}: rename one of them`);
   return options;
 }
 
-function readOption(name: string, option: TrackedValue, timezone: string): JobOption {
+function readOption(name: string, option: TrackedValue, zones: Zones): JobOption {
   const param = legal(name)
     .replaceAll('-', '_')
     .replace(/^(?![a-z])/, 'option_');
@@ -73,7 +73,7 @@ function readOption(name: string, option: TrackedValue, timezone: string): JobOp
   const suggestions = hasChoices || values.length === 0 ? '' : `For example: ${values.join(', ')}`;
   const declaration = withoutEmpty({
     name: param,
-    default: withDates(usual, name, timezone),
+    default: withDates(usual, name, zones),
     choices: hasChoices ? values : null,
     help: [description || label, suggestions].filter((text) => text !== '').join('\n'),
     required: isRequired || null,
@@ -106,13 +106,17 @@ const datePatterns: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Converts dates such as `${DATE-1:yyyyMMdd}`. The format may be followed by a time zone. */
-function withDates(value: string, name: string, timezone: string): string {
+function withDates(value: string, name: string, zones: Zones): string {
   const refusal = (what: string): Refusal =>
     new Refusal(`the default of the option ${name} contains ${what}, which only Rundeck replaces: change the default`);
   const [variable] = /\$\{\w+\.[^}]*\}/.exec(value) ?? [];
   if (variable !== undefined) throw refusal(variable);
   return value.replace(/\$\{DATE([-+]\d+)?:(.*?)\}/g, (all, days: string | undefined, written: string) => {
-    const pattern = written.endsWith(`:${timezone}`) ? written.slice(0, -timezone.length - 1) : written;
+    const pattern = written.endsWith(`:${zones.job}`) ? written.slice(0, -zones.job.length - 1) : written;
+    if (pattern === written && zones.server !== zones.job)
+      throw new Refusal(
+        `Rundeck computes ${all} in ${zones.server}, but Carillon would use ${zones.job}: add :${zones.job} to the format, or give the job the time zone of the server`,
+      );
     if (/:[-+]\d/.test(pattern)) throw refusal(all);
     const format = pattern.replace(/'([^']*)'|([a-zA-Z])\2*|%/g, (part, quoted: string | undefined) => {
       const converted = quoted === undefined ? datePatterns.get(part) : quoted.replaceAll('%', '%%') || "'";

@@ -6,10 +6,11 @@ import {
   type ForeignJobs,
   type Identity,
   ImportError,
+  type ServerDefaults,
   sharedTexts,
   withoutEmpty,
 } from '../foreign-jobs.ts';
-import type { TrackedValue } from '../tracked-value.ts';
+import { Refusal, type TrackedValue } from '../tracked-value.ts';
 import { readXml } from '../xml-values.ts';
 import { readPlace } from './nodes.ts';
 import { readRecipients } from './notifications.ts';
@@ -35,11 +36,9 @@ function readDefinitions(text: string): readonly unknown[] {
   }
 }
 
-export interface RundeckDefaults {
-  /** The time zone of the Rundeck server, for jobs that specify none. */
-  readonly timezone: string | undefined;
-  /** Name of the node that runs the jobs of the Rundeck server itself. Undefined if any node may run them. */
-  readonly host: string | undefined;
+export interface RundeckDefaults extends ServerDefaults {
+  /** Name of the node that runs the jobs of the Rundeck server itself. */
+  readonly host: string;
 }
 
 /** Converts job definitions of Rundeck in XML, YAML or JSON. */
@@ -48,7 +47,7 @@ export function convertRundeckJobs(text: string, defaults: RundeckDefaults): For
     identify,
     convert: (job, identity) => convert(job, identity, defaults),
   });
-  return { source: 'rundeck', ...converted, notes: [sharedTexts.user] };
+  return { source: 'rundeck', ...converted, notes: defaults.user === undefined ? [sharedTexts.user] : [] };
 }
 
 const groupOf = (job: TrackedValue): string =>
@@ -68,15 +67,16 @@ function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDe
   const [name, group] = [job.at('name').text(), groupOf(job)];
   if (name === '') throw job.at('name').invalid('a text');
   const schedule = readSchedule(job);
-  const serverZone = defaults.timezone ?? 'UTC';
-  const timezone = job.at('timeZone').text() || serverZone;
+  const timezone = job.at('timeZone').text() || (defaults.timezone ?? 'UTC');
   if (schedule !== '@manually' && !job.at('timeZone').isSet && defaults.timezone === undefined)
     job.note(sharedTexts.timezone);
   const place = readPlace(job, defaults.host);
-  const options = readOptions(job, timezone);
+  const options = readOptions(job, { job: timezone, server: defaults.timezone ?? timezone });
   const params = options.flatMap(({ declaration }) => declaration ?? []);
-  if (timezone !== serverZone && JSON.stringify(params).includes('${run.'))
-    job.note("dates in defaults are computed in the job's time zone. Rundeck uses that of its server");
+  if (defaults.timezone === undefined && JSON.stringify(params).includes('${run.'))
+    job.note(
+      `dates in its defaults are computed in ${timezone}. If the Rundeck server has another zone, use --timezone`,
+    );
   const known = withoutEmpty({ 'job.name': name, 'job.id': id, 'node.name': place.node });
   const constants = Object.entries({ ...known, 'job.group': group }).map(
     ([key, value]) => [key, String(value)] as const,
@@ -84,7 +84,9 @@ function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDe
   const retry = retryOf(job);
   const timeout = durationOf(job.at('timeout'));
   if (place.hasSeveralNodes && (timeout !== null || retry !== null))
-    job.note('the timeout and the retries apply to each node, not to all nodes together');
+    throw new Refusal(
+      'its timeout or its retries apply to all nodes together, but in Carillon to each node: remove them, and set "timeout" and "retries" in the job',
+    );
   const links = readWorkflow(job, new Variables(options, new Map(constants)), {
     place,
     retries: retry?.retries ?? 0,
@@ -107,7 +109,7 @@ function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDe
       env_secrets: secretsOf(options),
       metadata: withoutEmpty({ group, description: job.at('description').text(), step: description }),
       executor: 'shell',
-      executor_config: withoutEmpty({ command, shell: 'true', timeout }),
+      executor_config: withoutEmpty({ command, shell: 'true', su: defaults.user, timeout }),
     });
   const [settings = {}, ...laterSteps] = links.map(settingsOf);
   const switches = ['scheduleEnabled', 'executionEnabled'].map((key) => job.at(key).flag(true));
@@ -125,9 +127,11 @@ function leaveOutOthers(job: TrackedValue): void {
   for (const key of ['loglimit', 'logging'])
     job.at(key).report('the log limit is not imported. Carillon does not stop a run because of its output');
   job.harmlessKeys({ 'it belongs to the log limit': ['loglimitAction', 'loglimitStatus'] });
-  // A plugin is often turned on by a key without a value.
+  // A plugin is often turned on by a key without a value. Only those that clean up or collect data are optional.
   const plugins = job.at('plugins', 'ExecutionLifecycle');
   for (const key of plugins.keys) {
+    if (!/^(?:killhandler|roi|result-?data|json-data)/i.test(key))
+      throw new Refusal(`the plugin ${plugins.at(key).path} may change how it runs: turn the plugin off`);
     job.note(`the plugin ${plugins.at(key).path} is not imported`);
     plugins.at(key).harmless('it belongs to a plugin that is not imported');
   }
@@ -137,8 +141,9 @@ function overlapOf(job: TrackedValue): JsonObject {
   const most = job.at('maxMultipleExecutions').count() ?? 0;
   if (!job.at('multipleExecutions').flag() || most === 1) return { concurrency: 'forbid' };
   if (most === 0) return {};
-  job.note('runs above maxMultipleExecutions wait. Rundeck skips them');
-  return { max_executions: most };
+  throw new Refusal(
+    `Rundeck skips runs if ${most} are active, but in Carillon, they would wait: remove maxMultipleExecutions, and set "max_executions" in the job`,
+  );
 }
 
 const unitSeconds: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800, y: 31_536_000 };

@@ -1,5 +1,5 @@
+import { hasBashSyntax } from '../cronicle/script-config.ts';
 import { shellQuoted } from '../crontab/foreign-bytes.ts';
-import { hasBashSyntax } from '../script-config.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
 import { hasReference, hasRemovedQuotes, type Variables } from './variables.ts';
 
@@ -45,8 +45,8 @@ function commandOf(step: TrackedValue, variables: Variables): string {
       'a command for Windows would get its values in the syntax of a Unix shell: create the job yourself',
     );
   if (hasRemovedQuotes(exec))
-    step.note(
-      'Rundeck may remove the quotes around a word before the shell reads the command. Carillon keeps them. Check commands that rely on this',
+    throw new Refusal(
+      'Rundeck removes the quotes around a word before the shell reads the command, so its meaning is unclear: make it a script step',
     );
   return command;
 }

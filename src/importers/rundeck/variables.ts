@@ -178,5 +178,7 @@ export class Variables {
 export const hasRemovedQuotes = (command: string): boolean =>
   [...command.matchAll(wordPattern)].some(([written]) => {
     const { text } = wordOf(written);
-    return text !== written && !hasReference(text) && literal(text) !== text;
+    // `echo` prints the same for one argument as for its words.
+    const words = /^\s*echo\s[^;&|]*$/.test(command) ? text.split(' ') : [text];
+    return text !== written && !hasReference(text) && words.some((word) => /[\s'"\\$`;&|<>(){}*?[]|^[#~]/.test(word));
   });

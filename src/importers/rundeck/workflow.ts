@@ -31,7 +31,7 @@ export function readWorkflow(job: TrackedValue, variables: Variables, surroundin
     .items()
     .map((step) => readStep(step, variables, keepsGoing));
   if (steps.length === 0) throw new Refusal('it has no steps');
-  const { place, recipients, hasTimeout } = surroundings;
+  const { place, recipients } = surroundings;
   const isStepFirst = strategy === 'sequential' || strategy === 'step-first';
   if (steps.length > 1 && !isStepFirst && strategy !== 'node-first')
     throw new Refusal(
@@ -48,9 +48,7 @@ export function readWorkflow(job: TrackedValue, variables: Variables, surroundin
     ];
   }
   if (steps.length > 1)
-    job.note(
-      `its steps become a chain of jobs. The first one can start again while a later one is running${hasTimeout ? ', and the timeout applies to each step' : ''}`,
-    );
+    job.note('its steps become a chain of jobs. The first one can start again while a later one is running');
   return steps.map(({ command, description }, at) => {
     const isLast = at === steps.length - 1;
     const isTold = (recipient: string): boolean =>
@@ -65,11 +63,12 @@ export function readWorkflow(job: TrackedValue, variables: Variables, surroundin
 }
 
 function findReasonForOneJob(
-  { place, retries, recipients }: Surroundings,
+  { place, retries, recipients, hasTimeout }: Surroundings,
   keepsGoing: boolean,
   isStepFirst: boolean,
 ): string | null {
   if (retries > 0) return 'a retry begins with the first step';
+  if (hasTimeout) return 'the timeout applies to all steps together';
   if (place.hasSeveralNodes && !isStepFirst) return 'each node runs all steps before the next node starts';
   if (keepsGoing && recipients.some((recipient) => recipient.startsWith('success:')))
     return 'success is only reported if all steps have succeeded';

@@ -8,8 +8,9 @@ import { findInPath } from '../../../executors/shell/programs.ts';
 import { type CronKind, cronKinds, type ReadFile, readAccounts } from '../../../importers/crontab/cron-environment.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
 import { MachineFiles } from '../../../importers/crontab/crontab-files.ts';
-import { type Homes, importCrontab, scopeDocument } from '../../../importers/crontab/crontab-jobs.ts';
-import { findLinesIgnoredByCron } from '../../../importers/crontab/ignored-crontabs.ts';
+import { importCrontab, scopeDocument } from '../../../importers/crontab/crontab-jobs.ts';
+import { findLinesIgnoredByCron, whyIgnored } from '../../../importers/crontab/ignored-crontabs.ts';
+import type { Homes } from '../../../importers/crontab/line-job.ts';
 import {
   type CrontabSource,
   cronSettings,
@@ -35,9 +36,6 @@ import { printImported } from './import-output.ts';
 
 interface ImportOptions extends ApiOptions, ForeignOptions {
   readonly system?: boolean;
-  readonly host?: string;
-  readonly user?: string;
-  readonly timezone?: string;
   readonly cron?: CronKind;
   readonly machine?: true;
   readonly root: string;
@@ -121,13 +119,17 @@ async function importJobs(path: string | undefined, options: ImportOptions, host
     throw new CliError(`no crontab was found in ${options.root}: --root must be a folder that contains etc and var`);
   if (options.check) return checkTimes(sources, host);
   if (options.undo) return await switchBack(sources, files, options, host);
-  for (const { warning } of findLinesIgnoredByCron(sources, files, host.clock.nowMs()))
-    host.output.error(`${warning}\n`);
-  if (options.switch) await switchOver(sources, files, options, host);
-  else {
-    if (files.hasUnusedAnacrontab()) host.output.error(noAnacron);
-    await writeJobs(sources, 'this machine', options, host);
+  const ignored = findLinesIgnoredByCron(sources, files, host.clock.nowMs());
+  if (options.switch) {
+    for (const { warning } of ignored) host.output.error(`${warning}\n`);
+    return await switchOver(sources, files, options, host);
   }
+  if (files.hasUnusedAnacrontab()) host.output.error(noAnacron);
+  const checked = sources.map(({ crontab, origin, of }) => ({
+    crontab,
+    origin: { ...origin, whyIgnored: (user: string) => whyIgnored(ignored, of.path, user) },
+  }));
+  await writeJobs(checked, 'this machine', options, host);
 }
 
 /** Returns the result of `read`. If the crontabs can't be read, throws an error for the user. */

@@ -1,8 +1,9 @@
 import { wallMs } from '../../../common/units.ts';
 import { convertCronicleExport, isCronicleExport } from '../../../importers/cronicle/cronicle.ts';
-import { type ForeignJobs, ImportError } from '../../../importers/foreign-jobs.ts';
+import { type ForeignJobs, ImportError, type ServerDefaults } from '../../../importers/foreign-jobs.ts';
 import { type CronJobDefaults, convertCronJobs, cronJobSource } from '../../../importers/kubernetes/cronjobs.ts';
 import { isManifest, readManifests } from '../../../importers/kubernetes/manifests.ts';
+import { ownNodeName } from '../../client/api-client.ts';
 import { optionsText, quantity, serverOptions, wordOf } from '../../crontabs/switch-steps.ts';
 import { CliError, type CliHost, InputFileError } from '../../program/types.ts';
 import { standardInput } from '../apply/job-files.ts';
@@ -12,19 +13,20 @@ import { printImported } from './import-output.ts';
 import { combineForeignJobs, importForeignJobs } from './imported-jobs.ts';
 
 /** Options of `jobs import` for jobs of other schedulers than cron. */
-export interface ForeignOptions extends CronJobSwitchOptions {
+export interface ForeignOptions extends CronJobSwitchOptions, ServerDefaults {
   readonly namespace?: string;
   readonly kubernetesCluster?: string;
-  readonly timezone?: string;
   /** The node for jobs that Rundeck runs on its own server. */
   readonly host?: string;
   readonly switch?: true;
 }
 
+type ConvertOptions = ForeignOptions & { readonly host: string };
+
 /** A format of another scheduler that can be imported. */
 interface Format {
   readonly matches: (text: string) => boolean;
-  readonly convert: (text: string, options: ForeignOptions) => ForeignJobs | Promise<ForeignJobs>;
+  readonly convert: (text: string, options: ConvertOptions) => ForeignJobs | Promise<ForeignJobs>;
 }
 
 const defaultsOf = ({ namespace, timezone, kubernetesCluster }: ForeignOptions): CronJobDefaults => ({
@@ -49,12 +51,12 @@ const kubernetes: Format = {
 };
 
 const formats: readonly Format[] = [
-  { matches: isCronicleExport, convert: (text, { timezone }) => convertCronicleExport(text, timezone) },
+  { matches: isCronicleExport, convert: convertCronicleExport },
   {
     matches: isRundeckExport,
     // Loaded only here, because it needs a parser for XML.
-    convert: async (text, { timezone, host }) =>
-      (await import('../../../importers/rundeck/rundeck.ts')).convertRundeckJobs(text, { timezone, host }),
+    convert: async (text, options) =>
+      (await import('../../../importers/rundeck/rundeck.ts')).convertRundeckJobs(text, options),
   },
   kubernetes,
 ];
@@ -71,7 +73,7 @@ export async function importForeign(
   options: ForeignOptions,
   host: CliHost,
 ): Promise<void> {
-  const found = await convertAll(inputs, options);
+  const found = await convertAll(inputs, { ...options, host: options.host ?? ownNodeName(host.config) });
   const cronJobs = found.find(({ source }) => source === cronJobSource(defaultsOf(options)));
   if (options.switch) {
     // An older release may have imported a CronJob that is refused now, and it must be possible to switch it back.
@@ -100,7 +102,7 @@ export async function importForeign(
 }
 
 /** Converts all files. If one of several files is invalid, it is listed together with the jobs that can't be imported. */
-async function convertAll(inputs: readonly ImportInput[], options: ForeignOptions): Promise<readonly ForeignJobs[]> {
+async function convertAll(inputs: readonly ImportInput[], options: ConvertOptions): Promise<readonly ForeignJobs[]> {
   const found: ForeignJobs[] = [];
   for (const input of inputs) {
     const format = formatOf(input);

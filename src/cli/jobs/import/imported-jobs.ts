@@ -5,6 +5,7 @@ import { visible } from '../../../encoding/visible-text.ts';
 import { legal } from '../../../importers/crontab/cron-job-names.ts';
 import { hashOf, type ImportedJobs, unusedName } from '../../../importers/crontab/crontab-jobs.ts';
 import type { ForeignJob, ForeignJobs, RefusedJob } from '../../../importers/foreign-jobs.ts';
+import { describeHarmless } from '../../../importers/tracked-value.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
@@ -60,8 +61,9 @@ export function importForeignJobs(found: ForeignJobs, names: Set<string>): Writt
   );
   const comments = refused.map(({ title, reason }) => `# NOT IMPORTED, ${visible(title)}\n#   ${visible(reason)}\n`);
   const imported = written.map(([foreign]) => foreign);
+  const leftOut = describeHarmless(imported.flatMap(({ harmless }) => harmless)).map((text) => `# ${text}\n`);
   return {
-    text: [updateDocument(found.source), ...documents, ...comments, ...harmlessComments(imported)].join(''),
+    text: [updateDocument(found.source), ...documents, ...comments, ...leftOut].join(''),
     jobs: documents.length,
     refused: refused.length,
     firstSteps: written.map(([, [job = {}]]) => job),
@@ -161,12 +163,4 @@ function differenceNotes(jobs: readonly ForeignJob[]): readonly string[] {
     const listed = `${[...all].slice(0, maxListedTitles).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
     return `${listed}: ${visible(text)}`;
   });
-}
-
-/** Lists the keys that were left out because they are harmless, once for each reason. */
-function harmlessComments(jobs: readonly ForeignJob[]): readonly string[] {
-  const paths = new Map<string, Set<string>>();
-  for (const { path, reason } of jobs.flatMap(({ harmless }) => harmless))
-    paths.set(reason, (paths.get(reason) ?? new Set()).add(visible(path.replace(/\[\d+\]/g, ''))));
-  return [...paths].map(([reason, all]) => `# Left out: ${[...all].join(', ')} (${reason})\n`);
 }

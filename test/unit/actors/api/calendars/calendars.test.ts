@@ -128,13 +128,13 @@ describe('calendar files', () => {
   }
 
   it('calendar files are converted to a list of days, without storing a calendar', async () => {
-    const days = { '2027-01-01': 'New Year' };
-    expect(await read(file)).toEqual([200, { days, observances: ["Mother's Day"] }]);
-    const all = { days: { ...days, '2027-05-09': "Mother's Day" }, observances: [] };
+    const [days, notes] = [{ '2027-01-01': 'New Year' }, expect.any(Array)];
+    expect(await read(file)).toEqual([200, { days, observances: ["Mother's Day"], notes }]);
+    const all = { days: { ...days, '2027-05-09': "Mother's Day" }, observances: [], notes };
     expect(await read(file, '?observances')).toEqual([200, all]);
     const form = new FormData();
     form.set('file', new Blob([file]), 'holidays.ics');
-    expect(await read(form)).toEqual([200, { days, observances: ["Mother's Day"] }]);
+    expect(await read(form)).toEqual([200, { days, observances: ["Mother's Day"], notes }]);
     expect(http.harness.state.reader.list('calendars')).toEqual([]);
   });
 

@@ -356,7 +356,7 @@ const nodeCases: Case[] = [
   {
     ask: 'POST /v1/calendar-files',
     given: (api) => {
-      api.readFile = { ok: true, calendar: { days: { '2026-12-25': '' }, observances: [] } };
+      api.readFile = { ok: true, calendar: { days: { '2026-12-25': '' }, observances: [], notes: [] } };
     },
   },
   {

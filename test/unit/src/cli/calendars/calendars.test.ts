@@ -46,6 +46,10 @@ it.each([
   expect(daysNow()).toEqual(days);
 });
 
+it('carillon calendars set names what it does not import', async () => {
+  expect((await set('{days: [2026-12-25], weekends: true}')).error).toMatch(/^weekends is not imported/);
+});
+
 it.each([
   ['Christmas', 'expected an iCalendar file or a list of dates'],
   ['- 25.12.2026\n', '"25.12.2026" is not a valid date such as "2026-12-25"'],

@@ -292,10 +292,10 @@ describe('an imported crontab', () => {
       '17 * * * *  root      echo rotate\n*/11 * * * *  ringer  echo entropy\n0 3 * * *  root      echo daily\n';
     expect(await jobOf(other, '--host', 'db1')).toMatchObject({
       tags: { node: 'db1' },
-      executor_config: { su: 'root', command: 'echo daily' },
+      executor_config: { su: 'root', command: 'cd; echo daily' },
     });
     const titled = '# m h dom mon dow user command\n0 3 * * * ringer echo daily\n';
-    expect(await jobOf(titled)).toMatchObject({ executor_config: { su: 'ringer', command: 'echo daily' } });
+    expect(await jobOf(titled)).toMatchObject({ executor_config: { su: 'ringer', command: 'cd; echo daily' } });
   });
 
   it('the time zone in CRON_TZ also applies to @daily', async () => {
@@ -316,10 +316,10 @@ describe('an imported crontab', () => {
     expect(job.notify).toEqual(to === undefined ? undefined : { on: ['output', 'not_run'], to });
   });
 
-  it('invalid recipients in MAILTO are reported', async () => {
+  it('a line with an invalid recipient in MAILTO is refused', async () => {
     const { out, error } = await imported('MAILTO=ann smith,ops@example.com\n* * * * * true\n');
-    expect(out).toContain('to:\n    - mail:ops@example.com\n');
-    expect(error).toContain('ann smith will receive no email, because it is neither an email address nor the name');
+    expect(out).toBe('');
+    expect(error).toContain('ann smith would receive no email, because it is neither an email address nor the name');
   });
 
   it('a single note is printed if the emails of imported jobs do not arrive, or arrive on a different machine than the emails of cron', async () => {
@@ -636,6 +636,8 @@ describe('carillon jobs import --machine', () => {
     symlinkSync('../../opt/app/cron', path.join(folder.path, 'etc/cron.d/app'));
     folder.write('var/spool/cron/crontabs/ann.lee', '0 6 * * * /srv/dot.sh\n');
     folder.write('var/spool/cron/crontabs/bob', Buffer.from('# N\xe4chtlich\n0 7 * * * /srv/bob.sh\n', 'latin1'));
+    for (const user of ['ann.lee', 'bob']) chmodSync(path.join(folder.path, 'var/spool/cron/crontabs', user), 0o600);
+    folder.write('etc/passwd', ['root', 'ann', 'ann.lee', 'bob'].map((user) => `${user}:x:1:1::/:/bin/sh\n`).join(''));
     const { out, exitCode } = await run(['import', '--machine', '--root', folder.path]);
     expect(exitCode).toBe(0);
     const names = [...out.matchAll(/^name: (.*)/gm)].map(([, name]) => name);
@@ -691,7 +693,7 @@ describe('carillon jobs import --machine', () => {
     expect(out.match(/^timezone: .*/gm)).toEqual(Array.from({ length: 3 }, () => 'timezone: Asia/Tokyo'));
   });
 
-  it('warns about files that cron ignores completely because of a single error', async () => {
+  it('refuses the lines of files that cron ignores completely because of a single error', async () => {
     const files = {
       'bad-line': '0 1 * * * root a\n99 * * * * root b\n',
       'no-newline': '0 1 * * * root a',
@@ -704,20 +706,18 @@ describe('carillon jobs import --machine', () => {
     for (const [name, text] of Object.entries(files)) folder.write(`etc/cron.d/${name}`, text);
     chmodSync(path.join(folder.path, 'etc/cron.d/writable'), 0o664);
     chmodSync(path.join(folder.path, 'var/spool/cron/crontabs/ann'), 0o640);
-    const { error } = await run(['import', '--machine', '--root', folder.path]);
-    expect(error.match(/^Warning: cron ignores \S+ because .*?:/gm)).toEqual([
-      'Warning: cron ignores /etc/cron.d/bad-line, because of line 2 ("99" is not a valid minute):',
-      'Warning: cron ignores /etc/cron.d/empty-value, because line 1 has no value (to set an empty value, write MAILTO=""):',
-      'Warning: cron ignores /etc/cron.d/no-newline, because its last line does not end with a newline:',
-      'Warning: cron ignores /etc/cron.d/step, because of line 1 (0/5 has a step, but no range such as 0-59):',
-      'Warning: cron ignores /etc/cron.d/writable, because its group or other users can write to it:',
-      'Warning: cron ignores /var/spool/cron/crontabs/ann, because its mode is not 0600:',
+    const { out, error } = await run(['import', '--machine', '--root', folder.path]);
+    expect([...new Set(error.match(/(?<=cron doesn't run it, because ).*(?=: correct this)/g))]).toEqual([
+      'of line 2 ("99" is not a valid minute)',
+      'line 1 has no value (to set an empty value, write MAILTO="")',
+      'its last line does not end with a newline',
+      'of line 1 (0/5 has a step, but no range such as 0-59)',
+      "the user munin wasn't found",
+      'its group or other users can write to it',
+      'its mode is not 0600',
     ]);
+    expect(Object.keys(files).filter((name) => out.includes(`:/etc/cron.d/${name}\n  crontab_line`))).toEqual(['good']);
     const check = await run(['import', '--machine', '--root', folder.path, '--cron', 'debian', '--check']);
     expect(check.out).toMatch(/^\/etc\/cron.d\/step, line 1: DIFFERS from cron/m);
-    // On the machine itself, the user may come from a directory service.
-    expect(error).toMatch(
-      /^Warning: \/etc\/cron.d\/unknown-user needs the user munin, who wasn't found\. .* after --switch$/m,
-    );
   });
 });

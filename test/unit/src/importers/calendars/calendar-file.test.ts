@@ -196,8 +196,57 @@ it.each([
   expect(await read(text)).toEqual({
     days: { '2027-05-01': 'Bell day', '2027-05-02': 'Bell day' },
     observances: ['Bell day'],
+    notes: [expect.stringMatching(/^Left out: VERSION /)],
   });
   expect(await datesIn(text, { observances: true })).toEqual(['2027-05-01', '2027-05-02', '2027-05-09']);
+});
+
+describe('the other contents of a calendar file', () => {
+  const start = 'DTSTART;VALUE=DATE:20270402';
+
+  it('are listed as harmless, or reported', async () => {
+    const text = calendarOf(
+      event(start, start, 'DTSTAMP:20260101T000000Z', 'SUMMARY;LANGUAGE=de:Glockentag', 'X-SHIFT:2'),
+      event('DTSTART;TZID=Mars/Base;X-NOTE=a:20270403T100000', 'STATUS;X-UNTIL=2028:CONFIRMED'),
+      'BEGIN:VTODO\r\nDUE:20270404T100000\r\nEND:VTODO',
+    );
+    expect(await read(text)).toMatchObject({
+      days: { '2027-04-02': 'Bell day', '2027-04-03': 'Bell day' },
+      notes: [
+        expect.stringMatching(/^VTODO is not imported/),
+        expect.stringMatching(/^X-SHIFT is not imported/),
+        expect.stringMatching(/^DTSTART.X-NOTE is not imported/),
+        expect.stringMatching(/^the time zone "Mars\/Base" is unknown/),
+        expect.stringMatching(/^STATUS.X-UNTIL is not imported/),
+        "Left out: VERSION, DTSTAMP (it doesn't affect the days)",
+        'Left out: SUMMARY (only the first one is used)',
+      ],
+    });
+  });
+
+  it.each([
+    ['EXRULE', calendarOf(event(start, 'RRULE:FREQ=DAILY;COUNT=9', 'EXRULE:FREQ=WEEKLY'))],
+    ['RRULE.RSCALE', calendarOf(event(start, 'RRULE:RSCALE=CHINESE;FREQ=YEARLY'))],
+    ['X-MICROSOFT-RRULE', calendarOf(event(start, 'X-MICROSOFT-RRULE:FREQ=YEARLY'))],
+    ['EXDATE.RANGE', calendarOf(event(start, 'RRULE:FREQ=YEARLY', 'EXDATE;RANGE=THISANDFUTURE:20290402'))],
+    ['several values for DTSTART', calendarOf(event(start, 'DTSTART;VALUE=DATE:20270403'))],
+    ['CALSCALE', calendarOf('CALSCALE:HEBREW', event(start))],
+    ['VEVENT', `${calendarOf(event(start))}${event(start)}\r\n`],
+    ['two dates', '2026-12-24,2026-12-26,Christmas\n'],
+  ])('are refused if they may change the days: %s', async (reason, text) => {
+    await expect(read(text)).rejects.toMatchObject({ name: 'InputError', message: expect.stringContaining(reason) });
+  });
+
+  it('can cancel all of its events', async () => {
+    expect(await datesIn(calendarOf('METHOD:CANCEL', event(start)))).toEqual([]);
+  });
+
+  it.each([
+    ['days: [2026-12-25]\nexcept: [2026-12-25]', /^except is not imported/],
+    ['Holidays\n2026-12-25\n', /^Left out: heading/],
+  ])('are also named in the list %j', async (text, note) => {
+    expect((await read(text)).notes).toEqual([expect.stringMatching(note)]);
+  });
 });
 
 describe('an error in an iCalendar file names the event', () => {
@@ -255,7 +304,7 @@ describe('a list of dates', () => {
     ['dates without separators', '20261225\n20261226 Boxing Day', { '2026-12-25': '', '2026-12-26': 'Boxing Day' }],
     ['YAML without labels', '2026-12-25:\n2026-12-26:\n', { '2026-12-25': '', '2026-12-26': '' }],
   ])('can be %s', async (_, text, days) => {
-    expect(await read(text)).toEqual({ days, observances: [] });
+    expect(await read(text)).toEqual({ days, observances: [], notes: expect.any(Array) });
   });
 
   it('a list of dates is rejected with the line number if a line has no valid date', async () => {

@@ -60,7 +60,8 @@ describe('carillon jobs import, with an export of Cronicle', () => {
         timezone: 'Europe/Berlin',
         disabled: true,
         tags: { node: 'web1' },
-        concurrency: 'forbid',
+        concurrency: 'queue',
+        queue_limit: 1000,
         catchup: { policy: 'all', window: '720h' },
         retries: 3,
         retry: { interval: '30s' },
@@ -82,7 +83,7 @@ describe('carillon jobs import, with an export of Cronicle', () => {
       },
     ]);
     expect(error).toBe(
-      'The jobs run as the user of the Carillon agent, in its working directory. To change this, set "su" and "cwd" in executor_config\n' +
+      'The file does not say which user runs the jobs, so they run as the user of the Carillon agent. For another one, use --user\n' +
         'nightly-backup: At 02:30, every day (Europe/Berlin). Next: 1970-01-01T02:30:00+01:00, 1970-01-02T02:30:00+01:00, 1970-01-03T02:30:00+01:00\n',
     );
   });
@@ -202,6 +203,11 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     [request({ headers: 'X-Job: [params/method]' }), 'contains [params/method]'],
     [request({ error_match: 'ERROR' }), 'it fails if the response matches'],
     [{ timing: { minutes: [0], seconds: [30] } }, 'no counterpart for timing.seconds'],
+    [{ max_children: 3 }, 'Cronicle skips runs if 3 are active,'],
+    [{ max_children: 3, queue: 1, queue_max: 5 }, 'and its queue is full'],
+    [{ target: 'all', multiplex: 1, stagger: 30 }, 'remove the stagger'],
+    [{ target: 'all', algo: 'prefer_last' }, 'with prefer_last'],
+    [{ debug_sudo: 1 }, 'runs as another user'],
     [{ ticks: '12:30' }, 'extra ticks'],
     [{ timing: false, repeat: 30 }, 'starts again'],
     [{ timing: false, interval: 90 }, 'whole minutes'],
@@ -213,6 +219,21 @@ describe('carillon jobs import, with an export of Cronicle', () => {
       exitCode: 1,
       error: expect.stringContaining(reason),
     });
+  });
+
+  it.each([
+    [{}, { concurrency: 'forbid' }],
+    [{ max_children: 3, queue: 1 }, { max_executions: 3 }],
+    [{ algo: 'prefer_first' }, { tags: { node: 'web1' } }],
+  ])('converts %j to %j', async (more, job) => {
+    expect((await imported(exported(event(more)))).jobs).toMatchObject([job]);
+  });
+
+  it('--user applies to plugins without a user', async () => {
+    const results = [{}, { uid: 'ann' }].map((plugin) =>
+      imported(exportWith({ plugin }, [event({})]), '--user', 'root'),
+    );
+    expect((await Promise.all(results)).map(({ jobs }) => jobs[0].executor_config.su)).toEqual(['root', 'ann']);
   });
 
   it('accepts variables and brackets that Cronicle does not replace', async () => {

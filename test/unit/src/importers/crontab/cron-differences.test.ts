@@ -59,7 +59,7 @@ describe('the user column of a crontab', () => {
     const { jobs } = await importOf(`${line}\n`);
     expect(jobs[0]?.executor_config).toMatchObject({
       su: user,
-      command: expect.stringMatching(`^${escaped(command)}`),
+      command: expect.stringMatching(`^(?:cd; )?${escaped(command)}`),
     });
   });
 
@@ -147,18 +147,18 @@ describe.skipIf(process.platform === 'win32')('a user who is not in /etc/passwd'
     expect(jobs[0]?.executor_config.command).toBe('umask 002; ./backup.sh');
   });
 
-  it('the home directory of a user is unknown if neither /etc/passwd nor the directory service has the user', async () => {
+  it('the shell finds the home directory if neither /etc/passwd nor the directory service has the user', async () => {
     // Getent has the same exit code if the service is stopped.
     folder.write('getent', '#!/bin/sh\nexit 2\n');
     chmodSync(path.join(folder.path, 'getent'), 0o755);
     vi.stubEnv('PATH', `${folder.path}${path.delimiter}${process.env.PATH}`);
-    const { error } = await importOf('* * * * * dan-of-ldap ./backup.sh\n', { flags: ['--system'] });
-    expect(error).toContain('The home directory of dan-of-ldap is unknown, so its jobs will run in the folder of');
+    const { jobs } = await importOf('* * * * * dan-of-ldap ./backup.sh\n', { flags: ['--system'] });
+    expect(jobs[0]?.executor_config).toMatchObject({ command: 'cd; ./backup.sh', cwd: '/', su: 'dan-of-ldap' });
   });
 
-  it('the home directory of a user is unknown if the crontab is from a different machine', async () => {
-    const { error } = await importOf('* * * * * carol-of-ldap ./backup.sh\n', { flags: ['--system', '--host=web1'] });
-    expect(error).toContain('The home directory of carol-of-ldap is unknown, so its jobs will run in the folder of');
+  it('the shell finds the home directory if the crontab is from a different machine', async () => {
+    const { jobs } = await importOf('* * * * * carol-of-ldap ./backup.sh\n', { flags: ['--system', '--host=web1'] });
+    expect(jobs[0]?.executor_config.command).toBe('cd; ./backup.sh');
   });
 });
 
@@ -310,12 +310,12 @@ describe('the environment of imported cron jobs', () => {
     });
   });
 
-  it('variables from pam_env.conf are not imported, with a warning', async () => {
-    const files = { '/etc/security/pam_env.conf': '# REMOTEHOST DEFAULT=localhost\nDISPLAY DEFAULT=:0\n' };
-    expect((await importOf('* * * * * a\n', { files })).error).toContain(
-      'pam_env.conf, which cron sets for its jobs, are not imported',
-    );
-    expect((await importOf('* * * * * a\n')).error).not.toContain('pam_env.conf');
+  it('variables from pam_env.conf are imported, and those that PAM computes must be set in the crontab', async () => {
+    const rules = '# REMOTEHOST DEFAULT=localhost\nDISPLAY DEFAULT=:0\nCACHE DEFAULT=@{HOME}/cache\n';
+    const files = { '/etc/security/pam_env.conf': rules };
+    const { jobs, error } = await importOf('* * * * * a\nCACHE=/tmp\n* * * * * b\n', { files });
+    expect(error).toMatch(/NOT IMPORTED, line 1: .*computes its variable CACHE: set this variable in the crontab/);
+    expect(jobs.map(({ executor_config: { env } }) => env)).toEqual([expect.stringMatching(/DISPLAY=:0,CACHE=\/tmp$/)]);
   });
 
   it('the environment of imported cron jobs is read from this machine, with a warning if --host names a different one', async () => {
@@ -551,5 +551,44 @@ describe('non-UTF-8 bytes in an imported crontab', () => {
       command: `export WHO="$(printf 'J\\366rg')"; eval "$(printf 'cat '\\''Gr\\366\\337e 5%%'\\''')"`,
       payload: latin1('für\n').toString('base64'),
     });
+  });
+});
+
+describe('options and settings in a crontab', () => {
+  const cronie = { flags: ['--cron', 'cronie'] };
+
+  it('with -n, cronie only sends emails about failures', async () => {
+    expect((await importOf('* * * * * -n report\n', cronie)).jobs).toMatchObject([
+      { notify: { on: ['failure', 'not_run'] }, executor_config: { command: 'report' } },
+    ]);
+  });
+
+  it('those that change nothing about the runs are listed or reported', async () => {
+    const { jobs, out, error } = await importOf('MAILFROM=a@example.com\nRANDOM_DELAY=5\n-* * * * * report\n', cronie);
+    expect(jobs).toHaveLength(1);
+    expect(out).toContain('# Left out: prefix (a hyphen before the schedule');
+    expect(error).toMatch(/RANDOM_DELAY is not imported.*\nMAILFROM is not imported/);
+  });
+
+  it.each([
+    ['* * * * * -n report', 'no counterpart for -n'],
+    ['* * * * * -s report', 'no counterpart for -s'],
+    ['MLS_LEVEL=s1\n* * * * * report', 'no counterpart for MLS_LEVEL'],
+    ['30 5 monthly report', 'every 30 days: write @monthly'],
+    ['START_HOURS_RANGE=night\n1 5 daily report', 'must be a range of hours'],
+  ])('refuses %j', async (crontab, reason) => {
+    expect(await importOf(`${crontab}\n`)).toMatchObject({ jobs: [], error: expect.stringContaining(reason) });
+  });
+
+  it.each([
+    ['1 5 daily report', '0 5 3 * * *', '24h'],
+    ['START_HOURS_RANGE=6-8\n1 75 daily report', '0 15 7 * * *', '2h'],
+    ['PREFERRED_HOUR=12\n7 5 weekly report', '0 5 12 * * 0', '168h'],
+  ])('anacron runs %j at %s, or up to %s later', async (crontab, schedule, window) => {
+    expect((await importOf(`${crontab}\n`)).jobs).toMatchObject([{ schedule, catchup: { window } }]);
+  });
+
+  it('anacron sends no emails with NO_MAIL_OUTPUT', async () => {
+    expect((await importOf('NO_MAIL_OUTPUT=1\n1 5 daily report\n')).jobs[0]).not.toHaveProperty('notify');
   });
 });

@@ -23,6 +23,11 @@ const commandsIn = (yaml: string) =>
     .map((document) => document.toJS().executor_config?.command)
     .filter((command) => command !== undefined)
     .map(withoutLock);
+/** Returns the files whose lines are refused because cron ignores them, with the reason. */
+const ignoredIn = (error: string) =>
+  [...error.matchAll(/([\w-]+): NOT IMPORTED.*cron doesn't run it, because (.*): correct/g)].map(
+    ([, name, why]) => `${name}: ${why}`,
+  );
 const writeOwnCrontab = (user: string, text: string) => {
   folder.write(`var/spool/cron/crontabs/${user}`, text);
   chmodSync(path.join(folder.path, 'var/spool/cron/crontabs', user), 0o600);
@@ -46,7 +51,7 @@ describe('the crontabs of a machine with cronie', () => {
     expect(commandsIn((await importMachine()).out)).toEqual(['/srv/backup.cron', '/srv/shop.example.com']);
   });
 
-  it('a warning names crontabs that cronie ignores because of their mode', async () => {
+  it('crontabs that cronie ignores because of their mode are not imported', async () => {
     for (const [name, mode] of [
       ['script', 0o755],
       ['shared', 0o664],
@@ -56,9 +61,8 @@ describe('the crontabs of a machine with cronie', () => {
       chmodSync(path.join(folder.path, 'etc/cron.d', name), mode);
     }
     const { error } = await importMachine();
-    const reason = 'because it is executable, or its group or other users can write to it';
-    expect(error.match(/^Warning: .*?(?=:)/gm)).toEqual(
-      ['script', 'shared'].map((name) => `Warning: cron ignores /etc/cron.d/${name}, ${reason}`),
+    expect(ignoredIn(error)).toEqual(
+      ['script', 'shared'].map((name) => `${name}: it is executable, or its group or other users can write to it`),
     );
   });
 });
@@ -131,15 +135,13 @@ describe('the settings of another machine', () => {
 });
 
 describe('lines that cron does not run', () => {
-  it('a warning names the users whose lines cron does not run because their account has expired', async () => {
+  it('the lines of users whose account has expired are not imported', async () => {
     // The clock of this test shows 1 January 1970.
     folder.write('etc/shadow', 'root:*:::::::\nann:*::::::0:\n');
     writeOwnCrontab('ann', '0 1 * * * a\n');
     writeOwnCrontab('root', '0 1 * * * a\n');
     const { error } = await importMachine();
-    expect(error.match(/^Warning: .*?,/gm)).toEqual([
-      "Warning: cron doesn't run the lines of ann in /var/spool/cron/crontabs/ann,",
-    ]);
+    expect(ignoredIn(error)).toEqual(['ann: the account of ann or its password has expired']);
   });
 
   it.each([
@@ -165,10 +167,10 @@ describe('lines that cron does not run', () => {
     };
     for (const [name, text] of Object.entries(files)) folder.write(`etc/cron.d/${name}`, text);
     const { error } = await importMachine();
-    expect(error.match(/^Warning: cron ignores \S+ because .*?:/gm)).toEqual([
-      'Warning: cron ignores /etc/cron.d/long, because the command in line 1 has 999 or more bytes:',
-      'Warning: cron ignores /etc/cron.d/open-quote, because line 1 has a value with an unclosed quote, or with text after the quote:',
-      'Warning: cron ignores /etc/cron.d/text-after-quote, because line 1 has a value with an unclosed quote, or with text after the quote:',
+    expect(ignoredIn(error)).toEqual([
+      'long: the command in line 1 has 999 or more bytes',
+      'open-quote: line 1 has a value with an unclosed quote, or with text after the quote',
+      'text-after-quote: line 1 has a value with an unclosed quote, or with text after the quote',
     ]);
   });
 });

@@ -16,14 +16,13 @@ metadata:
 spec:
   schedule: "30 2 * * 1-5"
   timeZone: Europe/Berlin
-  concurrencyPolicy: Forbid
+  concurrencyPolicy: Replace
   startingDeadlineSeconds: 600
   successfulJobsHistoryLimit: 10
   failedJobsHistoryLimit: 5
   jobTemplate:
     spec:
       backoffLimit: 2
-      activeDeadlineSeconds: 3600
       template:
         spec:
           restartPolicy: OnFailure
@@ -64,7 +63,7 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
         schedule: '0 30 2 * * 1-5',
         timezone: 'Europe/Berlin',
         disabled: true,
-        concurrency: 'forbid',
+        concurrency: 'replace',
         catchup: { policy: 'once', window: '600s' },
         retries: 2,
         retry: { interval: '10s', backoff: 2, max_interval: '10m' },
@@ -77,7 +76,7 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
           imported_hash: expect.stringMatching(/^[0-9a-f]{8}$/),
         },
         executor: 'kubernetes',
-        executor_config: { namespace: 'shop', timeout: '3600s', template: expect.any(String) },
+        executor_config: { namespace: 'shop', template: expect.any(String) },
       },
     ]);
     const [template] = parseAllDocuments(jobs[0]?.executor_config.template ?? '');
@@ -88,7 +87,23 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
         volumes: [{ configMap: { defaultMode: 0o755 } }],
       },
     });
-    expect(error).toContain('activeDeadlineSeconds becomes the timeout of each attempt');
+    expect(error).not.toContain('shop/backup:');
+  });
+
+  it.each([
+    ['', 'queue'],
+    ['startingDeadlineSeconds: 10', 'forbid'],
+  ])('with Forbid and %j, a run that overlaps does the same as in Kubernetes: %s', async (more, concurrency) => {
+    expect((await imported(simple('a', `concurrencyPolicy: Forbid\n${more}`))).jobs).toMatchObject([{ concurrency }]);
+  });
+
+  it('keeps the deadlines of both the Job and its pod', async () => {
+    const manifest = simple('a', '', 'backoffLimit: 0\nactiveDeadlineSeconds: 600');
+    const { jobs } = await imported(manifest.replace('restartPolicy', 'activeDeadlineSeconds: 60, restartPolicy'));
+    expect(jobs[0].executor_config).toMatchObject({
+      timeout: '600s',
+      template: expect.stringContaining('activeDeadlineSeconds: 60\n'),
+    });
   });
 
   it('uses the defaults of Kubernetes: no deadline, six retries, and parallel runs', async () => {
@@ -138,9 +153,14 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
     expect(await suggestions('--timezone', 'UTC', '--namespace', 'default')).toBeNull();
   });
 
-  it('reports that a retry gets a new pod if Kubernetes would restart the container', async () => {
-    expect((await imported(simple('a').replace('Never', 'OnFailure'))).error).toContain('each retry gets a new pod');
-    expect((await imported(simple('a'))).error).not.toContain('each retry');
+  it.each([
+    ['OnFailure', 'volumes: [{ name: v, emptyDir: {} }]', 1, /each retry gets a new pod/],
+    ['OnFailure', 'initContainers: [{ name: i, image: i }]', 0, /would also repeat the other containers/],
+    ['OnFailure', 'initContainers: [{ name: i, image: i, restartPolicy: Always }]', 1, /^(?!.*retry)/s],
+    ['Never', 'initContainers: [{ name: i, image: i }]', 1, /^(?!.*retry)/s],
+  ])('with %s and %s, imports %i jobs, because a retry gets a new pod', async (policy, more, count, message) => {
+    const { jobs, error } = await imported(simple('a').replace('Never', `${policy}, ${more}`));
+    expect([jobs.length, error]).toEqual([count, expect.stringMatching(message)]);
   });
 
   it('reads lists as printed by kubectl, in YAML and JSON, and ignores other objects', async () => {
@@ -171,6 +191,13 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
 
   it.each([
     ['a failure policy', simple('a', '', 'podFailurePolicy: { rules: [{ action: FailJob }] }'), /podFailurePolicy/],
+    ['a deadline for all attempts', simple('a', '', 'activeDeadlineSeconds: 60'), /set backoffLimit to 0, or move/],
+    ['a limited wait', simple('a', 'concurrencyPolicy: Forbid\nstartingDeadlineSeconds: 60'), /waits up to 60 seconds/],
+    [
+      'a queue',
+      simple('a').replace('jobTemplate:', '$&\n    metadata: { labels: { kueue.x-k8s.io/queue-name: q } }'),
+      /Kueue/,
+    ],
     ['suspended Jobs', simple('a', '', 'suspend: yes'), /its Jobs wait/],
     ['a misspelled kind', simple('a').replace('CronJob', 'Cronjob'), /kind must be CronJob/],
     ['a deadline of 0', simple('a', 'startingDeadlineSeconds: 0'), /Kubernetes never starts it/],

@@ -275,6 +275,7 @@ describe('options of Rundeck', () => {
     [{ exec: 'echo ${unquotedoption.db}' }, 'only Rundeck sets'],
     [{ exec: '# cleans up\nrm -r old' }, 'has several lines'],
     [{ script: '$Name = "@option.db@"\nRestart-Service $Name' }, 'for Windows'],
+    [{ exec: 'grep "a b" log' }, 'removes the quotes'],
     [{ exec: 'dump @option.db@' }, 'only replaces in scripts'],
     [{ exec: 'ls', retries: 3 }, 'no counterpart for sequence.commands[1].retries'],
   ])('refuses %j', async (step, reason) => {
@@ -297,6 +298,14 @@ describe('options of Rundeck', () => {
     expect(jobs[0]?.params[0].default).toBe(expected);
   });
 
+  it.each([
+    ['${DATE:yyyy}', 0],
+    ['${DATE:yyyy:Asia/Tokyo}', 1],
+  ])('if the server has another time zone than the job, the default %s leads to %i jobs', async (value, count) => {
+    const job = definition([{ exec: 'ls' }], { timeZone: 'Asia/Tokyo', options: [{ name: 'day', value }] });
+    expect((await imported(JSON.stringify([job]), '--timezone', 'UTC')).jobs).toHaveLength(count);
+  });
+
   it('secure options with the same name get the secrets of their paths', async () => {
     const options = [{ name: 'pw', secure: true, valueExposed: true, storagePath: 'keys/shop/db' }];
     expect((await importJob([{ exec: 'ls' }], { options })).jobs).toMatchObject([
@@ -316,6 +325,14 @@ describe('nodes of Rundeck', () => {
     expect(error).toContain('Start the nodes that match "tags: web", but not "name: web2", with this tag');
   });
 
+  it('a job of the Rundeck server runs on a single node, as the user in --user', async () => {
+    const text = JSON.stringify([definition([{ exec: 'echo "Grüß dich!"' }])]);
+    expect((await imported(text)).jobs).toMatchObject([{ tags: { node: expect.any(String) } }]);
+    const { jobs, error } = await imported(text, '--host', 'ops1', '--user', 'rundeck');
+    expect(jobs).toMatchObject([{ tags: { node: 'ops1' }, executor_config: { su: 'rundeck' } }]);
+    expect(error).not.toContain('--user');
+  });
+
   it('converts threads and keepgoing in XML', async () => {
     const dispatch = '<dispatch><threadcount>3</threadcount><keepgoing>true</keepgoing></dispatch>';
     const { jobs } = await inXml(`${dispatch}<nodefilters><include><tags>web</tags></include></nodefilters>`);
@@ -332,6 +349,11 @@ describe('nodes of Rundeck', () => {
     [{ filter: '.*' }, { orchestrator: { type: 'subset' } }, 'an orchestrator'],
     [{ filter: '.*' }, { nodesSelectedByDefault: false }, 'users choose its nodes'],
     [{}, { notification: { onfailure: { plugin: { type: 'Slack' } } } }, 'notifies through a plugin'],
+    [{ filter: '.*' }, { retry: 2 }, 'apply to all nodes together'],
+    [{ filter: '.*' }, { timeout: '5m' }, 'apply to all nodes together'],
+    [{ filter: '.*', dispatch: { rankOrder: 'descending' } }, {}, 'order of their rank'],
+    [{}, { multipleExecutions: true, maxMultipleExecutions: 3 }, 'Rundeck skips runs if 3 are active'],
+    [{}, { plugins: { ExecutionLifecycle: { 'Retry-Failed-Nodes': {} } } }, 'may change how it runs'],
     [{}, { timeout: '${option.db}' }, 'must be a fixed duration'],
   ])('refuses %j with %j', async (filters, more, reason) => {
     expect(await onNodes(filters, more)).toMatchObject(refusal(reason));
@@ -385,8 +407,9 @@ describe('jobs of Rundeck with several steps', () => {
 
   it.each([
     [{ retry: 2 }, false, 'one\n'],
+    [{ timeout: '5m' }, false, 'one\n'],
     [{ nodefilters: { filter: 'tags: web' } }, true, 'one\ntwo x\nthree x\n'],
-  ])('remain one job with %j, where a chain would run them in another order', async (more, keepgoing, stdout) => {
+  ])('remain one job with %j, where a chain would change their meaning', async (more, keepgoing, stdout) => {
     const { jobs } = await importJob(steps, more, { keepgoing });
     expect(jobs.map((job) => run(job, { PARAM_DB: 'x' }))).toMatchObject([{ stdout, status: 1 }]);
   });

@@ -1,4 +1,4 @@
-import { shellQuoted } from './crontab/foreign-bytes.ts';
+import { shellQuoted } from '../crontab/foreign-bytes.ts';
 
 /** Interpreters that accept a script after `-c`. */
 const shells = /^(?:\/\S*\/)?(?:sh|ash|bash|dash|ksh|zsh)$/;

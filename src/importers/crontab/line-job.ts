@@ -1,0 +1,337 @@
+import type { JsonObject } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { hasUnknownSunday, sixFieldsOfBusybox } from '../../schedule/busybox.ts';
+import { descriptors, sixFields } from '../../schedule/parse.ts';
+import { crontabKey } from '../../state/crontabs/crontab-key.ts';
+import { hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
+import { nodeTag } from '../../state/nodes/targets.ts';
+import { readRecipient } from '../../state/notifications/recipients.ts';
+import { findPasswordsInVariable, maskPasswords } from '../../state/secrets/masked-command.ts';
+import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { type CronKind, type Limit, limitCommands, servicePath } from './cron-environment.ts';
+import { cronJobName, legal } from './cron-job-names.ts';
+import { serviceUmask } from './cron-umask.ts';
+import { carriageReturn, opensSession, periods, splitAtPercent } from './crontab.ts';
+import { bytesOf, hasForeignBytes, readable, shellWord } from './foreign-bytes.ts';
+import { defaultOwner, type OwnerRule, ownerByRules } from './job-owners.ts';
+import { withLock } from './machine-lock.ts';
+
+/** Home directories of the machine's accounts, by account name. */
+export type Homes = ReadonlyMap<string, string>;
+
+/** Settings of cron that apply to all lines of a crontab. */
+export interface CronSettings {
+  /** The cron that the crontabs were written for. It determines how their text is interpreted. */
+  readonly kind: CronKind;
+  /** The cron of the machine. It determines which files are crontabs, and the environment of their jobs. */
+  readonly installed: CronKind;
+  /** Time zone of the schedules. */
+  readonly timezone: string;
+  /** Environment variables that PAM sets for all jobs. */
+  readonly environment: ReadonlyMap<string, string>;
+  /** Variables that PAM sets to a value that isn't known before a job runs. */
+  readonly computedVariables: readonly string[];
+  /** The PATH that jobs get from cron if the crontab doesn't set PATH. */
+  readonly path: string;
+  /** Notes about settings of cron that can't be imported. */
+  readonly notes: readonly string[];
+  /** Resource limits that PAM sets for a user. */
+  readonly limitsOf: (user: string) => ReadonlyMap<string, Limit>;
+  readonly umaskOf: (user: string) => number;
+  /** Whether a line of /etc/crontab runs a folder such as /etc/cron.daily if anacron isn't installed. */
+  readonly replacesAnacron: (folder: string) => boolean;
+}
+
+/** Where a crontab comes from, and which node will run its jobs. */
+export interface CrontabOrigin {
+  readonly cron: CronSettings;
+  readonly host: string;
+  /** The user that the crontab belongs to, or the path of a crontab that has a column for the user. */
+  readonly source: string;
+  /**
+   * A hash of the crontab's content. Only set if the crontab was read from standard input, and therefore has no path
+   * that identifies it.
+   */
+  readonly contentHash?: string;
+  /** The user for lines that don't specify one. */
+  readonly user: string;
+  readonly homes: Homes;
+  /** Rules for the owners of the jobs, from a file of the user. */
+  readonly ownerRules?: readonly OwnerRule[];
+  /** Whether it is certain that a folder doesn't exist on the host. */
+  readonly isMissing: (folder: string) => boolean;
+  /** Why cron doesn't run the lines of a user. Undefined if it does. */
+  readonly whyIgnored?: (user: string) => string | undefined;
+  /** Whether the jobs are created disabled, because cron still runs the lines. `--switch` enables the jobs later. */
+  readonly isDisabled: boolean;
+}
+
+export type IdentifiedCrontab = Pick<CrontabOrigin, 'host' | 'source' | 'contentHash'>;
+
+export const crontabId = ({ host, source, contentHash = '' }: IdentifiedCrontab): string =>
+  `${host}:${source}${contentHash}`;
+
+/** Converts the schedule of a line to six fields, or returns why that is impossible. */
+export const translateSchedule = (schedule: readonly string[], kind: CronKind): ReturnType<typeof sixFields> =>
+  kind === 'busybox' ? sixFieldsOfBusybox(schedule) : sixFields(schedule);
+
+/**
+ * Whether a command probably fails if there is nothing to do, as in `[ -x /srv/report ] && /srv/report`. The exit code
+ * is then that of the condition.
+ */
+const failsWithoutReason = (command: string): boolean =>
+  /^(?:(?:\/usr)?\/bin\/)?(?:test|\[\[?|command\s+-v)\s[^;]*?&&/.test(command) && !command.includes('||');
+
+export const shown = (text: string): string => visible(readable(text).replaceAll('\t', ' '));
+
+/** Identifies a line in its crontab. */
+interface LinePlace {
+  readonly id: string;
+  readonly hash: string;
+  readonly number: number;
+}
+
+/** Converts the result of `trackLine`. Throws a `Refusal` if the job would do something else than the line. */
+export function jobOf(
+  line: TrackedValue,
+  place: LinePlace,
+  origin: CrontabOrigin,
+): JsonObject & { readonly name: string } {
+  const { host, source, cron, ownerRules = [] } = origin;
+  line.at('prefix').harmless('a hyphen before the schedule only turns off the log of cron');
+  if (line.at('endsWithCarriageReturn').flag()) {
+    // A copy of a crontab may have got its line endings from an editor, so this only applies to those that cron reads.
+    if (origin.isDisabled) throw new Refusal(carriageReturn);
+    line.note(
+      `${source} has Windows line endings (CR LF). The jobs ignore them, but cron doesn't, so the jobs may run commands that have never worked in cron`,
+    );
+  }
+  const { schedule, timezone, ...catchup } = timingOf(line, place, origin);
+  const user = line.at('user').text() || origin.user;
+  const ignored = origin.whyIgnored?.(user);
+  if (ignored !== undefined)
+    throw new Refusal(`cron doesn't run it, because ${ignored}: correct this, and import again`);
+  const written = line.at('command').text();
+  // Anacron and BusyBox give `%` no special meaning.
+  const work =
+    isAnacron(line) || cron.kind === 'busybox' ? { command: written, input: null } : splitAtPercent(written, cron.kind);
+  if (failsWithoutReason(work.command))
+    line.note(
+      `${source}, line ${place.number}: the job will fail whenever its condition is false, because cron ignores exit codes, but Carillon doesn't. ` +
+        'To prevent this, write "if CONDITION; then COMMAND; fi" in the crontab',
+    );
+  const comments = textsIn(line.at('comments'));
+  const what = line.at('anacron', 'name').text() || cronJobName({ command: readable(work.command), source, comments });
+  const description = maskPasswords(readable(comments.join(' ')));
+  const about = { host, source, user, command: written };
+  const owner = ownerByRules(about, ownerRules) ?? defaultOwner(about, line.at('MAILTO').text());
+  return {
+    name: `${legal(host)}-${legal(what)}`,
+    schedule,
+    timezone,
+    clock_change: 'once',
+    ...(owner === '' ? {} : { owner: readable(owner) }),
+    ...(origin.isDisabled ? { disabled: true } : {}),
+    tags: { [nodeTag]: host },
+    ...notifyOf(line, user, cron.kind),
+    ...catchup,
+    metadata: {
+      [crontabKey]: crontabId(origin),
+      [lineKey]: place.id,
+      ...(origin.isDisabled ? { [hashKey]: place.hash } : {}),
+      ...(description === '' ? {} : { description }),
+    },
+    executor: 'shell',
+    executor_config: configOf(line, { ...work, user, id: place.id }, origin),
+  };
+}
+
+const isAnacron = (line: TrackedValue): boolean => line.at('anacron').isSet;
+const textsIn = (list: TrackedValue): readonly string[] => list.items().map((item) => item.text());
+
+/** Returns the job's keys `schedule`, `timezone` and `catchup`. */
+function timingOf(line: TrackedValue, { number }: LinePlace, { cron, source }: CrontabOrigin): JsonObject {
+  const fields = textsIn(line.at('schedule'));
+  const zone = line.at('CRON_TZ').text();
+  if (zone !== '' && cron.kind !== 'cronie')
+    line.note(
+      `${cron.kind === 'debian' ? "Debian's cron" : 'BusyBox'} ignores CRON_TZ=${shown(zone)}, so the imported jobs also run in ${cron.timezone}. ` +
+        `To run them in ${shown(zone)}, change the timezone of the jobs`,
+    );
+  const timezone = zoneOf(zone, cron);
+  if (cron.kind !== 'cronie') line.at('RANDOM_DELAY').harmless('only cronie reads it');
+  else line.at('RANDOM_DELAY').report('RANDOM_DELAY is not imported: the jobs always start with the shortest delay');
+  if (isAnacron(line)) return { ...anacronTimingOf(line, fields), timezone };
+  line.harmlessKeys({ 'only anacron reads it': ['START_HOURS_RANGE', 'PREFERRED_HOUR', 'NO_MAIL_OUTPUT'] });
+  const translated = translateSchedule(fields, cron.kind);
+  if (!translated.ok) throw new Refusal(translated.reason);
+  if (cron.kind === 'busybox' && hasUnknownSunday(fields))
+    line.note(
+      `${source}, line ${number}: BusyBox doesn't know 7 as Sunday, and runs this line on every weekday, so the job does the same. ` +
+        'To run it on Sundays, write 0 instead of 7 in the crontab',
+    );
+  return { schedule: zonedSchedule(translated.schedule), timezone };
+}
+
+/** The job starts at the earliest time at which anacron may start it, and catches up if the machine was off. */
+function anacronTimingOf(line: TrackedValue, [minute, usualHour, ...date]: readonly string[]): JsonObject {
+  const period = line.at('anacron', 'period').text();
+  const days = periods.get(period) ?? Number(period);
+  if (days > 7 && !periods.has(period))
+    throw new Refusal(
+      `anacron runs this every ${days} days: write ${days === 365 ? '@yearly' : '@monthly'} instead, or create a job with the schedule "@every ${days * 24}h"`,
+    );
+  const range = line.at('START_HOURS_RANGE');
+  const [, from = usualHour, until] = /^(\d+)-(\d+)$/.exec(range.text()) ?? [];
+  if (range.isSet && until === undefined) throw range.invalid('a range of hours, such as 3-22');
+  const firstHour = line.at('PREFERRED_HOUR').count() ?? Number(from);
+  const hour = firstHour + Math.floor((line.at('anacron', 'delayMinutes').count() ?? 0) / 60);
+  if (hour > 23) throw new Refusal('anacron starts this on the next day: use a shorter delay');
+  const endsToday = until !== undefined && days === 1;
+  if (range.isSet && !endsToday)
+    line.note(
+      'If a weekly or monthly job of anacron is missed, it is started later, even outside of START_HOURS_RANGE',
+    );
+  const windowHours = endsToday ? Math.max(1, Number(until) - firstHour) : Math.min(days, 30) * 24;
+  return { schedule: [0, minute, hour, ...date].join(' '), catchup: { policy: 'once', window: `${windowHours}h` } };
+}
+
+/** Cron sends the output of a line to addresses and local users. BusyBox only sends emails if MAILTO is set. */
+function notifyOf(line: TrackedValue, user: string, kind: CronKind): JsonObject {
+  for (const key of ['MAILFROM', 'CONTENT_TYPE', 'CONTENT_TRANSFER_ENCODING'])
+    line.at(key).report(`${key} is not imported: emails have the sender and the format of Carillon`);
+  // With this option, cronie only sends the output of failed commands. Other crons take it for the command.
+  const event = kind === 'cronie' && !isAnacron(line) && line.at('-n').flag() ? 'failure' : 'output';
+  const written = line.keys.includes('MAILTO') ? line.at('MAILTO').text() : kind === 'busybox' ? '' : user;
+  if (isAnacron(line) && line.at('NO_MAIL_OUTPUT').text() !== '') return {};
+  const recipients = written
+    .split(',')
+    .map((text) => text.trim())
+    .filter((text) => text !== '');
+  const invalid = recipients.find((text) => !readRecipient(`mail:${text}`).ok);
+  if (invalid !== undefined)
+    throw new Refusal(
+      `${shown(invalid)} would receive no email, because it is neither an email address nor the name of a user: correct MAILTO in the crontab`,
+    );
+  return recipients.length === 0
+    ? {}
+    : { notify: { on: [event, 'not_run'], to: recipients.map((text) => `mail:${text}`) } };
+}
+
+/** Returns the time zone in which cron interprets the schedule of a line. `variable`: the value of `CRON_TZ`. */
+export const zoneOf = (variable: string | undefined, { kind, timezone }: CronSettings): string =>
+  (kind === 'cronie' && variable) || timezone;
+
+/** Converts schedules such as `@daily` to fields. A job's time zone would have no effect on the short form. */
+export const zonedSchedule = (schedule: string): string => descriptors.get(schedule) ?? schedule;
+
+/** Home directories of accounts such as `nobody`. They never exist, or are not a directory. */
+const noHomes: ReadonlySet<string> = new Set(['/nonexistent', '/dev/null']);
+
+/**
+ * Returns the folder in which the command starts. Except for cronie, cron also runs the command if the home directory
+ * doesn't exist, but a job would fail. Anacron always uses the root folder.
+ */
+function folderOf(line: TrackedValue, user: string, home: string | null, origin: CrontabOrigin): string {
+  if (home === null || isAnacron(line) || noHomes.has(home)) return '/';
+  if (origin.cron.installed === 'cronie' || !origin.isMissing(home)) return home;
+  line.note(`The jobs of ${user} will run in the folder /, because the home directory ${shown(home)} doesn't exist`);
+  return '/';
+}
+
+/** What PAM sets for a line. */
+interface Session {
+  readonly environment: ReadonlyMap<string, string>;
+  readonly limits: ReadonlyMap<string, Limit>;
+  readonly umask: number;
+}
+
+function sessionOf(line: TrackedValue, user: string, cron: CronSettings): Session {
+  if (isAnacron(line) || !opensSession(line.at('user').text(), cron.installed))
+    return { environment: new Map(), limits: new Map(), umask: serviceUmask };
+  const unknown = cron.computedVariables.find(
+    (name) => !ownVariables.has(name) && !line.at('variables').keys.includes(name),
+  );
+  if (unknown !== undefined)
+    throw new Refusal(`/etc/security/pam_env.conf computes its variable ${unknown}: set this variable in the crontab`);
+  const limits = cron.limitsOf(user);
+  const listed = [...limits].map(([name, { soft, hard }]) => `${name}=${soft}:${hard}`).join(', ');
+  if (listed !== '')
+    line.note(
+      `The jobs of ${user} will run with the resource limits from /etc/security/limits.conf (${listed}). ` +
+        "They can't exceed the limits of the Carillon agent. If necessary, raise the agent's limits in its service file",
+    );
+  return { environment: cron.environment, limits, umask: cron.umaskOf(user) };
+}
+
+/**
+ * Returns a condition for lines of /etc/anacrontab that run a folder such as /etc/cron.daily. On Debian, /etc/crontab
+ * has lines that run these folders if anacron is removed later, and these lines have their own jobs. Without the
+ * condition, the scripts would run twice. On Red Hat, only anacron runs these folders, so the job must continue.
+ */
+function anacronCondition(command: string, { replacesAnacron }: CronSettings): string {
+  const [, folder] = /\brun-parts\b.*(\/etc\/cron\.(?:daily|weekly|monthly))\b/.exec(command) ?? [];
+  return folder !== undefined && replacesAnacron(folder) ? '[ -x /usr/sbin/anacron ] || exit 0; ' : '';
+}
+
+function configOf(
+  line: TrackedValue,
+  { user, id, command, input }: Readonly<Record<'user' | 'id' | 'command', string>> & { readonly input: string | null },
+  origin: CrontabOrigin,
+): object {
+  const { cron } = origin;
+  const session = sessionOf(line, user, cron);
+  const variables = line.at('variables');
+  variables.at('LOGNAME').harmless("cron doesn't let a crontab change it");
+  const own = variables.keys
+    .filter((name) => name !== 'LOGNAME')
+    .map((name) => [name, variables.at(name).text()] as const);
+  for (const [name, value] of [...session.environment, ...own])
+    if (findPasswordsInVariable(name, value).length > 0)
+      line.note(
+        `${origin.source}: the variable ${shown(name)} seems to contain a password. It is copied into the jobs, where only admins can read it. ` +
+          "To encrypt it, store it with 'carillon secrets set', and use env_secrets",
+      );
+  const home = line.at('HOME').text() || (origin.homes.get(user) ?? null);
+  const all = new Map([
+    ...(home === null ? [] : [['HOME', home] as const]),
+    ['LOGNAME', user],
+    ['USER', user],
+    ['SHELL', '/bin/sh'],
+    ['PATH', isAnacron(line) ? servicePath : cron.path],
+    ...[...session.environment].filter(([name]) => !ownVariables.has(name)),
+    ...own,
+  ]);
+  if (isAnacron(line)) line.at('SHELL').harmless('anacron only passes it to the command');
+  const shell = (!isAnacron(line) && line.at('SHELL').text()) || '/bin/sh';
+  const isCsh = /(?:^|\/)t?csh$/.test(shell);
+  // The value of `env` is split at commas, and must be valid UTF-8. Variables with other values are exported by the
+  // command itself.
+  const needsShell = (value: string): boolean => value.includes(',') || hasForeignBytes(value);
+  const exports = [...all]
+    .filter(([, value]) => needsShell(value))
+    .map(([name, value]) => (isCsh ? `setenv ${name} ${shellWord(value)}; ` : `export ${name}=${shellWord(value)}; `));
+  const env = [...all].filter(([, value]) => !needsShell(value)).map((pair) => pair.join('='));
+  // If the home directory is unknown here, the shell finds it, because `su` sets HOME on the node.
+  const start = isAnacron(line) ? anacronCondition(command, cron) : home === null ? 'cd; ' : '';
+  const text = command.trimEnd();
+  const umask = session.umask === serviceUmask ? '' : `umask ${session.umask.toString(8).padStart(3, '0')}; `;
+  const preparation = `${limitCommands(session.limits)}${umask}${exports.join('')}${start}`;
+  const prepared = `${preparation}${hasForeignBytes(text) ? `eval ${shellWord(text)}` : text}`;
+  return {
+    // BusyBox doesn't start a line again while it is still running on this machine. `concurrency: forbid` would apply to
+    // the whole cluster. So if the node lost its connection to the leader, it would stop the job.
+    command: cron.kind === 'busybox' && !isCsh ? withLock(prepared, user, id) : prepared,
+    shell: shell === '/bin/sh' ? true : shell,
+    su: user,
+    cwd: folderOf(line, user, home, origin),
+    env: env.join(','),
+    ...(input === null ? {} : { payload: bytesOf(input).toString('base64') }),
+  };
+}
+
+/**
+ * Cron sets these variables itself, and ignores their values in /etc/environment. `findCronPath` handles the exception
+ * for PATH.
+ */
+const ownVariables: ReadonlySet<string> = new Set(['HOME', 'LOGNAME', 'SHELL', 'PATH']);
