@@ -15,6 +15,7 @@ import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
+import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
@@ -43,7 +44,7 @@ import type {
 import { reasonText } from './explanations/reason-texts.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
-import { dropSurplus, hasSurplusExecutions } from './history/retention.ts';
+import { dropSurplus, hasSurplusExecutions, isTurnToDrop } from './history/retention.ts';
 import {
   defaultInput,
   findRunObstacle,
@@ -57,10 +58,10 @@ import {
   tooManyRuns,
 } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
+import { dueAsBefore } from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, RunInput, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
-import { earlyLaunchMs } from './start-delay.ts';
 
 /**
  * Applies launches requested by the scheduler. Whether each one starts, waits or is skipped is only decided here,
@@ -220,7 +221,8 @@ function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: 
   const executionsKept = job.executionsKept + 1;
   const executionsRunning = job.executionsRunning + 1;
   const kept = { executionsKept, executionsRunning, retention };
-  const dropped = hasSurplusExecutions(kept) ? dropSurplus(ledger, job.name, kept) : 0;
+  const drops = hasSurplusExecutions(kept) || (ledger.hasRules(release07Level) && isTurnToDrop(job));
+  const dropped = drops ? dropSurplus(ledger, job.name, kept) : 0;
   ledger.putJob(changedJob(job, { executionsKept: executionsKept - dropped, executionsRunning }));
   const start = executionStart(job, record, ledger.pools.of(job));
   const change = { type: 'executionOpened', start } as const;
@@ -318,7 +320,7 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   if (full !== null) return refused('limit_reached', reasonText(full));
   const { name, nowNs, targets, series } = command;
   const isRerun = series !== undefined;
-  const scheduledAtMs = earlyLaunchDueMs(job, nowNs) ?? wallMsOf(nowNs);
+  const scheduledAtMs = dueAsBefore(ledger, job, nowNs) ?? wallMsOf(nowNs);
   const planned: NewRun = {
     job: name,
     cause: 'manual',
@@ -373,17 +375,6 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
   }
   const isGiven = job.params !== null || given !== undefined;
   return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };
-}
-
-/**
- * If a scheduled launch of the job was committed before its due time, and the job's runs must not overlap, returns this
- * due time. Until then, manual runs have to wait, because they would block the scheduled run. In all other cases,
- * returns null.
- */
-export function earlyLaunchDueMs(job: JobRecord, nowNs: WallNs): WallMs | null {
-  const aheadMs = job.highWaterMs - wallMsOf(nowNs);
-  const isEarly = isExclusive(job) && job.openRuns > 0 && aheadMs > 0 && aheadMs <= earlyLaunchMs;
-  return isEarly ? job.highWaterMs : null;
 }
 
 /** The command `missed` contains the reason as a text, because servers of release 0.6 store that. */
