@@ -112,7 +112,7 @@ interface SummaryProps {
  * the previous ones again.
  */
 function FileSummary({ read, addBefore, addObservances }: SummaryProps) {
-  const { file, days, before, observances } = read;
+  const { file, days, before, observances, notes } = read;
   const [observance] = observances;
   return (
     <div className="calendar-read" role="status">
@@ -136,6 +136,9 @@ function FileSummary({ read, addBefore, addObservances }: SummaryProps) {
           </button>
         </p>
       )}
+      {notes.map((note) => (
+        <p key={note}>{note}</p>
+      ))}
     </div>
   );
 }
