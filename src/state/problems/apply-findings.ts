@@ -73,9 +73,11 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
       : job.disabled ||
         (job.status === 'success' && (job.lastSuccess?.[0] ?? 0) * 1_000 > sinceMs && event === 'overdue');
   if (isOver) return;
-  const explaining = problems
-    .ofJob(name)
-    .find(
+  const own = problems.ofJob(name);
+  // An alarm that is raised again stays in its problem.
+  const explaining =
+    own.find(({ affected }) => affected.alarms.some((one) => !one.isOver && one.alarm.event !== 'slow')) ??
+    own.find(
       ({ problem, affected }) =>
         affected.awaits === 'success' || ['overdue', 'cannot_run', 'node'].includes(kindOf(problem.cause)),
     );
