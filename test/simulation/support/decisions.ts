@@ -48,7 +48,8 @@ export function decisionsOf({ reader, index }: Replica, applied: Applied | null)
   if (applied === null) return [];
   const { command, result } = applied;
   // A late success for a deleted job only causes a notification, which this release bases on the whole run.
-  const changes = applied.changes.filter((change) => !('dropped' in change));
+  // Release 0.6 doesn't store problems, and no decision depends on them.
+  const changes = applied.changes.filter((change) => !('dropped' in change) && change.type !== 'problemChanged');
   const jobs = index % ENTRIES_PER_STATE === 0 ? reader.jobsAfter('', Number.MAX_SAFE_INTEGER) : [];
   const state = jobs.length === 0 ? [] : [...jobs, ...reader.list('reruns'), ...reader.list('work')];
   const stamps = `${command.type}, last stamp ${reader.meta().lastStamp}`;
