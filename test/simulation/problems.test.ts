@@ -13,7 +13,7 @@ it('each run that went wrong has one problem, and the last messages are true, al
   const seen = new Set<string>();
   for (let seed = first; seed < first + count; seed += 1) {
     try {
-      for (const what of judgeProblems(randomLog(seed, commandLevel, 300), seed).keys()) seen.add(what);
+      for (const what of judgeProblems(randomLog(seed, commandLevel, 300), seed, 'commands').keys()) seen.add(what);
     } catch (error) {
       console.error(`replay with SIM_SEED=${seed} SIM_SEEDS=1`);
       throw error;

@@ -50,6 +50,9 @@ const uploadCause = causeOf('uploads_refused', ['refused', 's1', '1'], '');
 const foundCauses = [causeOf('no_node', ['gpu=yes']), causeOf('not_started', ['the leader is busy'], '')];
 const policyOf = (job: string) => ({ on: ['failure', 'missed', 'recovery'], to: [`mail:${teamOf(job)}`] }) as const;
 
+/** The log of a simulated `cluster` contains the findings of its leaders. To random `commands`, the judge adds its own. */
+type LogSource = 'cluster' | 'commands';
+
 type Message = Extract<Effect, { type: 'notifyPeople' }>;
 
 /**
@@ -81,7 +84,10 @@ class ProblemJudge {
   /** The problems that were acknowledged since they were last resolved. */
   readonly #acknowledged = new Set<string>();
 
-  constructor(seed: number) {
+  readonly #source: LogSource;
+
+  constructor(seed: number, source: LogSource) {
+    this.#source = source;
     this.#random = new Prng(seed);
   }
 
@@ -117,7 +123,7 @@ class ProblemJudge {
   take(entry: Uint8Array): void {
     this.#apply(entry);
     if (this.#random.below(30) === 0) this.#raiseAlarm();
-    if (this.#random.below(15) === 0) this.#find();
+    if (this.#source === 'commands' && this.#random.below(15) === 0) this.#find();
     if (this.#random.below(15) === 0) this.#acknowledge();
     if (this.#random.below(60) === 0) this.#killLeader();
     if (this.#random.below(4) === 0) this.#passTime(1_000);
@@ -132,12 +138,28 @@ class ProblemJudge {
   }
 
   #apply(entry: Uint8Array): void {
-    const changes = this.#replica.apply(entry)?.changes ?? [];
+    const { command, changes = [] } = this.#replica.apply(entry) ?? {};
+    if (command?.type === 'recordFindings') this.#followFindings(command);
+    if (command?.type === 'acknowledge') this.#acknowledged.add(command.cause);
     this.#nowMs = wallMs(Math.max(this.#nowMs, wallMsOf(wallNs(this.#reader.meta().lastStamp))));
     for (const change of changes) {
       this.#follow(change, changes);
       if (change.type === 'problemChanged') this.#problemChanged(change);
     }
+  }
+
+  #followFindings({ nodes, reports, jobs }: Extract<Command, { type: 'recordFindings' }>): void {
+    const set = <Name>(names: Set<Name>, name: Name, isIn: boolean): unknown =>
+      isIn ? names.add(name) : names.delete(name);
+    for (const { node, tags } of nodes) set(this.#downNodes, node, tags !== null);
+    for (const { job, found } of jobs) set(this.#withCondition, job, found !== null);
+    for (const { isReported } of reports) this.#areUploadsRefused = isReported;
+  }
+
+  /** Some findings of a real leader are about disabled and deleted jobs, and outlast these changes. */
+  #jobIsGone(job: JobName): void {
+    this.#troubled.delete(job);
+    if (this.#source === 'commands') this.#withCondition.delete(job);
   }
 
   #problemChanged(change: Extract<Change, { type: 'problemChanged' }>): void {
@@ -165,16 +187,11 @@ class ProblemJudge {
     ];
     const subject = this.#any(['node', 'node', 'job', 'job', 'uploads']);
     if (subject === 'uploads') {
-      this.#areUploadsRefused = !this.#areUploadsRefused;
-      this.#propose({ ...none, reports: [{ cause: uploadCause, isReported: this.#areUploadsRefused }] });
+      this.#propose({ ...none, reports: [{ cause: uploadCause, isReported: !this.#areUploadsRefused }] });
     } else if (subject === 'node' && node !== undefined) {
-      const isBack = this.#downNodes.delete(node);
-      if (!isBack) this.#downNodes.add(node);
-      this.#propose({ ...none, nodes: [{ node, tags: isBack ? null : { node } }] });
+      this.#propose({ ...none, nodes: [{ node, tags: this.#downNodes.has(node) ? null : { node } }] });
     } else if (job !== undefined && cause !== undefined && this.#reader.job(job)?.disabled === false) {
       const isOver = this.#random.below(2) === 0;
-      if (isOver) this.#withCondition.delete(job);
-      else this.#withCondition.add(job);
       const unset = { explanation: '', node: nodeName(''), execution: '', owner: '' };
       const condition = { ...unset, state: 'never_runs', sinceMs: this.#nowMs } as const;
       this.#propose({ ...none, jobs: [{ job, found: isOver ? null : { cause, condition } }] });
@@ -191,11 +208,12 @@ class ProblemJudge {
       this.#downNodes,
       'the dead nodes in open problems',
     );
-    expectSame(
-      open.flatMap(({ id }) => jobsOf(this.#reader, id).flatMap(({ job, condition }) => (condition ? job : []))),
-      this.#withCondition,
-      'the jobs with findings in open problems',
+    const jobs = open.flatMap(({ id }) =>
+      jobsOf(this.#reader, id).flatMap(({ job, condition }) => (condition ? job : [])),
     );
+    // Other findings of a real leader, such as a slow run, also end without a further finding.
+    const found = [...this.#withCondition].filter((job) => this.#source === 'commands' || jobs.includes(job));
+    expectSame(jobs, found, 'the jobs with findings in open problems');
     const reported = open.filter(({ isReported }) => isReported).length;
     this.#expect(reported === Number(this.#areUploadsRefused), `refused uploads are ${reported} problems`);
     if (this.#downNodes.size > 0) this.#count('dead node in one problem');
@@ -208,7 +226,6 @@ class ProblemJudge {
     const [{ id: cause, openJobs }, nowMs] = [problem, this.#nowMs];
     const untilMs = this.#any([null, wallMs(nowMs + 10_000), wallMs(nowMs + 86_400_000)]) ?? null;
     const value = { cause, who: 'ann', note: '', atMs: nowMs, untilMs, jobs: Math.max(1, openJobs), prefix: '' };
-    this.#acknowledged.add(cause);
     this.#propose({ type: 'acknowledge', cause, value: this.#random.below(5) === 0 ? null : value, nowMs });
   }
 
@@ -242,12 +259,12 @@ class ProblemJudge {
         );
       else this.#expect(change.problem !== undefined, `a missed run of ${job} belongs to no problem`);
     } else if (change.type === 'jobDeleted') {
-      for (const jobs of [this.#troubled, this.#withCondition]) jobs.delete(change.name);
+      this.#jobIsGone(change.name);
     } else if (change.type === 'jobRenamed') {
       for (const jobs of [this.#troubled, this.#withCondition]) if (jobs.delete(change.name)) jobs.add(change.to);
     } else if (change.type === 'jobSet') {
       const { name } = change.schedule;
-      if (!isEnabled(name)) for (const jobs of [this.#troubled, this.#withCondition]) jobs.delete(name);
+      if (!isEnabled(name)) this.#jobIsGone(name);
       // Whether the trouble from before is a problem again depends on which runs are still stored.
       else if (change.how === 'created' || change.how === 'enabled' || change.how === 'updated') {
         if (
@@ -386,8 +403,12 @@ class ProblemJudge {
 }
 
 /** Judges the problems that a log causes. Returns how often each case has occurred. */
-export function judgeProblems(entries: Entries, seed: number): ReadonlyMap<ProblemCase, number> {
-  const judge = new ProblemJudge(seed);
+export function judgeProblems(
+  entries: Entries,
+  seed: number,
+  source: LogSource = 'cluster',
+): ReadonlyMap<ProblemCase, number> {
+  const judge = new ProblemJudge(seed, source);
   for (const entry of entries) judge.take(entry);
   judge.checkRecords();
   judge.checkMessages();

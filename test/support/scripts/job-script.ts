@@ -599,8 +599,9 @@ function changeText(change: Change): string | null {
     case 'audited':
       return `${change.record.who}: ${change.record.action} ${change.record.about}`;
     case 'bulkChangeBegan':
-    case 'problemChanged':
       return `bulk change ${change.id} began`;
+    case 'problemChanged':
+      return null;
     case 'pauseChanged':
       return `pause ${change.pause.id} ${change.how}`;
     case 'rolledBack':
