@@ -147,15 +147,23 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       await create({ name, executor_config: shell(command), ...fields });
       await post(`/v1/jobs/${name}/run`);
     }
-    await waitUntil(() => names.every((name) => existsSync(markOf(name))), { what: 'the jobs are running' });
+    await waitUntil(() => names.every((name) => existsSync(markOf(name))), {
+      what: 'the jobs are running',
+      deadlineMs: 60_000,
+    });
   }
 
-  async function waitForNode(name: string, status: number): Promise<void> {
-    const has = async (): Promise<boolean> =>
-      JSON.parse((await node().request({ method: 'GET', path: '/v1/members' })).text).some(
-        ({ Name, Status }: { readonly Name: string; readonly Status: number }) => Name === name && Status === status,
-      );
-    await waitUntil(has, { what: `${name} has the status ${status}`, deadlineMs: 90_000 });
+  /** A node is listed as alive some time before it can run jobs. */
+  async function waitForNode(tags: object): Promise<void> {
+    const mark = `${node().dataDir}/probe-has-run`;
+    rmSync(mark, { force: true });
+    await create({ name: 'probe', tags, executor_config: shell(`touch ${mark}`) });
+    const hasRun = async (): Promise<boolean> => {
+      await post('/v1/jobs/probe/run?wait');
+      return existsSync(mark);
+    };
+    await waitUntil(hasRun, { what: 'the node runs jobs', deadlineMs: 90_000, intervalMs: 500 });
+    await node().request({ method: 'DELETE', path: '/v1/jobs/probe' });
   }
 
   it('the server is down', async () => {
@@ -187,9 +195,9 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
     const flags = [`--retry-join=${node().gossipAddress}`, '--tag=gpu=yes'];
     const agent = await NodeProcess.start({ name: 'gpu-1', isAgent: true, servesWithinMs: 90_000, flags });
     onTestFinished(() => agent.dispose());
-    const alive = 1;
-    await waitForNode('gpu-1', alive);
-    await startEndless(['train', 'render'], { tags: { gpu: 'yes' }, notify: notify('ml') });
+    const tags = { gpu: 'yes' };
+    await waitForNode(tags);
+    await startEndless(['train', 'render'], { tags, notify: notify('ml') });
     await agent.kill();
     const path = linkIn(await mailTo('ml', /gpu-1/));
     await visit(
@@ -200,6 +208,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
         expect(await openProblems()).toEqual([path]);
         await takePicture(page, 'problem-node');
         await agent.boot();
+        await waitForNode(tags);
         await page.getByRole('heading', { level: 1, name: 'Node gpu-1 went down' }).waitFor({ timeout: 90_000 });
         await rerun(page, 'Rerun 2 jobs');
       },
