@@ -57,7 +57,7 @@ export function calendarEndWarning(name: string, days: Readonly<Record<string, s
   const today = Math.floor(nowMs / 1000 / SECONDS_PER_DAY);
   if ((dayOfDate(last) ?? 0) > today + daysBeforeEnd) return null;
   const end = last === '' ? 'has no days' : `${(dayOfDate(last) ?? 0) < today ? 'ended' : 'ends'} on ${last}`;
-  return `the calendar ${name} ${end}: add later days with carillon calendars set ${name} FILE`;
+  return `the calendar ${name} ${end}: write its days and later ones into a file, and replace them with carillon calendars set ${name} FILE`;
 }
 
 /** Converts the dates of a calendar to day numbers. */

@@ -151,7 +151,7 @@ async function change(
     const done =
       body === null
         ? `Deleted the calendar ${visible(name)}`
-        : `The calendar ${visible(name)} now has ${Object.keys(days).length} days`;
+        : `The calendar ${visible(name)} now has ${Object.keys(days).length} ${Object.keys(days).length === 1 ? 'day' : 'days'}`;
     host.output.out(json ? `${answer.text}\n` : `${done}\n`);
     if (body !== null) warnOfEnd(name, days, host);
   });

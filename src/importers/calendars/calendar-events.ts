@@ -46,7 +46,7 @@ export function readEvents(library: Library, parsed: readonly ParsedComponent[])
     try {
       const result = use(value);
       for (const key of value.keys) {
-        if (descriptive.test(key)) value.at(key).harmless("it doesn't affect the days");
+        if (descriptive.test(key)) value.at(key).harmless('no effect on the days');
         else if (/RULE$|DATE$|^DT|CALSCALE$|^VEVENT$/.test(key)) value.at(key).essential();
       }
       conclusions.push(value.conclude());
@@ -102,7 +102,7 @@ const componentsIn = (list: TrackedValue): readonly ParsedComponent[] =>
 function textIn(property: TrackedValue): string {
   const [first, ...others] = property.items();
   for (const other of others) other.harmless('only the first one is used');
-  first?.harmlessKeys({ "it doesn't affect the days": ['LANGUAGE', 'ALTREP'] });
+  first?.harmlessKeys({ 'no effect on the days': ['LANGUAGE', 'ALTREP'] });
   return first?.text() ?? '';
 }
 
@@ -113,7 +113,7 @@ interface Calendar extends Pick<CalendarEvent, 'zone' | 'isCancelled'> {
 }
 
 function readCalendar(library: Library, calendar: TrackedValue): Calendar {
-  calendar.harmlessKeys({ "it doesn't affect the days": ['UID', 'DESCRIPTION'] });
+  calendar.harmlessKeys({ 'no effect on the days': ['UID', 'DESCRIPTION'] });
   for (const scale of [calendar.at('CALSCALE'), calendar.at('X-MICROSOFT-CALSCALE')])
     if (!/^(?:gregorian)?$/i.test(textIn(scale))) throw new Refusal(`${scale.path} must be GREGORIAN`);
   // Google and Apple write the time zone of a calendar into this property.

@@ -187,6 +187,10 @@ function anacronTimingOf(line: TrackedValue, [minute, usualHour, ...date]: reado
   const firstHour = line.at('PREFERRED_HOUR').count() ?? Number(from);
   const hour = firstHour + Math.floor((line.at('anacron', 'delayMinutes').count() ?? 0) / 60);
   if (hour > 23) throw new Refusal('anacron starts this on the next day: use a shorter delay');
+  if (!range.isSet && !line.at('PREFERRED_HOUR').isSet)
+    line.note(
+      `Anacron has no fixed times, so its jobs start at ${from}:00, plus their delay. For another hour, set PREFERRED_HOUR in the file`,
+    );
   const endsToday = until !== undefined && days === 1;
   if (range.isSet && !endsToday)
     line.note(

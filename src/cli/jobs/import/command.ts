@@ -174,9 +174,11 @@ function sourceOf({ file, text }: ImportInput, options: ImportOptions, host: Cli
   const cron = cronSettings(options, accounts, machine, host.config);
   const where = `the jobs will run on ${node}, in the time zone ${cron.timezone}`;
   host.output.error(
-    hasUsers
-      ? `The crontab has a column for users (if not, use --no-system); ${where}\n`
-      : `The crontab is that of the user ${user} (for another user, use --user NAME; if it has a column for users, use --system); ${where}\n`,
+    crontab.entries.some(({ anacron }) => anacron !== undefined)
+      ? `The file is an anacrontab; ${where}\n`
+      : hasUsers
+        ? `The crontab has a column for users (if not, use --no-system); ${where}\n`
+        : `The crontab is that of the user ${user} (for another user, use --user NAME; if it has a column for users, use --system); ${where}\n`,
   );
   if (!isOwn && options.host === undefined)
     host.output.error('If the crontab is from another machine, use --host NAME and --timezone ZONE\n');

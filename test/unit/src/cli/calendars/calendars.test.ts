@@ -79,7 +79,7 @@ it('carillon calendars set keeps the stored days if the file is empty, or an iCa
 });
 
 it('the CLI and the API warn about a calendar that ends within 60 days', async () => {
-  const warning = (date: string) => `the calendar holidays ends on ${date}: add later days with`;
+  const warning = (date: string) => `the calendar holidays ends on ${date}: write its days and later ones into a file`;
   // The CLI's clock is at the start of 1970.
   expect((await set('- 1970-03-02\n- 1970-01-05\n')).error).toContain(warning('1970-03-02'));
   expect((await api.cli(['calendars', 'list'])).error).toContain(warning('1970-03-02'));

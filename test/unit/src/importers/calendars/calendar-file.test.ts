@@ -218,7 +218,7 @@ describe('the other contents of a calendar file', () => {
         expect.stringMatching(/^DTSTART.X-NOTE is not imported/),
         expect.stringMatching(/^the time zone "Mars\/Base" is unknown/),
         expect.stringMatching(/^STATUS.X-UNTIL is not imported/),
-        "Left out: VERSION, DTSTAMP (it doesn't affect the days)",
+        'Left out: VERSION, DTSTAMP (no effect on the days)',
         'Left out: SUMMARY (only the first one is used)',
       ],
     });
