@@ -10,6 +10,7 @@ import {
 } from '../../src/common/units.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
 import { withMeaningOfExitCode } from '../../src/executors/exit-codes.ts';
+import { system } from '../../src/platform/system.ts';
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import {
   type Actor,
@@ -30,7 +31,7 @@ import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
 import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { AttachRefusal, LeaderClaim, RefusedAttach } from './core/leader-fence.ts';
-import { MaskedRun, OutputMask } from './core/output-mask.ts';
+import { asciiParts, MaskedRun, OutputMask } from './core/output-mask.ts';
 import type { JournalWrite, WorkerEffect, WorkerEvent, WorkerInput } from './core/types.ts';
 import { Worker } from './core/worker.ts';
 import type { Guard } from './guard.ts';
@@ -404,7 +405,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       settings === undefined || this.#archive === null
         ? events
         : this.#archive.follow({ job: start.job, id, settings, isOutside: executor.release !== undefined }, events);
-    const values = Object.values(start.secrets?.values ?? {});
+    const secrets = Object.values(start.secrets?.values ?? {});
+    const values = system.hasCodePages ? [...secrets, ...secrets.flatMap(asciiParts)] : secrets;
     const masked = values.length === 0 ? null : new MaskedRun(new OutputMask(values), followed);
     const handle = executor.start(request, masked?.events ?? followed);
     this.#handles.set(id, masked?.handle(handle) ?? handle);

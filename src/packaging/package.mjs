@@ -289,6 +289,10 @@ async function fetchNode(work, target) {
   return folder;
 }
 
+if (process.argv.length > 2) {
+  say('this script has no options. It writes all packages to packages/, which takes some minutes');
+  process.exit(2);
+}
 // Packages contain the modes of files, so these must not depend on the umask of the user.
 process.umask(0o022);
 const work = fs.mkdtempSync(join(tmpdir(), 'carillon-package-'));

@@ -16,6 +16,8 @@ export interface System {
   readonly logSocket: string | null;
   /** Whether /etc exists, and only administrators can create files in it. */
   readonly hasEtc: boolean;
+  /** Whether programs print in a code page, and replace or drop the characters that it lacks. */
+  readonly hasCodePages: boolean;
 }
 
 const linux: System = {
@@ -28,6 +30,7 @@ const linux: System = {
   stopSignals: ['SIGTERM'],
   logSocket: '/dev/log',
   hasEtc: true,
+  hasCodePages: false,
 };
 
 const otherUnix: System = { ...linux, hasHelperShells: false, logSocket: null };
@@ -49,6 +52,7 @@ const windows: System = {
   logSocket: null,
   // The path would mean C:\etc, which each user may create.
   hasEtc: false,
+  hasCodePages: true,
 };
 
 const systems: Partial<Record<NodeJS.Platform, System>> = { linux, darwin: macOs, win32: windows };

@@ -166,6 +166,18 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
     expect(await runJob({ command }, keys)).toEqual([true, `${JSON.stringify([value, '***'])}\nis ***`]);
   });
 
+  it('a secret is hidden even if the code page lacks one of its characters', async () => {
+    const body = JSON.stringify({ value: 'Secret€2026' });
+    expect((await server.request({ method: 'PUT', path: '/v1/secrets/euro', body })).status).toBeLessThan(300);
+    const [, output] = await runJob({ command: 'echo %PASSWORD%' }, { env_secrets: { PASSWORD: 'euro' } });
+    expect(output).toMatch(/^\*{3}.?(?:\*{3})?$/);
+  });
+
+  it('an exit code above 255 can count as a success', async () => {
+    const [succeeded] = await runJob({ command: 'node -e "process.exit(3010)"', success_codes: '0,3010' });
+    expect(succeeded).toBe(true);
+  });
+
   it('with delayed expansion, cmd does not run the value of a parameter', async () => {
     const keys = { params: [{ name: 'text', default: 'a & echo b' }] };
     expect(await runJob({ command: 'echo !PARAM_TEXT!', shell: 'cmd /v:on' }, keys)).toEqual([true, 'a & echo b']);

@@ -53,6 +53,9 @@ function formsOf(value: string): readonly string[] {
   return [...[value, value.trim(), ...lines].flatMap(writtenForms), ...base64Forms(value)];
 }
 
+/** The parts of a secret that remain if a code page lacks its other characters, as in `Secret?2026` for `Secret€2026`. */
+export const asciiParts = (value: string): readonly string[] => value.split(/\P{ASCII}+/u);
+
 interface Found {
   /** Length of the longest secret that begins at the searched position, or 0. */
   readonly length: number;

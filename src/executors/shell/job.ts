@@ -6,6 +6,7 @@ import { Accounts } from '../../platform/processes/accounts.ts';
 import { jobSystem } from '../../platform/processes/job-system.ts';
 import type { Account, LaunchPlan, ProcessEnd } from '../../platform/processes/launcher.ts';
 import {
+  largestExitCodes,
   parseMemoryLimit,
   parseSuccessCodes,
   SHELL,
@@ -242,7 +243,7 @@ function memoryLimitOf(limit: string): bigint | null {
 }
 
 function successCodesOf(text: string): ReadonlySet<number> {
-  const parsed = parseSuccessCodes(text);
+  const parsed = parseSuccessCodes(text, largestExitCodes.windows);
   if (!parsed.ok) throw new BadJob(`shell: success_codes ${parsed.error}`);
   return parsed.codes;
 }

@@ -12,7 +12,7 @@ import { declarationError, getParamVariableName, unattendedError } from '../para
 import { readContainerConfig } from './container-config.ts';
 import type { JobDraft } from './job-json.ts';
 import { readKubernetesConfig } from './kubernetes-config.ts';
-import { parseMemoryLimit } from './shell-config.ts';
+import { isForWindows, largestExitCodes, parseMemoryLimit } from './shell-config.ts';
 
 /** The fields of a job that determine its due times. */
 export interface Timing extends ScheduleSpec {
@@ -70,7 +70,7 @@ export interface JobRules {
   /**
    * Returns an error message that continues a sentence starting with `success_codes`, or null if the value is valid.
    */
-  successCodesError(text: string): string | null;
+  successCodesError(text: string, largest: number): string | null;
   /** Returns the next run for display, or null if there is none. `@every` intervals are counted from `anchorMs`. */
   next(timing: Timing, anchorMs: WallMs, nowMs: WallMs): Instant | null;
   /**
@@ -117,7 +117,7 @@ export function findJobError(job: JobDraft, rules: JobRules, wording: Wording = 
     at('schedule', scheduleError(job, rules, wording)) ??
     at('concurrency', concurrencyError(job.concurrency, isPlain)) ??
     at('timezone', timezoneError(job.timezone, rules, isPlain)) ??
-    (job.executor === 'shell' ? shellError(job.executorConfig, rules, isPlain) : null) ??
+    (job.executor === 'shell' ? shellError(job, rules, isPlain) : null) ??
     (job.executor === 'container' ? containerError(job.executorConfig ?? {}) : null) ??
     (runsOutsideNodes(job) ? kubernetesError(job.executorConfig ?? {}) : null) ??
     ownFieldError(job, { duration: (text) => rules.duration(text), isPlain })
@@ -155,7 +155,8 @@ function scheduleError(job: JobDraft, rules: JobRules, wording: Wording): string
   return error === null ? null : `can't parse job schedule: ${error}`;
 }
 
-function shellError(config: StringMap | null, rules: JobRules, isPlain: boolean): JobError | null {
+function shellError(job: JobDraft, rules: JobRules, isPlain: boolean): JobError | null {
+  const config = job.executorConfig;
   const timeout = config?.timeout ?? '';
   if (timeout !== '' && rules.duration(timeout) === null) {
     const message = isPlain
@@ -171,8 +172,9 @@ function shellError(config: StringMap | null, rules: JobRules, isPlain: boolean)
       : `Error parsing job memory limit value: ${detail}`;
     return { field: 'executor_config.mem_limit', message };
   }
+  const largestCode = largestExitCodes[isForWindows(job) ? 'windows' : 'unix'];
   for (const key of exitCodeKeys) {
-    const codesError = rules.successCodesError(config?.[key] ?? '');
+    const codesError = rules.successCodesError(config?.[key] ?? '', largestCode);
     const field = `executor_config.${key}`;
     if (codesError !== null) return { field, message: `${field} ${codesError}` };
   }

@@ -22,8 +22,8 @@ import { findScheduleMistakes } from './schedule-warnings.ts';
 import {
   detectShellOperators,
   findExpansion,
+  isForWindows,
   isUnknownShell,
-  isWindowsShell,
   shellWordsOf,
   splitCommand,
   withoutQuotedText,
@@ -224,7 +224,8 @@ function recipientWarnings({ ownerEmail, notify, processors }: CheckedJob): read
 const ownChannel = (channel: string): string =>
   `the channel ${channel} is ignored, because a Slack webhook always posts to its own channel. To use several channels, configure a Slack team with a separate webhook for each`;
 
-function executorWarnings({ executor, executorConfig }: CheckedJob): readonly string[] {
+function executorWarnings(job: CheckedJob): readonly string[] {
+  const { executor, executorConfig } = job;
   if (executor === '')
     return ['the job has no executor, so every run will fail. To run a command, set "executor": "shell"'];
   const config = executorConfig ?? {};
@@ -240,7 +241,7 @@ function executorWarnings({ executor, executorConfig }: CheckedJob): readonly st
     ...(executor === 'kubernetes' && !runsOutsideNodes({ executor, executorConfig })
       ? ['executor_config has neither image nor template, so every run will fail']
       : []),
-    ...(executor === 'shell' || executor === 'container' ? commandWarnings(config) : []),
+    ...(executor === 'shell' || executor === 'container' ? commandWarnings(config, isForWindows(job)) : []),
     ...(executor === 'http' ? requestWarnings(config) : []),
     ...(hasTimeoutInSeconds(executor) ? timeoutWarnings(executor, config) : []),
   ];
@@ -275,12 +276,12 @@ function distance(from: string, to: string): number {
  */
 const signs = /[\\'"`();&|<>]/;
 
-function* commandWarnings(config: StringMap): Generator<string> {
+function* commandWarnings(config: StringMap, isWindows: boolean): Generator<string> {
   const { command = '', shell = '', env = '' } = config;
   if (isUnknownShell(shell)) {
     yield `executor_config.shell ${JSON.stringify(shell)} is not a known shell, so the command runs without a shell: use "true", the name of a shell such as bash, or a path`;
   }
-  if (shellWordsOf(config) === null && !isWindowsShell(shell)) {
+  if (shellWordsOf(config) === null && !isWindows) {
     if (signs.test(command)) yield* splitWarnings(command);
     if (shell === '') yield* expansionWarnings(command);
   } else if (

@@ -69,8 +69,8 @@ export class ScheduleRules implements JobRules {
     return parsed.ok ? null : parsed.error;
   }
 
-  successCodesError(text: string): string | null {
-    const parsed = parseSuccessCodes(text);
+  successCodesError(text: string, largest: number): string | null {
+    const parsed = parseSuccessCodes(text, largest);
     return parsed.ok ? null : parsed.error;
   }
 

@@ -188,6 +188,12 @@ function namedShell(text: string): readonly string[] | null {
 export const isWindowsShell = (shell: string): boolean =>
   /^"?(?:[a-z]:[\\/]|(?:cmd|powershell|pwsh\.exe)(?:\.exe)?(?:[\s"]|$))/i.test(shell);
 
+/** Whether a job is meant for Windows. Servers can only tell this from its shell, or from the usual tag. */
+export const isForWindows = (job: {
+  readonly tags: StringMap | null;
+  readonly executorConfig: StringMap | null;
+}): boolean => /^windows(?::|$)/i.test(job.tags?.os ?? '') || isWindowsShell(job.executorConfig?.shell ?? '');
+
 /** Whether a job's `shell` setting is invalid. Such a job runs without a shell, as in Dkron. */
 export const isUnknownShell = (shell: string): boolean =>
   shell !== '' && !parseGoBool(shell).ok && !isWindowsShell(shell) && namedShell(shell) === null;
@@ -319,16 +325,18 @@ type SuccessCodes =
   | { readonly ok: false; readonly error: string };
 
 const ZERO_ONLY: ReadonlySet<number> = new Set([0]);
-const LARGEST_CODE = 255;
+
+/** On Windows, an exit code has 32 bits. Installers end with 3010 if they have succeeded, and need a restart. */
+export const largestExitCodes = { unix: 255, windows: 2 ** 32 - 1 } as const;
 
 /** Parses `success_codes`: the exit codes that count as success. If it is empty, only 0 does. */
-export function parseSuccessCodes(text: string): SuccessCodes {
+export function parseSuccessCodes(text: string, largest: number = largestExitCodes.unix): SuccessCodes {
   if (text === '') return { ok: true, codes: ZERO_ONLY };
   const codes = new Set<number>();
   for (const part of text.split(',')) {
     const digits = part.trim();
-    const code = /^[0-9]{1,3}$/.test(digits) ? Number(digits) : LARGEST_CODE + 1;
-    if (code > LARGEST_CODE) return { ok: false, error: `must be exit codes from 0 to ${LARGEST_CODE}, as in "0,3"` };
+    const code = /^[0-9]{1,10}$/.test(digits) ? Number(digits) : largest + 1;
+    if (code > largest) return { ok: false, error: `must be exit codes from 0 to ${largest}, as in "0,3"` };
     codes.add(code);
   }
   return { ok: true, codes };

@@ -55,7 +55,10 @@ const mistakes: readonly (readonly [Config, string])[] = [
   [{ command: `/bin/echo ${'x'.repeat(200_000)}` }, 'fork/exec /bin/echo: argument list too long'],
   [{ command: 'echo', payload: 'SGVsbG8' }, 'illegal base64 data at input byte 4'],
   [{ command: 'echo', timeout: '1' }, 'shell: Error parsing job timeout'],
-  [{ command: 'echo', success_codes: '0,x' }, 'shell: success_codes must be exit codes from 0 to 255, as in "0,3"'],
+  [
+    { command: 'echo', success_codes: '0,x' },
+    'shell: success_codes must be exit codes from 0 to 4294967295, as in "0,3"',
+  ],
   [
     { command: 'echo', mem_limit: '5PB' },
     'shell: Error parsing job memory limit: unsupported memory unit: PB (supported: B, KB, MB, GB, TB)',

@@ -40,6 +40,12 @@ describe('job warnings', () => {
     ]);
   });
 
+  it('do not apply the rules of Unix to a command for Windows', () => {
+    const executor_config = { command: "dir C:\\ & echo it's done" };
+    expect(warned({ executor_config })).not.toEqual([]);
+    expect(warned({ executor_config, tags: { os: 'windows:1' } })).toEqual([]);
+  });
+
   it('report placeholders that are not replaced and undeclared parameters', () => {
     const params = [{ name: 'day' }];
     const command = { executor_config: { command: 'load "${param.day}"', shell: 'true' } };
