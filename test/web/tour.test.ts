@@ -447,7 +447,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await waitUntil(() => Date.now() > due.getTime() + 2_000, { what: 'the due time is over' });
     await node().boot();
     await page.getByRole('link', { name: 'Live' }).waitFor();
-    const outage = page.getByRole('listitem').filter({ hasText: /No server (?:at|from)/ });
+    const outage = page.getByRole('listitem').filter({ hasText: /No leader (?:at|from)/ });
     await outage.getByText('2 jobs missed a run').click();
     await look('now outage');
     await outage.getByRole('button', { name: 'Run 2 jobs' }).click();
@@ -459,7 +459,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await page
       .getByRole('listitem')
       .filter({ hasText: 'web-1' })
-      .getByText(/ were interrupted, or need this node/)
+      .getByText(/^2 runs lost/)
       .waitFor();
     await look('now node died');
     await open(page, 'Nodes');
