@@ -133,5 +133,7 @@ it('names a problem every day while it is open, even if its paused job no longer
   await sentAt(at(7, 30));
   run('sync', at(25), 'failed');
   expect(await sentAt(at(24 + 7, 30))).toEqual([expect.stringMatching(/^Carillon: 1 open problem/)]);
-  expect(lastText).toMatch(/^Open problems:\n- .* \(sync; since 01:00 on Sat 21 November; its schedule is paused after failures\)$/m);
+  expect(lastText).toMatch(
+    /^Open problems:\n- .* \(sync; since 01:00 on Sat 21 November; its schedule is paused after failures\)$/m,
+  );
 });
