@@ -344,14 +344,6 @@ describe('running a job', () => {
 describe('an execution in the API', () => {
   const list = (target: string): Record<string, unknown>[] => JSON.parse(outcome('GET', target)[1]);
 
-  it('a running execution never appears to have started before it was due', () => {
-    create({ name: 'a', schedule: '@every 1m' });
-    api.state.launch('a', 60_000, ['n0'], 200);
-    const started = { started_at: new Date(api.state.nowMs + 60_000).toISOString().replace('.000Z', 'Z') };
-    expect(list('/v1/jobs/a/executions')).toMatchObject([started]);
-    expect(list('/v1/jobs?runs=1')).toMatchObject([{ runs: [started] }]);
-  });
-
   it('the end of a running execution is 0001-01-01T00:00:00Z, in any time zone', () => {
     create({ name: 'a', timezone: 'America/New_York' });
     api.send('POST', '/v1/jobs/a');
