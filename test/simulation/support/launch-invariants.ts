@@ -227,7 +227,11 @@ function checkTurns({ job, executions, work }: JobHistory, tally: Tally): void {
   );
   if (first === undefined) return;
   // If a launch didn't have to wait, it has the same stamp as its first execution.
-  const overtaking = executions.find(({ stamp, runStamp }) => stamp === runStamp && stamp > first.stamp);
+  // So does a planned run, which takes its place in the queue by its due time, even if it began after a clock was set back.
+  const overtaking = executions.find(
+    ({ stamp, runStamp, startedBy, scheduledAtMs }) =>
+      stamp === runStamp && stamp > first.stamp && !(startedBy?.how === 'plan' && scheduledAtMs < first.scheduledAtMs),
+  );
   if (overtaking !== undefined)
     expect.fail(`P3: ${overtaking.stamp} of ${job.name} did not wait behind ${first.stamp}`);
   tally.count('P3: waiting execution not overtaken');
