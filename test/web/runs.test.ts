@@ -16,7 +16,6 @@ describe('the Runs page', needsBrowser, () => {
 
   const region = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
   const rows = (page: Page) => region(page, 'Runs').locator('tbody tr');
-  const groups = (page: Page, name: string) => region(page, name).getByRole('listitem');
   const choose = async (page: Page, menu: string, item: string): Promise<void> => {
     await page.getByRole('button', { name: menu, exact: true }).click();
     await page.getByRole('menuitem', { name: item, exact: true }).click();
@@ -45,10 +44,13 @@ describe('the Runs page', needsBrowser, () => {
       const verdict = region(page, 'Summary');
       await verdict.getByText('of 110 runs succeeded, usually 99.97 %. 2 runs missed').waitFor();
       expect(await textOf(verdict)).toBe(
-        '6 jobs still failing 2 jobs did not run 3 jobs failed, then recovered 84.54 % of 110 runs succeeded, usually 99.97 %. 2 runs missed Rerun 6 failed jobs',
+        '6 jobs still failing 2 jobs did not run 3 jobs failed, then recovered 84.54 % of 110 runs succeeded, usually 99.97 %. 2 runs missed View problems',
       );
       await verdict.getByRole('link', { name: /did not run/ }).click();
-      await page.waitForURL(/\/ui\/runs\?*#missed$/);
+      await shows(rows(page), [/Missed/, /Missed/]);
+      expect(await page.getByRole('button', { name: /^(?:Rerun|Run now)/ }).count()).toBe(0);
+      await verdict.getByRole('link', { name: 'View problems' }).click();
+      await page.getByRole('button', { name: 'Rerun 4 jobs' }).waitFor();
     });
   });
 
@@ -98,7 +100,7 @@ describe('the Runs page', needsBrowser, () => {
       await page.getByLabel('To', { exact: true }).fill(`${day}T22:00`);
       await page.keyboard.press('Enter');
       await page.getByRole('heading', { name: 'Runs per 2 minutes' }).waitFor();
-      await shows(groups(page, 'Still failing'), [/404/]);
+      await shows(rows(page), [/404/, /Missed/, /Missed/]);
     });
   });
 
@@ -156,27 +158,6 @@ describe('the Runs page', needsBrowser, () => {
       expect(stopped).toBe(failed);
       expect(new Set([failed, lost, missed, skipped]).size).toBe(4);
       expect(new Set(looks.map(([, icon]) => icon)).size).toBe(6);
-    });
-  });
-
-  it('groups jobs by error, with their teams and acknowledgement, and leaves out stopped runs', async () => {
-    const { causes } = JSON.parse((await node().request({ method: 'GET', path: '/v1/problems' })).text);
-    const full = causes.find(({ jobs }: { jobs: readonly string[] }) => jobs.includes('thumbnails'));
-    const path = `/v1/causes/${full.id}/acknowledgement`;
-    await node().request({ method: 'PUT', path, body: '{"name":"Mira Voss"}' });
-    await visit('/ui/runs', async (page) => {
-      await page.getByText('acknowledged by Mira Voss').waitFor();
-      await shows(groups(page, 'Still failing'), [
-        /^Failed\s+HTTP 502 Bad Gateway\s+tiles, 3 runs · Data\s+Rerun/,
-        /error: 404\s+feed, 21:32 · Catalogue\s+Rerun/,
-        /No space left on device\s+4 jobs, 20:31 · Media, Platform, Security · acknowledged by Mira Voss\s+Rerun 4 jobs/,
-      ]);
-      await shows(groups(page, 'Did not run'), [
-        /No leader at 21:15\s+loyalty and sales-report missed a run · Marketing\s+Run 2 jobs/,
-      ]);
-      await shows(groups(page, 'Failed, then recovered'), [
-        /timeout expired\s+3 jobs, 19:10–19:14 · all succeeded by 19:52\s+Show 9 runs/,
-      ]);
     });
   });
 
@@ -238,7 +219,7 @@ describe('the Runs page', needsBrowser, () => {
       expect(await textOf(rows(page).nth(1))).toMatch(
         isNarrow
           ? /^Failed tiles 22:30 HTTP 502 Bad Gateway/
-          : /^Failed tiles Data 22:30 .* HTTP 502 Bad Gateway Rerun/,
+          : /^Failed tiles Data 22:30 .* HTTP 502 Bad Gateway/,
       );
       await list.getByRole('button', { name: 'Show all 113' }).click();
       await list.getByText('50 of 113').waitFor();
@@ -330,41 +311,5 @@ describe('the Runs page', needsBrowser, () => {
         }
     });
     expect(found).toEqual([]);
-  });
-
-  it('does not rerun the jobs of the previously selected team while those of the new one are loading', async () => {
-    await visit('/ui/runs', async (page) => {
-      const rerun = page.getByRole('button', { name: /^Rerun \d+ failed jobs?$/ });
-      await expect.poll(() => rerun.isEnabled()).toBe(true);
-      let answer = (): void => undefined;
-      const isAnswered = new Promise<void>((resolve) => (answer = resolve));
-      await page.route('**/v1/runs/summary?*owner=Data*', async (route) => {
-        await isAnswered;
-        await route.continue();
-      });
-      await choose(page, 'All teams', 'Data');
-      await expect.poll(() => rerun.isDisabled()).toBe(true);
-      answer();
-      await page.getByRole('button', { name: 'Rerun 1 failed job', exact: true }).waitFor();
-      expect(await rerun.isEnabled()).toBe(true);
-    });
-  });
-
-  it('reruns all failed jobs with one request, except for a job that is running', async () => {
-    const { text } = await node().request({ method: 'GET', path: '/v1/jobs/feed' });
-    const body = JSON.stringify({ ...JSON.parse(text), executor_config: { command: 'sleep 600' } });
-    await node().request({ method: 'POST', path: '/v1/jobs', body });
-    await node().request({ method: 'POST', path: '/v1/jobs/feed/run' });
-    await visit('/ui/runs', async (page) => {
-      const requests: string[] = [];
-      page.on('request', (request) => request.method() === 'POST' && requests.push(new URL(request.url()).pathname));
-      const feed = groups(page, 'Still failing').filter({ hasText: 'feed' });
-      await feed.getByText('Running').waitFor();
-      await page.getByRole('button', { name: 'Rerun 5 failed jobs' }).click();
-      await page.getByRole('dialog').getByRole('button', { name: 'Start' }).click();
-      await shows(groups(page, 'Still failing'), [/feed/]);
-      await region(page, 'Summary').getByText('8jobs failed, then recovered').waitFor();
-      expect(requests).toEqual(['/v1/reruns/plan', '/v1/reruns']);
-    });
   });
 });

@@ -2,7 +2,6 @@ import { useEffect, useRef } from 'react';
 import { Link } from 'wouter';
 import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
-import { ActionButton } from '../../../components/action-button.tsx';
 import { State } from '../../../components/state.tsx';
 import type { Period } from '../../../components/time-axis.tsx';
 import { roughly } from '../../../format/duration.ts';
@@ -13,7 +12,7 @@ import { endWords } from '../../../format/problem.ts';
 import { reasonWords, triggerWords } from '../../../format/trigger.ts';
 import { Pages, pageLength } from './pages.tsx';
 import { RunTable } from './run-table.tsx';
-import { type JobToRun, jobsToRun, type RunSummary, stateOfResult, sumOf, timeFormatOf } from './summary.ts';
+import { type RunSummary, stateOfResult, sumOf, timeFormatOf } from './summary.ts';
 import type { Sort, View, ViewChange } from './view.ts';
 
 type Run = Operations['GET /v1/runs']['answer'][number];
@@ -24,7 +23,6 @@ interface Props {
   readonly view: View;
   readonly change: (change: ViewChange) => void;
   readonly team: string;
-  readonly rerun: (jobs: readonly JobToRun[]) => Promise<void>;
 }
 
 const unsuccessful = ['failed', 'recovered', 'stopped', 'missed'] as const satisfies readonly Status[];
@@ -50,7 +48,7 @@ const shownWords = {
  * Lists the runs of the period. If a part of the period is selected on the chart, only the runs of that part are
  * listed.
  */
-export function RunList({ summary, view, change, team, rerun }: Props) {
+export function RunList({ summary, view, change, team }: Props) {
   const { period, selected, result, sort, isReversed, page } = view;
   const { fromMs, toMs } = selected ?? period;
   const statuses = statusesOf(result);
@@ -83,7 +81,6 @@ export function RunList({ summary, view, change, team, rerun }: Props) {
   const time = timeFormatOf(summary);
   const total = answer?.total ?? 0;
   const all = countAll(summary, selected);
-  const toRun = new Set(jobsToRun([...summary.failing, ...summary.missed]).map(({ job }) => job));
   return (
     <section className="panel" id="runs" aria-labelledby="runs-title">
       <div className="section-head">
@@ -123,7 +120,6 @@ export function RunList({ summary, view, change, team, rerun }: Props) {
               key={`${run.job} ${run.scheduled_at} ${run.execution ?? ''}`}
               run={run}
               time={time}
-              {...(toRun.has(run.job) && (run.status === 'failed' || run.status === 'missed') ? { rerun } : {})}
             />
           ))}
         </RunTable>
@@ -145,11 +141,9 @@ function countAll({ steps, step_seconds: seconds, from }: RunSummary, selected: 
 interface RowProps {
   readonly run: Run;
   readonly time: ReturnType<typeof timeFormatOf>;
-  /** Repeats the run. Undefined if this isn't possible or necessary. */
-  readonly rerun?: Props['rerun'];
 }
 
-function Row({ run, time, rerun }: RowProps) {
+function Row({ run, time }: RowProps) {
   const { job, owner, scheduled_at: at, execution, duration_ms: duration, result, status } = run;
   const started = { trigger: run.trigger ?? '', scheduled_at: at };
   const reason = [run.trigger ? triggerWords(started) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
@@ -172,20 +166,6 @@ function Row({ run, time, rerun }: RowProps) {
       <td className="quiet only-desk">{duration === undefined ? '–' : roughly(duration)}</td>
       <td className="one-line why" title={why}>
         {why}
-      </td>
-      <td className="number only-wide">
-        {rerun !== undefined && (
-          <ActionButton
-            needs="runner"
-            job={job}
-            className="button low plain"
-            data-run
-            onClick={() => void rerun([{ job, scheduled_at: at }])}
-          >
-            {status === 'missed' ? 'Run now' : 'Rerun'}
-            <span className="only-reader">: {job}</span>
-          </ActionButton>
-        )}
       </td>
     </tr>
   );

@@ -1,8 +1,6 @@
-import { useCallback, useEffect, useState } from 'react';
+import { useEffect } from 'react';
 import { Link } from 'wouter';
 import { useLiveQuery } from '../../../api/live.ts';
-import { type NotStarted, startRerun } from '../../../api/reruns.ts';
-import { HeldContext } from '../../../components/action-button.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { useRowKeys } from '../../../components/use-row-keys.ts';
@@ -10,17 +8,14 @@ import { useTeam } from '../../../components/use-team.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
-import { askToRerun } from '../../reruns/rerun-plan.tsx';
-import { ActiveReruns } from '../../reruns/reruns.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { CopyLink } from './copy-link.tsx';
 import { Filters } from './filters.tsx';
-import { JobSections } from './job-sections.tsx';
 import { Loading } from './loading.tsx';
 import { FoundOutputs } from './output-search.tsx';
 import { RunChart } from './run-chart.tsx';
 import { RunList } from './run-list.tsx';
-import type { JobToRun, RunSummary } from './summary.ts';
+import type { RunSummary } from './summary.ts';
 import { Teams } from './teams.tsx';
 import { Verdict } from './verdict.tsx';
 import { activeStateOf, useView } from './view.ts';
@@ -30,7 +25,7 @@ const restMs = 3_000;
 
 const timeOf = (atMs: number): string => new Date(atMs).toISOString();
 
-/** Shows how the runs of a period ended, and what is left to do. */
+/** Shows how the runs of a period ended. */
 export default function RunsPage() {
   useTitle('Runs');
   useRowKeys();
@@ -45,7 +40,7 @@ export default function RunsPage() {
     restMs,
     isOff: active !== null || isSearch,
   });
-  const { answer, isPrevious, error, renew } = summary;
+  const { answer, error, renew } = summary;
   // If there are many jobs, the server caches the summary for some seconds. If the response was outdated, the summary
   // is requested again.
   useEffect(() => {
@@ -53,21 +48,6 @@ export default function RunsPage() {
     const timer = setTimeout(renew, restMs);
     return () => clearTimeout(timer);
   }, [answer, renew]);
-  const [notStarted, setNotStarted] = useState<NotStarted | null>(null);
-  const start = useCallback(
-    async (jobs: readonly JobToRun[]): Promise<void> => {
-      setNotStarted(await startRerun(jobs));
-      renew();
-    },
-    [renew],
-  );
-  const rerun = useCallback(
-    async (jobs: readonly JobToRun[]): Promise<void> => {
-      if (jobs.length === 1) await start(jobs);
-      else askToRerun(jobs, () => void start(jobs));
-    },
-    [start],
-  );
   return (
     <>
       <div className="head">
@@ -79,12 +59,6 @@ export default function RunsPage() {
         <CopyLink view={view} />
       </div>
       <Filters view={view} change={change} />
-      <ActiveReruns />
-      {notStarted !== null && (
-        <Notice isBad title={notStarted.title}>
-          {notStarted.reason}
-        </Notice>
-      )}
       {isSearch ? (
         <FoundOutputs
           key={JSON.stringify([view.find, view.selected ?? period, team])}
@@ -102,11 +76,7 @@ export default function RunsPage() {
             </Notice>
           )}
           {answer === undefined && error === null && <Loading />}
-          {answer !== undefined && (
-            <HeldContext value={isPrevious ? 'Loading' : null}>
-              <Report summary={answer.body} view={view} change={change} team={team} rerun={rerun} />
-            </HeldContext>
-          )}
+          {answer !== undefined && <Report summary={answer.body} view={view} change={change} team={team} />}
         </>
       )}
     </>
@@ -118,20 +88,16 @@ interface ReportProps {
   readonly view: ReturnType<typeof useView>[0];
   readonly change: ReturnType<typeof useView>[1];
   readonly team: string;
-  readonly rerun: (jobs: readonly JobToRun[]) => Promise<void>;
 }
 
-function Report({ summary, view, change, team, rerun }: ReportProps) {
+function Report({ summary, view, change, team }: ReportProps) {
   return (
     <>
       <Gaps summary={summary} />
-      <Verdict summary={summary} rerun={rerun} />
+      <Verdict summary={summary} />
       <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
-      <div className="columns">
-        <JobSections summary={summary} rerun={rerun} />
-        <Teams teams={summary.teams} />
-      </div>
-      <RunList summary={summary} view={view} change={change} team={team} rerun={rerun} />
+      <RunList summary={summary} view={view} change={change} team={team} />
+      <Teams teams={summary.teams} />
     </>
   );
 }

@@ -3,15 +3,6 @@ import { dateFormat } from '../../../format/formats.ts';
 import type { StateName } from '../../../format/states.ts';
 
 export type RunSummary = Operations['GET /v1/runs/summary']['answer'];
-export type JobGroup = RunSummary['failing'][number];
-export type GroupedJob = JobGroup['jobs'][number];
-
-/** A job to run again, with the due time of its latest run that didn't succeed. */
-export type JobToRun = Pick<GroupedJob, 'job' | 'scheduled_at'>;
-
-/** Returns the jobs in these groups that can be started: those that are neither running nor disabled. */
-export const jobsToRun = (groups: readonly JobGroup[]): readonly GroupedJob[] =>
-  groups.flatMap(({ jobs }) => jobs).filter(({ running, disabled }) => !running && !disabled);
 
 type Totals = RunSummary['runs'];
 
@@ -32,7 +23,7 @@ export const sumOf = (steps: readonly Totals[]): Totals =>
   );
 
 /** The state of a run that has ended, by its result. */
-export const stateOfResult = (result: GroupedJob['result']): StateName =>
+export const stateOfResult = (result: Operations['GET /v1/runs']['answer'][number]['result']): StateName =>
   result === 'partially_failed' ? 'partly' : result;
 
 const dayMs = 24 * 3_600_000;

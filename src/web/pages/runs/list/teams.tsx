@@ -1,5 +1,5 @@
 import { locale } from '../../../format/formats.ts';
-import { ViewLink } from './job-sections.tsx';
+import { ViewLink } from './view-link.tsx';
 import type { RunSummary } from './summary.ts';
 import type { Result } from './view.ts';
 
@@ -7,7 +7,7 @@ import type { Result } from './view.ts';
 export function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
   if (teams.length === 0) return null;
   return (
-    <section aria-labelledby="teams">
+    <section className="panel" aria-labelledby="teams">
       <div className="section-head">
         <h2 id="teams">By team</h2>
       </div>

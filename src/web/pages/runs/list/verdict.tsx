@@ -1,28 +1,22 @@
 import type { ReactNode } from 'react';
-import { ActionButton } from '../../../components/action-button.tsx';
+import { Link } from 'wouter';
 import { countText, locale } from '../../../format/formats.ts';
-import { type JobToRun, jobsToRun, type RunSummary } from './summary.ts';
+import type { RunSummary } from './summary.ts';
+import { ViewLink } from './view-link.tsx';
 
-interface Props {
-  readonly summary: RunSummary;
-  readonly rerun: (jobs: readonly JobToRun[]) => Promise<void>;
-}
-
-/** Summarises how the runs of the period went, and what is left to do. */
-export function Verdict({ summary, rerun }: Props) {
-  const { jobs, runs, before, failing } = summary;
+/** Summarises how the runs of the period went. What is left to do is on the Problems page. */
+export function Verdict({ summary: { jobs, runs, before } }: { readonly summary: RunSummary }) {
   const total = runs.succeeded + runs.failed;
   const usual = before.succeeded + before.failed;
-  const toRun = jobsToRun(failing);
   return (
     <section className="verdict" aria-label="Summary">
-      <Figure count={jobs.failing} state="failed" section="failing">
+      <Figure count={jobs.failing} result="failed">
         {jobs.failing === 1 ? 'job' : 'jobs'} still failing
       </Figure>
-      <Figure count={jobs.missed} state="missed" section="missed">
+      <Figure count={jobs.missed} result="missed">
         {jobs.missed === 1 ? 'job' : 'jobs'} did not run
       </Figure>
-      <Figure count={jobs.recovered} section="recovered">
+      <Figure count={jobs.recovered} result="recovered">
         {jobs.recovered === 1 ? 'job' : 'jobs'} failed, then recovered
       </Figure>
       {total === 0 ? (
@@ -37,10 +31,10 @@ export function Verdict({ summary, rerun }: Props) {
           {runs.missed > 0 && `. ${countText(runs.missed, 'run')} missed`}
         </span>
       )}
-      {toRun.length > 0 && (
-        <ActionButton needs="runner" className="button main" onClick={() => void rerun(toRun)}>
-          Rerun {countText(toRun.length, 'failed job')}
-        </ActionButton>
+      {jobs.failing + jobs.missed > 0 && (
+        <Link className="button" href="/problems">
+          View problems
+        </Link>
       )}
     </section>
   );
@@ -48,23 +42,18 @@ export function Verdict({ summary, rerun }: Props) {
 
 interface FigureProps {
   readonly count: number;
-  /** Determines the colour of the number, unless it is 0. */
-  readonly state?: 'failed' | 'missed';
-  /** ID of the section that lists the counted jobs. */
-  readonly section: string;
+  readonly result: 'failed' | 'missed' | 'recovered';
   readonly children: ReactNode;
 }
 
-function Figure({ count, state, section, children }: FigureProps) {
+function Figure({ count, result, children }: FigureProps) {
   const text = (
     <>
-      <b className={count === 0 ? undefined : state}>{count.toLocaleString(locale)}</b>
+      <b className={count === 0 ? undefined : result}>{count.toLocaleString(locale)}</b>
       {children}
     </>
   );
-  if (count === 0) return <span>{text}</span>;
-  // Contains the path of the page, because a plain `#…` would refer to the address in `<base>`.
-  return <a href={`${location.pathname}${location.search}#${section}`}>{text}</a>;
+  return count === 0 ? <span>{text}</span> : <ViewLink result={result}>{text}</ViewLink>;
 }
 
 /** Formats a percentage. It is rounded down, so that it is only 100 % if no run has failed. */
