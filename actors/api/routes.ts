@@ -1,5 +1,6 @@
 import { listOf, objectOf, optional } from '../../src/encoding/json-schema.ts';
 import { accessRoutes } from './access/access.ts';
+import { activityRoutes } from './access/activity.ts';
 import { auditRoutes } from './access/audit.ts';
 import { loginRoutes } from './access/login.ts';
 import { tokenRoutes } from './access/tokens.ts';
@@ -144,6 +145,7 @@ export const routes: readonly Route[] = [
   ...eventRoutes,
   ...tokenRoutes,
   ...auditRoutes,
+  ...activityRoutes,
   ...accessRoutes,
   ...loginRoutes,
   getOpenApi,

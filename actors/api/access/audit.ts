@@ -16,6 +16,7 @@ import type { AuditRecord } from '../../../src/state/access/records.ts';
 import { runListLimits } from '../runs/limits.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { bulkChangeIn, type Matcher, matcherOf } from './search-words.ts';
 
 const limits = {
   /** Maximum number of audit records in one response. */
@@ -63,7 +64,7 @@ const listAudit = route('GET /v1/audit', {
     search: {
       ...text,
       description:
-        'Only entries that contain all these words in `who`, `from`, `action`, `about` or `jobs`, ignoring case. A word with `|`, such as `restored|backup_created`, matches each of its parts.',
+        'Only entries that contain all these words in `who`, `from`, `action`, `about` or `jobs`, ignoring case. A word with `|`, such as `restored|backup_created`, matches each of its parts. The name of a job also matches its bulk changes.',
     },
   },
   answers: { 200: ['The entries, latest first.', listOf(auditEntry)] },
@@ -75,7 +76,16 @@ const listAudit = route('GET /v1/audit', {
     const { audit } = state.access;
     if (search.trim() !== '')
       return ({ answer }) =>
-        runInSlices(searched(audit, search, start, stop), after, ({ records, total }) => answer(records, { total }));
+        runInSlices(
+          searched(
+            audit,
+            matcherOf(state, search, () => true),
+            start,
+            stop,
+          ),
+          after,
+          ({ records, total }) => answer(records, { total }),
+        );
     const { first, end: next } = audit.range();
     const records: ValueOf<typeof auditEntry>[] = [];
     for (let number = next - 1 - start; number >= Math.max(first, next - stop); number -= 1) {
@@ -96,22 +106,18 @@ interface AuditPage {
 /** Reading this many records takes a few milliseconds. */
 const RECORDS_PER_SLICE = 500;
 
-function* searched(audit: AuditReads, search: string, start: number, stop: number): TimeSliced<AuditPage> {
-  const words = search.toLowerCase().trim().split(/\s+/);
+function* searched(audit: AuditReads, matches: Matcher, start: number, stop: number): TimeSliced<AuditPage> {
   const { first, end } = audit.range();
   const records: ValueOf<typeof auditEntry>[] = [];
   let total = 0;
   for (let number = end - 1; number >= first; number -= 1) {
     if ((end - number) % RECORDS_PER_SLICE === 0) yield;
     const record = audit.record(number);
-    if (record === undefined || !contains(record, words)) continue;
+    if (record === undefined) continue;
+    const { who, from, action, about, jobs = '' } = record;
+    if (!matches(`${who} ${from} ${action} ${about} ${jobs}`, bulkChangeIn(record))) continue;
     if (total >= start && total < stop) records.push(auditJson(record));
     total += 1;
   }
   return { records, total };
-}
-
-function contains({ who, from, action, about, jobs = '' }: AuditRecord, words: readonly string[]): boolean {
-  const all = `${who}\n${from}\n${action}\n${about}\n${jobs}`.toLowerCase();
-  return words.every((word) => word.split('|').some((part) => all.includes(part)));
 }

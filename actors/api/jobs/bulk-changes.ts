@@ -46,7 +46,7 @@ export const limits = {
   bulkChangeNames: 10_000,
 } as const;
 
-const changeSchema = objectOf({
+export const changeSchema = objectOf({
   id: text,
   action: {
     ...oneOf([...bulkActionNames, ...undoingActions]),
@@ -83,7 +83,7 @@ const changeRunning = describeError(
   'The bulk change is still in progress: wait until it is complete.',
 );
 
-function changeJson(change: BulkChange): ValueOf<typeof changeSchema> {
+export function changeJson(change: BulkChange): ValueOf<typeof changeSchema> {
   const { id, action, selector, names, named, undoes, by, isComplete, changed, refused, refusal } = change;
   return {
     id,
@@ -103,7 +103,7 @@ function changeJson(change: BulkChange): ValueOf<typeof changeSchema> {
 }
 
 /** Whether the caller has this role for all jobs that the bulk change affects. */
-const isAccessible = (caller: Caller | null, { names, selector }: BulkChange, role: Role): boolean =>
+export const isAccessible = (caller: Caller | null, { names, selector }: BulkChange, role: Role): boolean =>
   maySelect(caller, role, selector) || (names.length > 0 && names.every((name) => hasRoleFor(caller, role, name)));
 
 const listBulkChanges = route('GET /v1/bulk-changes', {

@@ -37,7 +37,7 @@ export const patchSchema: Schema<JobPatch> = {
   type: 'object',
   additionalProperties: true,
   description:
-    'New values of settings, as a JSON merge patch (RFC 7396): an object such as `tags` only replaces the keys that it contains, and null removes a setting.',
+    'New values of settings, as a JSON merge patch (RFC 7396): an object such as `tags` only replaces the keys that it contains, and null removes a setting. To change a list such as `notify.to`, use `{"add":[…],"remove":[…]}`.',
   example: '{"retries":3,"tags":{"zone":"eu"}}',
   read(given, field) {
     if (typeof given !== 'object' || given === null || Array.isArray(given))

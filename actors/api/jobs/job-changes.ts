@@ -164,7 +164,7 @@ const listChanges = route('GET /v1/jobs/:job/changes', {
   },
 });
 
-function changeJson(
+export function changeJson(
   { id, type, by, before, after }: ShownChange,
   hide: (job: Version) => Version,
 ): ValueOf<typeof jobChangeSchema> {

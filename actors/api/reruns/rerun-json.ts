@@ -95,6 +95,10 @@ export const planSchema = objectOf({
     description: 'Jobs that were changed after the original run. The repeated runs use the current definitions.',
   },
   left_out: leftOutRuns,
+  jobs: {
+    ...listOf(objectOf({ job: text, owner: text, follows: flag })),
+    description: 'The jobs in this plan, with their owners. `follows`: the job starts when other ones have succeeded.',
+  },
 });
 
 const progress = {
@@ -190,7 +194,7 @@ export const planJson = (
   request: RerunRequest,
   { id, steps, leftOut, triggered, changed }: RerunPlan,
   mayAccessJob: (job: string) => boolean,
-): ValueOf<typeof planSchema> => ({
+): Omit<ValueOf<typeof planSchema>, 'jobs'> => ({
   id,
   ...requestFields(request),
   steps: steps.map((step) => ({

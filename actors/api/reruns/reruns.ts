@@ -11,6 +11,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
@@ -19,11 +20,13 @@ import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../..
 import { isRerunActive, rerunKey } from '../../../src/state/reruns/reruns.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
+import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { plannedJobs } from './planned-jobs.ts';
 import {
   atOnce,
   firstStepOf,
@@ -42,28 +45,29 @@ import {
 const defaultStates = ['failed', 'lost', 'missed'] as const;
 
 /** Which runs to repeat. */
-const wish = {
-  ...objectOf({
-    ...allOptional(selection),
-    from: optional({
-      ...text,
-      description:
-        'A time in RFC 3339, or a time of day in the time zone of the cluster: `01:00` means the last time it was 01:00.',
-    }),
-    to: optional({ ...text, description: 'Default: now.' }),
-    selector: optional(givenSelector),
-    runs: optional({
-      ...listOf(objectOf({ job: text, scheduled_at: moment })),
-      maxItems: rerunLimits.rerunSteps,
-      description: 'List of the runs to repeat, instead of a selection. Jobs that are running are left out.',
-      example: '[{"job":"backup","scheduled_at":"2026-12-24T01:00:00Z"}]',
-    }),
-    plan: optional({ ...text, description: 'The `id` of the plan.' }),
-    at_once: optional(atOnce),
+const wishMembers = {
+  ...allOptional(selection),
+  from: optional({
+    ...text,
+    description:
+      'A time in RFC 3339, or a time of day in the time zone of the cluster: `01:00` means the last time it was 01:00.',
   }),
+  to: optional({ ...text, description: 'Default: now.' }),
+  selector: optional(givenSelector),
+  runs: optional({
+    ...listOf(objectOf({ job: text, scheduled_at: moment })),
+    maxItems: rerunLimits.rerunSteps,
+    description: 'List of the runs to repeat, instead of a selection. Jobs that are running are left out.',
+    example: '[{"job":"backup","scheduled_at":"2026-12-24T01:00:00Z"}]',
+  }),
+  plan: optional({ ...text, description: 'The `id` of the plan.' }),
+  at_once: optional(atOnce),
+};
+const wish = {
+  ...objectOf(wishMembers),
   example: '{"from":"01:00","to":"04:20","states":["failed","lost","missed"],"selector":{"owner":"billing"}}',
 };
-type Wish = ValueOf<typeof wish>;
+type Wish = ValueOf<typeof wish> & { readonly new_runs?: readonly string[] | undefined };
 
 type Planning = Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>;
 
@@ -71,13 +75,33 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   id: 'planRerun',
   summary: 'List the runs that a rerun would repeat, in order, without starting them.',
   access: 'viewer of their jobs',
-  body: wish,
+  body: {
+    ...objectOf({
+      ...wishMembers,
+      new_runs: optional({
+        ...listOf(text),
+        maxItems: bulkLimits.bulkChangeNames,
+        description: 'Jobs that the client will run in addition. They only affect `jobs`. `runs` can then be empty.',
+      }),
+    }),
+    example: wish.example,
+  },
   invalid: 'rerun_invalid',
   answers: { 200: ['The plan.', planSchema] },
   handle({ body, caller }, services: Planning) {
     const request = requestIn(body, services);
-    return planned(services, caller, body, request, (plan) =>
-      planJson(request, plan, (job) => mayAccessJob(caller, job)),
+    const isVisible = (job: string): boolean => mayAccessJob(caller, job);
+    const fresh = (body.new_runs ?? []).filter((job) => isJobName(job) && isVisible(job)).map(jobName);
+    return planned(
+      services,
+      caller,
+      body,
+      request,
+      (plan) =>
+        ({ answer }) =>
+          runInSlices(plannedJobs(services, plan, fresh, isVisible), services.after, (jobs) =>
+            answer({ ...planJson(request, plan, isVisible), jobs }),
+          ),
     );
   },
 });
@@ -242,7 +266,11 @@ interface VisibleRerun {
 }
 
 /** Returns null if the caller may access none of the jobs. */
-function visibleTo(caller: Caller | null, { state }: Pick<Services, 'state'>, rerun: Rerun): VisibleRerun | null {
+export function visibleTo(
+  caller: Caller | null,
+  { state }: Pick<Services, 'state'>,
+  rerun: Rerun,
+): VisibleRerun | null {
   if (mayAccessJob(caller, rerun.jobsPrefix)) return { rerun };
   const { jobs, others = [] } = caller ?? local;
   if (![jobs, ...others].some((prefix) => prefix.startsWith(rerun.jobsPrefix))) return null;
@@ -255,7 +283,8 @@ function requestIn(body: Wish, { rules, nowMs }: Pick<Services, 'rules' | 'nowMs
   if (runs !== undefined) {
     if ([from, to, body.states, body.selector, body.skip_recovered].some((one) => one !== undefined))
       reject('runs', 'runs can only be combined with plan and at_once');
-    const times = [...timesOf(runs).values()];
+    if (runs.length + (body.new_runs?.length ?? 0) === 0) reject('runs', 'runs must contain at least one run');
+    const times = runs.length === 0 ? [nowMs()] : [...timesOf(runs).values()];
     return { fromMs: wallMs(Math.min(...times)), toMs: wallMs(Math.max(...times)), causes, selector, skipsRecovered };
   }
   const now = nowMs();
@@ -282,5 +311,5 @@ function timesOf(runs: NonNullable<Wish['runs']>): ReadonlyMap<JobName, WallMs> 
     if (times.has(jobName(job))) reject('runs', `runs contains the job ${job} more than once`);
     times.set(jobName(job), atMs);
   }
-  return times.size === 0 ? reject('runs', 'runs must contain at least one run') : times;
+  return times;
 }

@@ -21,7 +21,7 @@ export const changeJobs = async (body: Request, progress: Progress): Promise<Bul
 export const undoChange = async (change: string, progress: Progress): Promise<BulkChange> =>
   complete((await request('POST /v1/bulk-changes/{change}/undo', { path: { change } })).body, progress);
 
-export const latestChanges = async (): Promise<readonly BulkChange[]> => (await request('GET /v1/bulk-changes')).body;
+const latestChanges = async (): Promise<readonly BulkChange[]> => (await request('GET /v1/bulk-changes')).body;
 
 async function complete(begun: BulkChange, progress: Progress): Promise<BulkChange> {
   let change: BulkChange | undefined = begun;
@@ -55,9 +55,5 @@ export function changeWords({ jobs, names = [], changed, action, settings = [] }
   return `${what} ${participles[action]}${which}`;
 }
 
-/**
- * Whether the change can still be undone. `all` is the list of recent bulk changes, which shows whether this change has
- * already been undone.
- */
-export const isUndoable = ({ id, action, changed, complete }: BulkChange, all: readonly BulkChange[] = []): boolean =>
-  complete && changed > 0 && !['run', 'restore', 'revert'].includes(action) && !all.some(({ undoes }) => undoes === id);
+export const isUndoable = ({ action, changed, complete }: BulkChange): boolean =>
+  complete && changed > 0 && !['run', 'restore', 'revert'].includes(action);

@@ -50,10 +50,13 @@ export function jobState(job: Pick<ListedJob, 'status' | 'disabled' | 'runs'>): 
 export const isUnwell = (state: StateName): boolean => ['failed', 'partly', 'stopped', 'lost'].includes(state);
 
 /**
- * Returns the path of a job's main page. The paths of the job's other pages, such as its history, begin with the same
+ * Returns the path of a job's main page. The paths of the job's other pages, such as its form, begin with the same
  * path.
  */
 export const jobPath = (job: string): string => `/jobs/${encodeURIComponent(job)}`;
+
+/** Returns the path of the list of a job's changes, and of what else users have done with it. */
+export const activityPath = (job: string): string => `/activity?job=${encodeURIComponent(job)}`;
 
 /** Returns the path of a run's page. */
 export const runPath = (job: string, execution: string): string =>

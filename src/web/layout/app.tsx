@@ -7,39 +7,46 @@ import { useNow } from '../components/use-now.ts';
 import { duration } from '../format/duration.ts';
 import { Jobs } from '../pages/jobs/list/jobs.tsx';
 import { Pauses } from '../pages/pauses/pauses.tsx';
-import { RerunDialog } from '../pages/reruns/rerun-plan.tsx';
+import { RerunDialog } from '../pages/reruns/dialog.tsx';
 import { ErrorBoundary } from './error-boundary.tsx';
 import { OpenNotice, Session } from './session.tsx';
 import { Shortcuts } from './shortcuts.tsx';
 import { Top } from './top.tsx';
 
+const ActivityPage = lazy(() => import('../pages/activity/activity.tsx'));
 const EditJob = lazy(() => import('../pages/jobs/edit/edit.tsx'));
-const ChainPage = lazy(() => import('../pages/runs/chain/chain.tsx'));
+const ChainPage = lazy(() => import('../pages/chains/chain.tsx'));
 const ComparePage = lazy(() => import('../pages/runs/compare/compare.tsx'));
-const HistoryPage = lazy(() => import('../pages/jobs/history/history.tsx'));
 const JobPage = lazy(() => import('../pages/jobs/job/job.tsx'));
 const RunPage = lazy(() => import('../pages/runs/run/run.tsx'));
-const GraphPage = lazy(() => import('../pages/jobs/graph/graph.tsx'));
 const WhyPage = lazy(() => import('../pages/runs/why/why.tsx'));
 const ProblemsPage = lazy(() => import('../pages/problems/page.tsx'));
 const ProblemPage = lazy(() => import('../pages/problems/problem-page.tsx'));
 const RunsPage = lazy(() => import('../pages/runs/list/runs.tsx'));
-const RerunsPage = lazy(() => import('../pages/reruns/reruns-page.tsx'));
-const PlanPage = lazy(() => import('../pages/schedules/plan.tsx'));
 const SchedulePage = lazy(() => import('../pages/schedules/schedule.tsx'));
 const CrontabsPage = lazy(() => import('../pages/crontabs/crontabs.tsx'));
 const DocsPage = lazy(() => import('../pages/docs/docs.tsx'));
 const Settings = lazy(() => import('../pages/settings/settings.tsx'));
-const AuditPage = lazy(() => import('../pages/access/audit.tsx'));
-const BackupsPage = lazy(() => import('../pages/backups/backups.tsx'));
 const NodesPage = lazy(() => import('../pages/nodes/nodes.tsx'));
 
-/** Pages that were renamed: their previous and current paths. Bookmarks may contain the previous ones. */
+/** Pages that were renamed or merged: their previous and current paths. Bookmarks may contain the previous ones. */
 const renamedPages = [
   ['/now', '/problems'],
   ['/time', '/schedule'],
   ['/fleet', '/nodes'],
+  ['/jobs/:name/graph', '/jobs/:name/chain'],
+  ['/jobs/:name/history', '/activity?job=:name'],
+  ['/runs/reruns', '/activity?q=rerun'],
+  ['/schedule/plan', '/schedule?plan=true'],
+  ['/settings/audit', '/activity'],
+  ['/settings/backups', '/settings#backups'],
 ] as const;
+
+function movedAddress(path: string, job: string): string {
+  const { pathname, searchParams, hash } = new URL(path.replace(':name', encodeURIComponent(job)), location.origin);
+  const query = String(new URLSearchParams([...searchParams, ...new URLSearchParams(location.search)]));
+  return `${pathname}${query && `?${query}`}${hash}`;
+}
 
 /** Renders the page for the current address, together with the parts that all pages have in common. */
 export function App() {
@@ -62,31 +69,27 @@ export function App() {
               <Route path="/jobs" component={Jobs} />
               <Route path="/new" component={EditJob} />
               <Route path="/jobs/:name/edit" component={EditJob} />
-              <Route path="/jobs/:name/graph" component={GraphPage} />
-              <Route path="/jobs/:name/history" component={HistoryPage} />
               <Route path="/jobs/:name/runs/:execution/compare" component={ComparePage} />
               <Route path="/jobs/:name/runs/:execution" component={RunPage} />
               <Route path="/jobs/:name/why" component={WhyPage} />
               <Route path="/jobs/:name" component={JobPage} />
+              <Route path="/jobs/:name/chain" component={ChainPage} />
+              <Route path="/activity" component={ActivityPage} />
               <Route path="/chains/:run" component={ChainPage} />
               <Route path="/problems" component={ProblemsPage} />
               <Route path="/problems/:id" component={ProblemPage} />
               <Route path="/runs" component={RunsPage} />
-              <Route path="/runs/reruns" component={RerunsPage} />
-              <Route path="/schedule/plan" component={PlanPage} />
               <Route path="/schedule" component={SchedulePage} />
               <Route path="/nodes" component={NodesPage} />
               <Route path="/crontabs" component={CrontabsPage} />
               <Route path="/settings" component={Settings} />
-              <Route path="/settings/audit" component={AuditPage} />
-              <Route path="/settings/backups" component={BackupsPage} />
               <Route path="/docs/*" component={DocsPage} />
               <Route path="/">
                 <Redirect to="/jobs" replace />
               </Route>
               {renamedPages.map(([oldPath, path]) => (
                 <Route key={oldPath} path={oldPath}>
-                  <Redirect to={`${path}${window.location.search}`} replace />
+                  {({ name = '' }: { readonly name?: string }) => <Redirect to={movedAddress(path, name)} replace />}
                 </Route>
               ))}
               <Route>

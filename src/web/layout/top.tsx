@@ -17,12 +17,11 @@ const pages: readonly (readonly [path: string, label: string, icon: IconName])[]
 
 /**
  * Returns the navigation entry to highlight for a page. Pages about a job belong to Jobs, except that pages about a run
- * or a chain belong to Runs, and explanations why the job ran or didn't run belong to Schedule.
+ * belong to Runs, and explanations why the job ran or didn't run belong to Schedule.
  */
 function sectionOf(location: string): string {
   if (/^\/jobs\/[^/]+\/runs\//.test(location)) return '/runs';
   if (/^\/jobs\/[^/]+\/why/.test(location)) return '/schedule';
-  if (location.startsWith('/chains/')) return '/runs';
   return location.startsWith('/new') ? '/jobs' : location;
 }
 

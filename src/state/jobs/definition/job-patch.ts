@@ -10,7 +10,8 @@ import { findJobError, type JobError, type JobRules } from './job-rules.ts';
 
 /**
  * New values for some settings of a job, as a JSON merge patch (RFC 7396). The keys are those of a job. An object, such
- * as `tags`, only replaces the keys that it contains, and null removes a setting.
+ * as `tags`, only replaces the keys that it contains, and null removes a setting. In addition, a list
+ * can be changed with `{"add": [...], "remove": [...]}`.
  */
 export type JobPatch = Readonly<Record<string, unknown>>;
 
@@ -19,9 +20,21 @@ const patchableKeys = definitionFields.map(({ key }) => key).filter((key) => key
 /** The same relation between jobs, in Dkron's form and in Carillon's. Changing one of them replaces the other one. */
 const parentKeys: readonly string[] = [keyOf('parentJob'), keyOf('after')];
 
+/** No setting is an object with these keys and lists as their values, so this can't be mistaken for a new value. */
+function isListEdit(patch: JobPatch): patch is Readonly<Partial<Record<'add' | 'remove', readonly unknown[]>>> {
+  const entries = Object.entries(patch);
+  return entries.length > 0 && entries.every(([key, value]) => ['add', 'remove'].includes(key) && Array.isArray(value));
+}
+
 /** Applies a merge patch to a JSON value. Null stands for a missing value. */
 function merge(current: unknown, patch: unknown): unknown {
   if (!isJsonObject(patch)) return patch ?? null;
+  if (isListEdit(patch)) {
+    const { add = [], remove = [] } = patch;
+    const kept = (Array.isArray(current) ? current : []).filter((item) => !remove.includes(item));
+    const list = [...new Set([...kept, ...add])];
+    return list.length === 0 ? null : list;
+  }
   const result = new Map(isJsonObject(current) ? Object.entries(current) : []);
   for (const [key, value] of Object.entries(patch)) {
     const next = merge(result.get(key), value);

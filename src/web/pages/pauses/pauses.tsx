@@ -118,7 +118,9 @@ function Entry({ pause }: { readonly pause: Pause }) {
         >
           <p>These jobs were due during the pause. Each of them now runs once:</p>
           <JobNames names={plan.jobs} total={plan.total} />
-          <p className="quiet">The Runs page shows their progress, and can cancel those that have not started yet.</p>
+          <p className="quiet">
+            The Activity page shows their progress, and can cancel those that have not started yet.
+          </p>
         </Confirm>
       )}
     </li>

@@ -64,6 +64,7 @@ export const recipientsField: Field = {
   width: 'half',
   empty: "the team's email, or\nmail:ops@example.com\nwebhook:https://…\nslack:TEAM#CHANNEL",
 };
+export const exceptField: Field = { path: 'calendars.except', label: 'Skip days in', kind: 'lines', width: 'half' };
 export const ownerField: Field = { path: 'owner', label: 'Team', empty: 'or person', words: (name) => name };
 
 const urlFields: readonly Field[] = [

@@ -17,6 +17,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { jobPath, jobState } from '../../../format/job-state.ts';
 import { useKeys } from '../../../layout/keys.ts';
+import { JobActivity } from '../../activity/job-activity.tsx';
 import { Refusal } from '../list/refusal.tsx';
 import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
 import { Chain } from './chain.tsx';
@@ -131,6 +132,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
             <PlannedRuns name={name} />
             <Chain name={name} state={state} latest={runs[0]?.run} />
             <Definition job={job} />
+            <JobActivity name={name} />
           </div>
         )}
       </div>
@@ -147,10 +149,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
             )
           }
         >
-          <p>
-            You can restore the job under Recent changes on the Jobs page, but not its stored runs and their output.
-            Active runs continue.
-          </p>
+          <p>You can restore the job under Activity, but not its stored runs and their output. Active runs continue.</p>
         </Confirm>
       )}
     </>

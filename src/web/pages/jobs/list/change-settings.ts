@@ -1,5 +1,5 @@
 import { type Draft, isMap, textAt, valueAt } from '../edit/draft.ts';
-import { completeCron, type Field, sectionsFor } from '../edit/fields.ts';
+import { completeCron, exceptField, type Field, sectionsFor } from '../edit/fields.ts';
 
 /** A group of settings that can be changed for several jobs. */
 interface Group {
@@ -15,17 +15,6 @@ const addAndRemove = (path: string, noun: string, example: string): readonly Fie
   { path: `${removal}${path}`, label: `Remove ${noun}`, width: 'full', empty: example },
 ];
 
-const ownGroups: readonly Group[] = [
-  {
-    title: 'Schedule',
-    fields: [
-      { path: 'schedule', label: 'Schedule', kind: 'code', width: 'half', empty: '0 0 2 * * *, or @daily' },
-      { path: 'timezone', label: 'Time zone', width: 'half', empty: "the cluster's default" },
-    ],
-  },
-  { title: 'Nodes', fields: addAndRemove('tags', 'tags', 'role') },
-];
-
 const answers = [
   ['', 'No'],
   ['true', 'Yes'],
@@ -35,8 +24,39 @@ const answers = [
 const withAnswers = (field: Field): Field =>
   field.kind === 'flag' ? { ...field, kind: 'choice', options: answers } : field;
 
-const fieldsOf = (field: Field): readonly Field[] =>
-  field.path === 'metadata' ? addAndRemove('metadata', 'metadata', 'tier') : [withAnswers(field)];
+/** Prefix of the paths of fields that contain the entries to add to a list. */
+const addition = '+';
+
+const listNouns: Readonly<Record<string, string>> = {
+  'notify.to': 'recipients',
+  'calendars.only': 'required calendars',
+  'calendars.except': 'excluded calendars',
+};
+
+function fieldsOf(field: Field): readonly Field[] {
+  const { path } = field;
+  const noun = listNouns[path];
+  if (noun === undefined) return path === 'metadata' ? addAndRemove(path, path, 'tier') : [withAnswers(field)];
+  const edit = (sign: string, verb: string): Field => ({
+    path: sign + path,
+    label: `${verb} ${noun}`,
+    kind: 'lines',
+    empty: 'one per line',
+  });
+  return [edit(addition, 'Add'), edit(removal, 'Remove'), field];
+}
+
+const ownGroups: readonly Group[] = [
+  {
+    title: 'Schedule',
+    fields: [
+      { path: 'schedule', label: 'Schedule', kind: 'code', width: 'half', empty: '0 0 2 * * *, or @daily' },
+      { path: 'timezone', label: 'Time zone', width: 'half', empty: "the cluster's default" },
+      ...fieldsOf(exceptField),
+    ],
+  },
+  { title: 'Nodes', fields: addAndRemove('tags', 'tags', 'role') },
+];
 
 /** The settings that can be changed for jobs with this executor. It is empty if the jobs have different executors. */
 export const settingGroups = (executor: string): readonly Group[] => [
@@ -51,6 +71,11 @@ export const settingGroups = (executor: string): readonly Group[] => [
 export function patchOf(fields: readonly Field[], draft: Draft): Draft | null {
   const patch = fields.reduce<Draft>((before, field) => {
     const { path } = field;
+    if (field.kind === 'lines' && listNouns[path] === undefined) {
+      const lines = valueAt(draft, path);
+      const edit = path.startsWith(addition) ? 'add' : 'remove';
+      return lines === undefined ? before : put(before, [...path.slice(1).split('.'), edit], lines);
+    }
     if (path.startsWith(removal)) {
       const names = textAt(draft, path)
         .split(',')

@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
 import { useRefusal } from '../../../api/session.ts';
 import { Icon } from '../../../components/icon.tsx';
-import { jobPath, whyPath } from '../../../format/job-state.ts';
+import { activityPath, jobPath, whyPath } from '../../../format/job-state.ts';
 
 interface Props {
   readonly name: string;
@@ -93,8 +93,8 @@ function OpenedMenu(props: Props) {
         <MenuItem className="menu-item" onClick={() => navigate(whyPath(name))}>
           Why didn't it run?
         </MenuItem>
-        <MenuItem className="menu-item" onClick={() => navigate(`${path}/history`)}>
-          Change history
+        <MenuItem className="menu-item" onClick={() => navigate(activityPath(name))}>
+          Activity
         </MenuItem>
         {mayChange && (
           <>

@@ -1,23 +1,24 @@
 import { lazy, Suspense, startTransition, useCallback, useMemo, useRef, useState } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { everyJob } from '../../../api/job-selection.ts';
+import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { Confirm } from '../../../components/confirm.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
-import { JobNames } from '../../../components/job-names.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { useTitle } from '../../../components/use-title.ts';
-import { countText, locale } from '../../../format/formats.ts';
+import { locale } from '../../../format/formats.ts';
 import { useKeys } from '../../../layout/keys.ts';
+import { ActivityLink } from '../../activity/link.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
+import { dialog } from '../../reruns/start.ts';
 import { Empty } from './empty.tsx';
 import { Filters } from './filters.tsx';
 import { isFiltered, type JobFilter, noFilter, selectionOf } from './job-filter.ts';
 import { JobList, type ListHandle } from './job-list.tsx';
 import type { RowActions } from './job-row.tsx';
 import { ListFooter, Undo } from './list-footer.tsx';
-import { RecentChanges } from './recent-changes.tsx';
 import { Refusal } from './refusal.tsx';
 import { type RunChoice, StopRuns } from './stop-runs.tsx';
 import { useHold } from './use-hold.ts';
@@ -41,7 +42,6 @@ export function Jobs() {
   const { act, doing, refused, forget, undoable, undo, started } = useJobActions();
   const [toDelete, setToDelete] = useState<readonly string[] | null>(null);
   const [toChange, setToChange] = useState<readonly string[] | null>(null);
-  const [toRun, setToRun] = useState<readonly string[] | null>(null);
   const [toStop, setToStop] = useState<RunChoice | null>(null);
   const listed = useListedJobs(filter, pages, () => list.current?.isHeld() ?? false);
   const { total, loaded } = listed;
@@ -60,7 +60,8 @@ export function Jobs() {
     if (!(kind === 'run' ? mayRun : mayChange)) return;
     if (kind === 'delete') setToDelete(jobs);
     else if (kind === 'change') setToChange(jobs);
-    else if (kind === 'run' && jobs.length > 1) setToRun(jobs);
+    else if (kind === 'run' && jobs.length > 1 && jobs.length <= bulkChangeNames)
+      dialog.ask({ runs: jobs.map((job) => ({ job })), startNew: (names) => void act('run', names) });
     else act(kind, jobs, { selection: selectionFor(jobs) }).catch(() => undefined);
   };
   const actions = useStableActions(start, selection);
@@ -80,7 +81,7 @@ export function Jobs() {
       <>
         <div className="head jobs-head">
           <span className="push" />
-          <RecentChanges undo={undo} />
+          <ActivityLink />
         </div>
         <Refusal refused={refused} start={start} forget={forget} />
         <Empty />
@@ -94,7 +95,7 @@ export function Jobs() {
         <h1>Jobs</h1>
         <span className="quiet">{total?.toLocaleString(locale)}</span>
         <span className="push" />
-        <RecentChanges undo={undo} />
+        <ActivityLink />
         <FormLink className="button main" href="/new">
           <Icon name="plus" />
           New job
@@ -150,18 +151,6 @@ export function Jobs() {
           />
         </Suspense>
       )}
-      {toRun !== null && (
-        <Confirm
-          title={`Start ${countText(toRun.length, 'run')}?`}
-          label="Start"
-          onConfirm={() => void act('run', toRun)}
-          onClose={() => setToRun(null)}
-          isHarmless
-        >
-          <JobNames names={toRun} />
-          <p className="quiet">Jobs that follow them start as usual.</p>
-        </Confirm>
-      )}
       {toStop !== null && <StopRuns choice={toStop} onClose={() => setToStop(null)} />}
       {toDelete !== null && (
         <ConfirmDeletion
@@ -202,8 +191,8 @@ function ConfirmDeletion({ jobs, onConfirm, onClose }: DeletionProps) {
       onClose={onClose}
     >
       <p>
-        You can restore the {isOne ? 'job' : 'jobs'} under Recent changes, but not the stored runs and their output.
-        Active runs continue.
+        You can restore the {isOne ? 'job' : 'jobs'} under Activity, but not the stored runs and their output. Active
+        runs continue.
       </p>
     </Confirm>
   );

@@ -12,11 +12,11 @@ import {
   undoChange,
 } from '../../../api/bulk-changes.ts';
 import { type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
-import { type RunToRepeat, startRerun } from '../../../api/reruns.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useWho } from '../../../api/session.ts';
 import { loadActiveRuns } from '../../../api/stop-runs.ts';
 import { locale } from '../../../format/formats.ts';
+import { type RunToStart, rerunOrAsk } from '../../reruns/start.ts';
 import { type JobPage, LISTED, without } from './steady-order.ts';
 
 export interface Doing {
@@ -130,17 +130,20 @@ export function useJobActions() {
     }
   };
   /**
-   * Repeats a run that has not succeeded, with the same scheduled time and input. Returns false if this is not possible
-   * or not necessary.
+   * Repeats a run that has not succeeded, with the same scheduled time and input. Returns false if it hasn't
+   * started, for example because the user has to confirm the jobs that follow it.
    */
-  const repeat = async (run: RunToRepeat): Promise<boolean> => {
+  const repeat = async (run: RunToStart): Promise<boolean> => {
     setRefused(null);
     setBusy(true);
-    const notStarted = await startRerun([run]);
-    setBusy(false);
-    if (notStarted !== null)
-      setRefused({ title: notStarted.title, message: notStarted.reason, job: run.job, code: '' });
-    return notStarted === null;
+    try {
+      return await rerunOrAsk([run]);
+    } catch (error) {
+      setRefused({ title: 'No job was started.', ...reasonOf(error), job: run.job });
+      return false;
+    } finally {
+      setBusy(false);
+    }
   };
   /**
    * Runs a job again with the input of an earlier run. If that run didn't succeed, the new run also has the same

@@ -9,7 +9,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
 import { useTitle } from '../../../components/use-title.ts';
-import { jobPath, runPath, runState } from '../../../format/job-state.ts';
+import { activityPath, jobPath, runPath, runState } from '../../../format/job-state.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { useJobActions } from '../../jobs/list/use-job-actions.ts';
 import { Facts } from './facts.tsx';
@@ -106,7 +106,7 @@ function Suspicion({ comparison: { run, good, settings, changed_by: changes } }:
   const oldest = changes.at(-1);
   const isSameNode = run.node_name === good.node_name;
   if (latest !== undefined && oldest !== undefined && settings.length > 0) {
-    const history = `${jobPath(run.job_name)}/history?before=${encodeURIComponent(oldest.id)}`;
+    const history = `${activityPath(run.job_name)}&before=${encodeURIComponent(oldest.id)}`;
     const when = minuteWords(latest.at).replace('Today', 'today');
     const isOlder = Date.parse(good.started_at) < Date.parse(run.started_at);
     return (

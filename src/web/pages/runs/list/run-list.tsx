@@ -116,11 +116,7 @@ export function RunList({ summary, view, change, team }: Props) {
       {rows.length > 0 && (
         <RunTable sort={sort} isDescending={isDescending} sortBy={(one: Sort) => change({ sort: one })}>
           {rows.map((run) => (
-            <Row
-              key={`${run.job} ${run.scheduled_at} ${run.execution ?? ''}`}
-              run={run}
-              time={time}
-            />
+            <Row key={`${run.job} ${run.scheduled_at} ${run.execution ?? ''}`} run={run} time={time} />
           ))}
         </RunTable>
       )}
@@ -167,6 +163,7 @@ function Row({ run, time }: RowProps) {
       <td className="one-line why" title={why}>
         {why}
       </td>
+      <td className="only-wide" />
     </tr>
   );
 }

@@ -1,5 +1,4 @@
 import { useEffect } from 'react';
-import { Link } from 'wouter';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { useNow } from '../../../components/use-now.ts';
@@ -8,6 +7,7 @@ import { useTeam } from '../../../components/use-team.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
+import { ActivityLink } from '../../activity/link.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { CopyLink } from './copy-link.tsx';
 import { Filters } from './filters.tsx';
@@ -53,9 +53,7 @@ export default function RunsPage() {
       <div className="head">
         <h1>Runs</h1>
         <span className="push" />
-        <Link className="button low plain" href="/runs/reruns">
-          Reruns
-        </Link>
+        <ActivityLink />
         <CopyLink view={view} />
       </div>
       <Filters view={view} change={change} />

@@ -9,7 +9,7 @@ import { bytes, memory } from '../../../format/bytes.ts';
 import { duration } from '../../../format/duration.ts';
 import { dateFormat, locale, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
-import { chainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
+import { activityPath, chainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 import { StoredOutput } from './stored-output.tsx';
@@ -203,7 +203,7 @@ function Details({ run, job, changes }: DetailsProps) {
     [
       'Definition',
       definition?.at != null && (
-        <Link className="link" href={`${jobPath(run.job_name)}/history`}>
+        <Link className="link" href={activityPath(run.job_name)}>
           {minuteWords(definition.at)}
         </Link>
       ),

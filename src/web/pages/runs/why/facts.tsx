@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { StateIcon } from '../../../components/state.tsx';
-import { jobPath } from '../../../format/job-state.ts';
+import { activityPath } from '../../../format/job-state.ts';
 import { specWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { briefTime } from './local-time.ts';
@@ -69,7 +69,7 @@ function textOf({ job }: Explanation, fact: Fact): ReactNode {
     return (
       <>
         {schedule === '' ? text.replace(/\. .*$/, '') : `${words}, ${timezone}`}.{' '}
-        <Link className="link" href={`${jobPath(job)}/history`}>
+        <Link className="link" href={activityPath(job)}>
           {by === '' ? 'History' : `${created ? 'Created' : 'Changed'} by ${by}`}
         </Link>
       </>

@@ -1,0 +1,94 @@
+import { useState } from 'react';
+import { Link, useSearchParams } from 'wouter';
+import { useRefusal } from '../../api/session.ts';
+import { DocLink } from '../../components/doc-link.tsx';
+import { Notice } from '../../components/notice.tsx';
+import { SearchField } from '../../components/search-field.tsx';
+import { useTitle } from '../../components/use-title.ts';
+import { jobPath } from '../../format/job-state.ts';
+import { EntryRow, useActivity, withKeys } from './entries.tsx';
+import { Restore, useVersions } from './versions.tsx';
+
+const pageSize = 50;
+/** The server returns no more entries than this. Older ones can be found with the search. */
+const maxEntries = 5_000;
+
+/** Shows who has changed, run and stopped what, with Undo and Stop. For a single job, also its earlier definitions. */
+export default function ActivityPage() {
+  const [parameters, setParameters] = useSearchParams();
+  const [job, search] = [parameters.get('job') ?? '', parameters.get('q') ?? ''];
+  useTitle(job === '' ? 'Activity' : `Activity of ${job}`);
+  const isAdmin = useRefusal('admin') === null;
+  const [limit, setLimit] = useState(pageSize);
+  const { answer, error, renew } = useActivity(job, limit, search);
+  const versions = useVersions(job);
+  const [picked, setPicked] = useState<string | undefined>();
+  // A link to this page may contain the ID of a change. The version before that change is then selected.
+  const linked = versions.find((_, at) => at > 0 && versions[at - 1]?.change.id === parameters.get('before'));
+  const chosen = versions.find(({ change }) => change.id === picked) ?? linked;
+  const show = (q: string): void => setParameters({ ...(job && { job }), ...(q && { q }) }, { replace: true });
+  const close = (): void => {
+    setPicked(undefined);
+    show(search);
+    renew();
+  };
+  return (
+    <>
+      <div className="head">
+        <h1 className="one-line">
+          Activity
+          {job !== '' && (
+            <>
+              {' '}
+              of <Link href={jobPath(job)}>{job}</Link>
+            </>
+          )}
+        </h1>
+        {job === '' && !isAdmin && (
+          <span className="quiet">Changes of jobs, and reruns. Only admins can see the whole audit log</span>
+        )}
+        <span className="push" />
+        {job === '' ? (
+          <DocLink page="operate/security#audit-log">About the audit log</DocLink>
+        ) : (
+          <Link className="button plain" href="/activity">
+            All jobs
+          </Link>
+        )}
+      </div>
+      <div className="filters">
+        <SearchField
+          label="Search the activity"
+          placeholder={job === '' ? 'User, action or job' : 'Setting, value or user'}
+          value={search}
+          onChange={show}
+        />
+      </div>
+      {error !== null && (
+        <Notice isBad title={error.status === 404 ? `Job ${job} not found.` : "Couldn't load the activity."}>
+          {error.message}
+        </Notice>
+      )}
+      <section className="panel">
+        <ol className="changes">
+          {withKeys(answer?.body.entries ?? []).map(([key, entry]) => (
+            <EntryRow
+              key={key}
+              entry={entry}
+              version={versions.find(({ change }) => entry.job === job && change.id === entry.change?.id)}
+              restore={() => setPicked(entry.change?.id)}
+              renew={renew}
+            />
+          ))}
+        </ol>
+        {answer?.body.entries.length === 0 && <p className="quiet">No entries match.</p>}
+        {answer?.body.has_more === true && limit < maxEntries && (
+          <button className="button" type="button" onClick={() => setLimit(Math.min(maxEntries, limit * 2))}>
+            Show more
+          </button>
+        )}
+      </section>
+      {chosen !== undefined && <Restore job={job} version={chosen} onClose={close} />}
+    </>
+  );
+}

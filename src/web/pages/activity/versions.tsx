@@ -1,0 +1,131 @@
+import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
+import type { Job, JobChange, RecentExecution } from '../../../../dist/api-types.d.ts';
+import { request } from '../../api/client.ts';
+import { useLiveQuery } from '../../api/live.ts';
+import { maxRetentionCount } from '../../api/server-limits.ts';
+import { ActionButton } from '../../components/action-button.tsx';
+import { Problem } from '../../components/dialog-parts.tsx';
+import { combined, Diff, reversed, type Setting } from '../../components/diff.tsx';
+import { RunStrip } from '../../components/run-strip.tsx';
+import { useAttempt } from '../../components/use-attempt.ts';
+import { countText } from '../../format/formats.ts';
+import { isUnwell, nextRun, runState } from '../../format/job-state.ts';
+import { stateWords } from '../../format/states.ts';
+import { minuteWords } from '../../format/time-of-day.ts';
+import { isExecution } from '../jobs/job/runs.tsx';
+
+/** A definition that a job has had. */
+export interface Version {
+  readonly change: JobChange;
+  readonly isCurrent: boolean;
+  /** The runs between this change and the next one. */
+  readonly runs: readonly RecentExecution[];
+  /** The differences from the current version. */
+  readonly settings: readonly Setting[];
+}
+
+/** Loads the versions of a job, latest first. Empty if `job` is. */
+export function useVersions(job: string): readonly Version[] {
+  const { answer, isPrevious } = useLiveQuery(
+    'GET /v1/jobs/{job}/changes',
+    {},
+    { path: { job }, concerns: (event) => event.topic === 'job' && event.job === job, restMs: 250, isOff: job === '' },
+  );
+  const changes = isPrevious ? [] : (answer?.body ?? []);
+  const exists = changes.length > 0 && changes[0]?.type !== 'deleted';
+  const executions = useLiveQuery(
+    'GET /v1/executions',
+    { job, _end: maxRetentionCount },
+    { concerns: (event) => event.job === job && event.topic === 'execution', restMs: 5_000, isOff: !exists },
+  );
+  const runs = (executions.answer?.body ?? []).filter(isExecution);
+  return changes.map((change, index) => {
+    const fromMs = change.at === null ? 0 : Date.parse(change.at);
+    const toMs = index === 0 ? Number.POSITIVE_INFINITY : Date.parse(changes[index - 1]?.at ?? '');
+    return {
+      change,
+      isCurrent: index === 0 && exists,
+      runs: runs.filter(({ started_at: at }) => Date.parse(at) >= fromMs && Date.parse(at) < toMs),
+      settings: reversed(combined(changes.slice(0, index).map(({ settings }) => settings))),
+    };
+  });
+}
+
+const drawnRuns = 36;
+
+const isUnderWay = ({ state }: RecentExecution): boolean => state === 'running';
+
+/** Shows whether a version has worked. */
+export function Since({ runs }: { readonly runs: readonly RecentExecution[] }) {
+  if (runs.length === 0) return <p className="quiet">No stored runs</p>;
+  const failed = runs.filter((run) => isUnwell(runState(run))).length;
+  const bars = runs.map((run) =>
+    run.state === 'running' ? run : { ...run, duration_ms: Date.parse(run.finished_at) - Date.parse(run.started_at) },
+  );
+  const count = `${runs.length}${runs.length === maxRetentionCount ? ' or more' : ''} ${runs.length === 1 ? 'run' : 'runs'}`;
+  const [only] = runs.length === 1 ? runs : [];
+  const result = failed === 0 ? (runs.some(isUnderWay) ? 'none failed' : 'all succeeded') : `${failed} failed`;
+  return (
+    <>
+      <RunStrip runs={bars} places={Math.min(drawnRuns, runs.length)} nowMs={Date.now()} />
+      <p className={failed === runs.length ? 'failed' : 'quiet'}>
+        {only === undefined ? `${count}, ${result}` : `1 run: ${stateWords[runState(only)].toLowerCase()}`}
+      </p>
+    </>
+  );
+}
+
+/** Settings that determine when the job runs. */
+const timingKeys = /^(?:schedule|timezone|parent_job|after|starts_at|expires_at|clock_change|calendars)\b/;
+
+/** Describes when a restored version takes effect. The next run is only mentioned if the job will be due again. */
+function effectOf(job: Job, settings: readonly Setting[]): string {
+  const disabled = settings.find(({ key }) => key === 'disabled');
+  if (disabled === undefined ? job.disabled : disabled.after !== null)
+    return disabled === undefined ? 'The job stays disabled. ' : 'The job will be disabled. ';
+  if (disabled !== undefined) return 'The job will be enabled. ';
+  if (settings.some(({ key }) => timingKeys.test(key))) return 'The schedule changes immediately. ';
+  const next = nextRun(job);
+  return next.type === 'due' ? `Applies from the next run, ${minuteWords(next.at).replace('Today', 'today')}. ` : '';
+}
+
+interface RestoreProps {
+  readonly job: string;
+  readonly version: Version;
+  readonly onClose: () => void;
+}
+
+export function Restore({ job, version: { change, settings }, onClose }: RestoreProps) {
+  const { attempt, error, isBusy } = useAttempt();
+  const { answer } = useLiveQuery('GET /v1/jobs/{job}', {}, { path: { job }, concerns: (event) => event.job === job });
+  const isDeleted = change.type === 'deleted';
+  const restore = async (): Promise<void> => {
+    await request('POST /v1/jobs/{job}/changes/{change}/restore', { path: { job, change: change.id } });
+    onClose();
+  };
+  const count = countText(settings.length, 'setting');
+  return (
+    <Dialog className="dialog wide" open onClose={onClose} backdrop={<div className="backdrop" />}>
+      <DialogHeading>
+        {isDeleted
+          ? `Restore ${job}?`
+          : `Restore the definition ${change.at === null ? 'from before the first stored change' : `of ${minuteWords(change.at).replace('Today', 'today')}`}?`}
+      </DialogHeading>
+      <DialogDescription render={<div />}>
+        {isDeleted ? 'This restores its definition and counters, but not its runs.' : `${count} will change:`}
+      </DialogDescription>
+      {settings.length > 0 && <Diff settings={settings} />}
+      <p className="quiet">
+        {answer !== undefined && effectOf(answer.body, settings)}
+        You can undo this like any other change.
+      </p>
+      <Problem error={error} />
+      <div className="dialog-buttons">
+        <DialogDismiss className="button">Cancel</DialogDismiss>
+        <ActionButton job={job} className="button main" disabled={isBusy} onClick={() => attempt(restore)}>
+          {isDeleted ? 'Restore job' : `Restore ${count}`}
+        </ActionButton>
+      </div>
+    </Dialog>
+  );
+}

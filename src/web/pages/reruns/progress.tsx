@@ -1,0 +1,109 @@
+import { useState } from 'react';
+import { Link } from 'wouter';
+import type { Operations } from '../../../../dist/api-types.d.ts';
+import { request } from '../../api/client.ts';
+import { useLiveQuery } from '../../api/live.ts';
+import { ActionButton } from '../../components/action-button.tsx';
+import { Confirm } from '../../components/confirm.tsx';
+import { Problem } from '../../components/dialog-parts.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { State } from '../../components/state.tsx';
+import { useAttempt } from '../../components/use-attempt.ts';
+import { countText, locale } from '../../format/formats.ts';
+import { jobPath, whyPath } from '../../format/job-state.ts';
+import { shownRunStates } from '../../format/states.ts';
+import { timeOfDay } from '../../format/time-of-day.ts';
+
+/** Runs that a user has requested together: a rerun, a backfill, a planned run, or the runs after a pause. */
+type Rerun = Operations['GET /v1/reruns']['answer'][number];
+type Step = Operations['GET /v1/reruns/{rerun}']['answer']['steps'][number];
+
+export const useRerun = (id: number) =>
+  useLiveQuery(
+    'GET /v1/reruns/{rerun}',
+    {},
+    { path: { rerun: String(id) }, concerns: ({ topic }) => topic === 'execution' || topic === 'launch' },
+  );
+
+interface Props {
+  readonly rerun: Rerun;
+  readonly title: string;
+  readonly renew: () => void;
+}
+
+/** Shows how many runs have finished and, on request, those that are running, have failed or were cancelled. */
+export function RerunProgress({ rerun }: Pick<Props, 'rerun'>) {
+  const { id, total, waiting, running, succeeded, failed, cancelled, ended_at: endedAt } = rerun;
+  const [isOpen, setOpen] = useState(false);
+  const ended = total - waiting - running;
+  const facts = [
+    endedAt === null
+      ? `${ended.toLocaleString(locale)} of ${countText(total, 'run')} finished`
+      : countText(total, 'run'),
+    ...(failed === 0 ? [] : [`${failed.toLocaleString(locale)} failed`]),
+    ...(cancelled === 0 ? [] : [`${cancelled.toLocaleString(locale)} cancelled`]),
+  ].join(', ');
+  if (total === waiting + succeeded) return <p className="quiet">{facts}</p>;
+  return (
+    <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary>
+        {facts}
+        <Icon name="right" />
+      </summary>
+      {isOpen && <Steps id={id} />}
+    </details>
+  );
+}
+
+export function StopRerun({ rerun: { id, state }, title, renew }: Props) {
+  const { attempt, error, isBusy } = useAttempt();
+  const [isAsking, setAsking] = useState(false);
+  const stop = (): void =>
+    attempt(() => request('DELETE /v1/reruns/{rerun}', { path: { rerun: String(id) } }).finally(renew));
+  if (state !== 'running') return state === 'stopping' && <span className="quiet">Stopping</span>;
+  return (
+    <>
+      <Problem error={error} />
+      <ActionButton needs="runner" className="button low" disabled={isBusy} onClick={() => setAsking(true)}>
+        Stop…<span className="only-reader">: {title}</span>
+      </ActionButton>
+      {isAsking && (
+        <Confirm title="Cancel waiting runs?" label="Cancel runs" onConfirm={stop} onClose={() => setAsking(false)}>
+          <p>{title}: active runs continue, and the others won't start.</p>
+        </Confirm>
+      )}
+    </>
+  );
+}
+
+function Steps({ id }: { readonly id: number }) {
+  const { answer, error } = useRerun(id);
+  const steps = (answer?.body.steps ?? []).filter(({ state }) => state !== 'waiting' && state !== 'succeeded');
+  if (answer === undefined && error !== null) return <p role="alert">{error.message}</p>;
+  return (
+    <ul className="problem-jobs">
+      {steps.map((step) => (
+        <StepItem key={`${step.job} ${step.scheduled_at}`} step={step} />
+      ))}
+    </ul>
+  );
+}
+
+const StepItem = ({ step: { job, scheduled_at: at, state, reason } }: { readonly step: Step }) => (
+  <li>
+    <Link className="one-line" href={jobPath(job)}>
+      {job}
+    </Link>
+    {state === 'cancelled' ? (
+      <span className="quiet one-line" title={reason}>
+        Cancelled: {reason}
+      </span>
+    ) : (
+      <State state={shownRunStates[state]} />
+    )}
+    <span className="quiet">{timeOfDay(at)}</span>
+    <Link className="link" href={whyPath(job, at)}>
+      Why?<span className="only-reader">: {job}</span>
+    </Link>
+  </li>
+);
