@@ -129,7 +129,8 @@ export class JobLoads {
     const { name, owner, schedule, timezone, pool } = job;
     const tags = neededTags(job);
     const latest = this.#state.latestExecutions(name, USUAL_RUNS);
-    const usual = usualMs(latest) ?? 0;
+    const known = usualMs(latest);
+    const usual = known === null ? 0 : Math.max(1, known);
     const durations = usual < LONG_MS ? [] : durationsOf(this.#state.latestExecutions(name, TREND_RUNS));
     // The only due time of the job has passed.
     const isOver = /@at |@after /.test(schedule) && job.next[0] === ZERO_INSTANT[0];

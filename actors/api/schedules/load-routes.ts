@@ -15,7 +15,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { effectiveMove, moveSchedule } from '../../../src/schedule/moved-schedule.ts';
-import { type PlannedChain, type PlannedLoad, spreadChains } from '../../../src/state/schedules/planned-load.ts';
+import { busyNodes, type PlannedChain, spreadChains } from '../../../src/state/schedules/planned-load.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { describeError } from '../server/errors.ts';
 import { reject } from '../server/refusals.ts';
@@ -40,14 +40,18 @@ const STEPS = PERIOD_MINUTES / STEP_MINUTES;
 const perStep = listOf(count);
 const peak = objectOf({ at: time, runs: count });
 const loadMembers = {
-  runs: { ...perStep, description: 'Highest number of active executions in each step.' },
+  runs: {
+    ...perStep,
+    description: 'Average number of active executions in the busiest minute of each step, rounded up.',
+  },
+  matching_nodes: { ...count, description: 'Number of running nodes on which any of the expected jobs can run.' },
   busy_nodes: {
     ...perStep,
-    description: 'Highest number of nodes on which jobs run in each step, if the jobs are distributed evenly.',
+    description: 'Number of matching nodes on which jobs run in each step, if the jobs are distributed evenly.',
   },
   pools: {
-    ...listOf(objectOf({ name: text, size: nullable(count), runs: perStep })),
-    description: `Active executions of each pool, and its limit. At most ${limits.listedPoolLoads} pools.`,
+    ...listOf(objectOf({ name: text, size: nullable(count), runs: perStep, waiting: perStep })),
+    description: `Active executions of each pool, its limit, and the due executions that exceed it. At most ${limits.listedPoolLoads} pools.`,
   },
   peak: { ...peak, description: 'When the most executions are active.' },
 };
@@ -90,7 +94,7 @@ const getLoad = route('GET /v1/forecast/load', {
           from: timeOf(forecast.fromMs),
           step_seconds: STEP_MINUTES * 60,
           nodes: forecast.nodes,
-          ...loadJson(services, forecast, forecast.load),
+          ...loadJson(services, forecast),
           slower: slowerJobs(forecast, caller),
         }),
       ),
@@ -240,7 +244,7 @@ const planLoad = route('POST /v1/forecast/plan', {
     return ({ answer }) =>
       forecastLoad(services, fromMs, (forecast) => {
         const { movable, problems } = selectChains(forecast, caller, jobs);
-        const before = loadJson(services, forecast, forecast.load);
+        const before = loadJson(services, forecast);
         for (const { chain } of movable) forecast.load.add(chain, -1);
         const finish = (moves: readonly number[]): void => {
           const moved = movable.map(({ name, chain, load }, at) => {
@@ -257,7 +261,7 @@ const planLoad = route('POST /v1/forecast/plan', {
             from: timeOf(fromMs),
             step_seconds: STEP_MINUTES * 60,
             before,
-            after: loadJson(services, forecast, forecast.load),
+            after: loadJson(services, forecast),
             each: Object.fromEntries(changed.map(({ job, after: schedule }) => [job, { schedule }])),
             moved_minutes: Object.fromEntries(
               changed.map(({ job, minutes, after }) => [job, effectiveMove(after, minutes)]),
@@ -269,7 +273,7 @@ const planLoad = route('POST /v1/forecast/plan', {
         if (window === undefined) finish(movable.map(() => byMinutes ?? 0));
         else {
           const chains = movable.map(({ chain }) => chain);
-          runInSlices(spreadChains(chains, forecast.load.executions(), window), services.after, finish);
+          runInSlices(spreadChains(chains, forecast.load.expected().executions, window), services.after, finish);
         }
       });
   },
@@ -310,35 +314,40 @@ function selectChains({ chains, loads }: Forecast, caller: Caller | null, jobs: 
 
 const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
 
-/** Returns the highest value of each step. */
+/** Sums of fractions can be slightly too large, which must not add an execution. */
+const ROUNDING_ERROR = 1e-9;
+
+/** Returns the value of the busiest minute in each step, rounded up. */
 function stepsOf(perMinute: Float64Array): number[] {
   const minutes = inPeriod(perMinute);
-  return Array.from({ length: STEPS }, (_, step) =>
-    Math.max(...minutes.subarray(step * STEP_MINUTES, (step + 1) * STEP_MINUTES)),
-  );
+  return Array.from({ length: STEPS }, (_, step) => {
+    const most = Math.max(...minutes.subarray(step * STEP_MINUTES, (step + 1) * STEP_MINUTES));
+    return Math.max(0, Math.ceil(most - ROUNDING_ERROR));
+  });
 }
 
-function loadJson(
-  { state }: Pick<Services, 'state'>,
-  { fromMs, nodes, sizeOf }: Forecast,
-  load: PlannedLoad,
-): ValueOf<typeof loadSchema> {
-  const runs = stepsOf(load.executions());
-  const most = Math.max(...runs);
+function loadJson({ state }: Pick<Services, 'state'>, { fromMs, nodesOf, load }: Forecast): ValueOf<typeof loadSchema> {
   const sizes = new Map(state.list('pools').map(({ name, size }) => [name, size]));
-  const pools = [...load.pools()].map(([name, perMinute]) => {
-    const active = stepsOf(perMinute);
-    const size = sizes.get(name) ?? null;
-    return { name, size, runs: active, share: Math.max(...active) / (size ?? Number.POSITIVE_INFINITY) };
+  const expected = load.expected(sizes);
+  const runs = stepsOf(expected.executions);
+  const minutes = inPeriod(expected.executions);
+  const busiest = Math.max(...minutes);
+  const step = Math.floor(minutes.findIndex((value) => value >= busiest - ROUNDING_ERROR) / STEP_MINUTES);
+  const pools = [...expected.pools].map(([name, pool]) => {
+    const [active, waiting, size] = [stepsOf(pool.active), stepsOf(pool.waiting), sizes.get(name) ?? null];
+    const share = (Math.max(...active) + Math.max(...waiting)) / (size ?? Number.POSITIVE_INFINITY);
+    return { name, size, runs: active, waiting, share };
   });
+  const { matching, busy } = busyNodes(expected, nodesOf);
   return {
     runs,
-    busy_nodes: stepsOf(load.busyNodes(sizeOf, nodes)),
+    matching_nodes: matching,
+    busy_nodes: stepsOf(busy),
     pools: pools
       .sort((a, b) => b.share - a.share || (a.name < b.name ? -1 : 1))
       .slice(0, limits.listedPoolLoads)
       .map(({ share: _, ...pool }) => pool),
-    peak: { at: timeOf(wallMs(fromMs + runs.indexOf(most) * STEP_MINUTES * MINUTE_MS)), runs: most },
+    peak: { at: timeOf(wallMs(fromMs + step * STEP_MINUTES * MINUTE_MS)), runs: Math.max(...runs) },
   };
 }
 

@@ -23,7 +23,8 @@ export interface Forecast {
   /** Chains by the job that starts them. */
   readonly chains: ReadonlyMap<JobName, PlannedChain>;
   readonly nodes: number;
-  readonly sizeOf: (place: string) => number;
+  /** Returns the numbers of the running nodes that match a place. */
+  readonly nodesOf: (place: string) => readonly number[];
 }
 
 type Sources = Pick<Services, 'jobLoads' | 'rules' | 'cluster' | 'after'>;
@@ -31,17 +32,19 @@ type Sources = Pick<Services, 'jobLoads' | 'rules' | 'cluster' | 'after'>;
 /** Computes the load for 24 hours from `fromMs` on. */
 export function forecastLoad(sources: Sources, fromMs: WallMs, done: (forecast: Forecast) => void): void {
   const live = liveTags(sources.cluster.regionMembers()).all;
-  const sizes = new Map<string, number>();
-  const sizeOf = (place: string): number => {
-    const known = sizes.get(place);
+  const places = new Map<string, readonly number[]>();
+  const nodesOf = (place: string): readonly number[] => {
+    const known = places.get(place);
     if (known !== undefined) return known;
-    const size = live.filter((own) => matchesTags({ tags: JSON.parse(place) }, own)).length;
-    sizes.set(place, size);
-    return size;
+    const tags = JSON.parse(place);
+    const nodes = live.flatMap((own, at) => (matchesTags({ tags }, own) ? [at] : []));
+    places.set(place, nodes);
+    return nodes;
   };
+  const sizeOf = (place: string): number => nodesOf(place).length;
   sources.jobLoads.read((loads) =>
     runInSlices(compute(sources, fromMs, loads, sizeOf), sources.after, ({ load, chains }) =>
-      done({ fromMs, load, loads, chains, nodes: live.length, sizeOf }),
+      done({ fromMs, load, loads, chains, nodes: live.length, nodesOf }),
     ),
   );
 }

@@ -41,7 +41,7 @@ async function showLoad({ api, json }: ApiOptions, host: CliHost): Promise<void>
     const fromMs = Date.parse(textOf(load, 'from'));
     const rows = Array.from({ length: Math.ceil(numbersIn(load.runs).length / perHour) }, (_, hour) => [
       { text: shownTime(new Date(fromMs + hour * hourMs).toISOString()) },
-      { text: `${mostIn(load.busy_nodes, hour)} of ${numberOf(load, 'nodes')}` },
+      { text: `${mostIn(load.busy_nodes, hour)} of ${numberOf(load, 'matching_nodes') || numberOf(load, 'nodes')}` },
       { text: String(mostIn(load.runs, hour)) },
       ...pools.map((pool) => ({ text: `${mostIn(pool.runs, hour)} of ${numberOf(pool, 'size')}` })),
     ]);

@@ -6,6 +6,7 @@ export type Start = readonly [minute: number, times: number];
 /** What a job needs while it is running. */
 export interface JobDemand {
   readonly job: JobName;
+  /** 0 if the duration is unknown. */
   readonly durationMs: number;
   /** The number of nodes on which the job runs at the same time. */
   readonly nodes: number;
@@ -24,8 +25,11 @@ export interface PlannedChain {
 
 const MINUTE_MS = 60_000;
 
-/** Counts how many executions are active in each minute. Adding a run takes the same time, however long it is. */
-class ActiveCounts {
+/**
+ * Counts for how many ms executions are active in each minute, summed over the executions. Adding a run takes the same
+ * time, however long it is.
+ */
+class ActiveTimes {
   /** The changes of the number from one minute to the next. */
   readonly #changes: Float64Array;
 
@@ -52,70 +56,132 @@ class ActiveCounts {
   }
 }
 
-/**
- * Returns in which minutes a run is active, and how many executions of a job are active at the same time. Starts of
- * one job in the same minute only overlap if the job takes longer than the time between them.
- */
-function activity({ durationMs, nodes }: JobDemand, afterMs: number, [minute, times]: Start) {
-  const startMs = minute * MINUTE_MS + afterMs;
-  const from = Math.floor(startMs / MINUTE_MS);
-  const to = Math.max(from + 1, Math.ceil((startMs + durationMs) / MINUTE_MS));
-  const overlapping = durationMs >= MINUTE_MS ? times : Math.min(times, Math.ceil((times * durationMs) / MINUTE_MS));
-  return { from, to, count: Math.max(1, overlapping) * nodes };
+/** In each minute from `from` to before `to`, executions are active for a total of `ms`. */
+interface Activity {
+  readonly from: number;
+  readonly to: number;
+  readonly ms: number;
 }
 
-/** The number of busy nodes and pools in each minute of a period. */
+/**
+ * Returns the activity of a job that starts in a minute: in its first minute, the whole ones, and its last one. If the
+ * duration is unknown, the job counts as active for that one minute, however often it starts.
+ */
+function activity({ durationMs, nodes }: JobDemand, afterMs: number, [minute, times]: Start): readonly Activity[] {
+  const startMs = minute * MINUTE_MS + afterMs;
+  const first = Math.floor(startMs / MINUTE_MS);
+  if (durationMs === 0) return [{ from: first, to: first + 1, ms: MINUTE_MS * nodes }];
+  const endMs = startMs + durationMs;
+  const last = Math.floor(endMs / MINUTE_MS);
+  const count = times * nodes;
+  if (last === first) return [{ from: first, to: first + 1, ms: durationMs * count }];
+  return [
+    { from: first, to: first + 1, ms: ((first + 1) * MINUTE_MS - startMs) * count },
+    { from: first + 1, to: last, ms: MINUTE_MS * count },
+    { from: last, to: last + 1, ms: (endMs - last * MINUTE_MS) * count },
+  ].filter(({ ms }) => ms > 0);
+}
+
+/** The average number of executions in each minute. */
+export interface ExpectedLoad {
+  readonly executions: Float64Array;
+  /** The active executions by the place of their jobs. */
+  readonly places: ReadonlyMap<string, Float64Array>;
+  /** `waiting`: the executions that are due, but exceed the size of the pool. */
+  readonly pools: ReadonlyMap<string, { readonly active: Float64Array; readonly waiting: Float64Array }>;
+}
+
+function entryOf<Value>(all: Map<string, Value>, key: string, create: () => Value): Value {
+  const known = all.get(key) ?? create();
+  all.set(key, known);
+  return known;
+}
+
+/** The load in each minute of a period, weighted by the durations of the jobs. */
 export class PlannedLoad {
   readonly #minutes: number;
-  readonly #all: ActiveCounts;
-  readonly #places = new Map<string, ActiveCounts>();
-  readonly #pools = new Map<string, ActiveCounts>();
+  /** By pool, and then by place. */
+  readonly #demand = new Map<string, Map<string, ActiveTimes>>();
 
   constructor(minutes: number) {
     this.#minutes = minutes;
-    this.#all = new ActiveCounts(minutes);
   }
 
   /** Adds the runs of a chain. `sign` is -1 to remove them again. `laterBy`: by how many minutes the chain is moved. */
   add({ starts, jobs }: PlannedChain, sign: 1 | -1 = 1, laterBy = 0): void {
     for (const job of jobs) {
-      const place = this.#countsOf(this.#places, job.place);
-      const pool = job.pool === '' ? null : this.#countsOf(this.#pools, job.pool);
-      for (const start of starts) {
-        const { from, to, count } = activity(job, job.afterMs, start);
-        for (const counts of [this.#all, place, pool]) counts?.add(from + laterBy, to + laterBy, sign * count);
+      const places = entryOf(this.#demand, job.pool, () => new Map<string, ActiveTimes>());
+      const times = entryOf(places, job.place, () => new ActiveTimes(this.#minutes));
+      for (const start of starts)
+        for (const { from, to, ms } of activity(job, job.afterMs, start))
+          times.add(from + laterBy, to + laterBy, sign * ms);
+    }
+  }
+
+  /** Work that exceeds the size of its pool is done in the following minutes. Pools without a size have no limit. */
+  expected(sizes: ReadonlyMap<string, number> = new Map()): ExpectedLoad {
+    const series = (): Float64Array => new Float64Array(this.#minutes);
+    const [executions, places] = [series(), new Map<string, Float64Array>()];
+    const pools = new Map<string, { readonly active: Float64Array; readonly waiting: Float64Array }>();
+    for (const [pool, demand] of this.#demand) {
+      const size = sizes.get(pool) ?? Number.POSITIVE_INFINITY;
+      const [active, waiting] = [series(), series()];
+      const queues = [...demand].map(([place, times]) => ({
+        due: times.values(),
+        done: entryOf(places, place, series),
+        left: 0,
+      }));
+      for (let minute = 0; minute < this.#minutes; minute += 1) {
+        let [due, wanted] = [0, 0];
+        for (const queue of queues) {
+          const added = (queue.due[minute] ?? 0) / MINUTE_MS;
+          queue.left += added;
+          due += added;
+          wanted += queue.left;
+        }
+        const share = wanted > size ? size / wanted : 1;
+        for (const queue of queues) {
+          queue.done[minute] = (queue.done[minute] ?? 0) + queue.left * share;
+          queue.left -= queue.left * share;
+        }
+        active[minute] = wanted * share;
+        waiting[minute] = Math.max(0, due - size);
+        executions[minute] = (executions[minute] ?? 0) + wanted * share;
+      }
+      if (pool !== '') pools.set(pool, { active, waiting });
+    }
+    return { executions, places, pools };
+  }
+}
+
+/**
+ * Returns the number of nodes that match any of the places, and how many of them are busy in each minute if the jobs are
+ * distributed evenly. `nodesOf` returns the numbers of the nodes that match a place.
+ */
+export function busyNodes(
+  { executions, places }: ExpectedLoad,
+  nodesOf: (place: string) => readonly number[],
+): { readonly matching: number; readonly busy: Float64Array } {
+  const demands = [...places].map(([place, active]) => ({ nodes: nodesOf(place), active }));
+  // Jobs with few nodes get theirs first, because the other jobs can run elsewhere.
+  demands.sort((a, b) => a.nodes.length - b.nodes.length);
+  const busy = new Float64Array(executions.length);
+  const matching = new Set(demands.flatMap(({ nodes }) => nodes));
+  const used = new Float64Array(Math.max(-1, ...matching) + 1);
+  for (let minute = 0; minute < busy.length; minute += 1) {
+    used.fill(0);
+    for (const { nodes, active } of demands) {
+      let left = active[minute] ?? 0;
+      for (const node of nodes) {
+        if (left <= 0) break;
+        const taken = Math.min(left, 1 - (used[node] ?? 0));
+        used[node] = (used[node] ?? 0) + taken;
+        busy[minute] = (busy[minute] ?? 0) + taken;
+        left -= taken;
       }
     }
   }
-
-  #countsOf(all: Map<string, ActiveCounts>, key: string): ActiveCounts {
-    const known = all.get(key) ?? new ActiveCounts(this.#minutes);
-    all.set(key, known);
-    return known;
-  }
-
-  /** The number of active executions in each minute. */
-  executions(): Float64Array {
-    return this.#all.values();
-  }
-
-  pools(): ReadonlyMap<string, Float64Array> {
-    return new Map([...this.#pools].map(([name, counts]) => [name, counts.values()]));
-  }
-
-  /**
-   * The number of nodes on which at least one job runs, if the jobs are distributed evenly. `sizeOf` returns the number
-   * of nodes in a place, and `nodes` is the number of all nodes.
-   */
-  busyNodes(sizeOf: (place: string) => number, nodes: number): Float64Array {
-    const busy = new Float64Array(this.#minutes);
-    for (const [place, counts] of this.#places) {
-      const size = sizeOf(place);
-      for (const [minute, active] of counts.values().entries())
-        busy[minute] = Math.min(nodes, (busy[minute] ?? 0) + Math.min(size, active));
-    }
-    return busy;
-  }
+  return { matching: matching.size, busy };
 }
 
 /** Returns for each chain by how many minutes to move it, from 0 to `window`, so that as few runs as possible overlap. */
@@ -124,19 +190,20 @@ export function* spreadChains(
   others: Float64Array,
   window: number,
 ): Generator<void, readonly number[]> {
-  const active = others.slice();
+  // Whole numbers, so that rounding errors don't make one of two equal times look better.
+  const active = others.map((executions) => Math.round(executions * MINUTE_MS));
   const weightOf = ({ jobs }: PlannedChain): number =>
     jobs.reduce((sum, { durationMs, nodes }) => sum + durationMs * nodes, 0);
   // Long runs are placed first, because short ones fit into the gaps between them.
   const order = chains.map((chain, at) => ({ chain, at })).sort((a, b) => weightOf(b.chain) - weightOf(a.chain));
   const moves = chains.map(() => 0);
   for (const { chain, at } of order) {
-    const runs = chain.jobs.flatMap((job) => chain.starts.map((start) => activity(job, job.afterMs, start)));
+    const runs = chain.jobs.flatMap((job) => chain.starts.flatMap((start) => activity(job, job.afterMs, start)));
     const peakAt = (laterBy: number): number => {
       let peak = 0;
-      for (const { from, to, count } of runs)
+      for (const { from, to, ms } of runs)
         for (let minute = Math.max(0, from + laterBy); minute < Math.min(active.length, to + laterBy); minute += 1)
-          peak = Math.max(peak, (active[minute] ?? 0) + count);
+          peak = Math.max(peak, (active[minute] ?? 0) + ms);
       return peak;
     };
     let [best, bestPeak] = [0, peakAt(0)];
@@ -145,9 +212,9 @@ export function* spreadChains(
       if (peak < bestPeak) [best, bestPeak] = [laterBy, peak];
     }
     moves[at] = best;
-    for (const { from, to, count } of runs)
+    for (const { from, to, ms } of runs)
       for (let minute = Math.max(0, from + best); minute < Math.min(active.length, to + best); minute += 1)
-        active[minute] = (active[minute] ?? 0) + count;
+        active[minute] = (active[minute] ?? 0) + ms;
     yield;
   }
   return moves;

@@ -10,14 +10,12 @@ import { Problem, Select } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
 import type { Period } from '../../components/time-axis.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
-import { useTitle } from '../../components/use-title.ts';
 import { roughly } from '../../format/duration.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { jobPath } from '../../format/job-state.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
-import { ForecastChart } from './forecast-chart.tsx';
-import { useLoad } from './load-panel.tsx';
-import { peakIn } from './peak.ts';
+import { periodOf } from './agenda-rows.ts';
+import type { Load } from './load.ts';
 
 type LoadedJob = Operations['GET /v1/forecast/jobs']['answer'][number];
 type Plan = Operations['POST /v1/forecast/plan']['answer'];
@@ -38,22 +36,19 @@ const moves = [
 ] as const;
 type Move = (typeof moves)[number][0];
 
-/** A page to move jobs to times with less load. It compares the load before and after, and applies all moves together. */
-export default function PlanPage() {
-  useTitle('Plan');
-  const { answer, renew } = useLoad();
-  const load = answer?.body;
-  const [chosen, setChosen] = useState<Period | null>(null);
-  const [jobs, setJobs] = useState<ReadonlySet<string>>(new Set());
-  const [move, setMove] = useState<Move>('spread 60');
+interface Props {
+  readonly load: Load;
+  readonly period: Period;
+  readonly planning: Planning;
+  readonly renew: () => void;
+}
+
+/** Lists the jobs of a period, to move them to times with less load. All moves are applied together. */
+export function MoveJobs({ load, period, planning, renew }: Props) {
+  const { jobs, setJobs, move, setMove, plan, isCurrent } = planning;
   const [applied, setApplied] = useState<BulkChange | null>(null);
   const { attempt, error, isBusy } = useAttempt();
-  const fromMs = load === undefined ? 0 : Date.parse(load.from);
-  const period = chosen ?? (load && peakHour(load.peak.at, fromMs)) ?? null;
   const listed = useJobs(period);
-  const { plan, isCurrent } = usePlan(load?.from, [...jobs], move);
-  if (load === undefined) return null;
-  const stepMs = load.step_seconds * 1_000;
   const moved = plan?.moves.length ?? 0;
   const finish = (change: Promise<BulkChange>): void =>
     attempt(async () => {
@@ -71,31 +66,11 @@ export default function PlanPage() {
   const isAll = listed.length > 0 && listed.every(({ job }) => jobs.has(job));
   return (
     <>
-      <div className="head">
-        <h1>Plan</h1>
-        <span className="quiet">Select jobs, and move them to times with less load</span>
-      </div>
-      <section className="panel" aria-labelledby="active">
-        <div className="section-head">
-          <h2 id="active">Active runs</h2>
-          <span className="quiet" role="status">
-            {peakIn(load.runs, plan && moved > 0 ? plan.after.runs : null)}
-          </span>
-        </div>
-        <ForecastChart
-          fromMs={fromMs}
-          stepMs={stepMs}
-          values={load.runs}
-          planned={moved > 0 ? plan?.after.runs : undefined}
-          limit={null}
-          label={`Active runs in the next 24 hours: ${peakIn(load.runs, null)}`}
-          selected={period}
-          onSelect={setChosen}
-        />
-      </section>
       <section className="panel">
         <div className="section-head plan-head">
-          <h2>{period === null ? 'Jobs' : `Due from ${timeOfDay(period.fromMs)} to ${withoutDay(period.toMs)}`}</h2>
+          <h2>
+            Due from {timeOfDay(period.fromMs)} to {withoutDay(period.toMs)}
+          </h2>
           <span className="push" />
           {applied !== null && jobs.size === 0 && (
             <>
@@ -175,39 +150,39 @@ export default function PlanPage() {
 const withoutDay = (atMs: number): string => timeOfDay(atMs).replace(/^\D+/, '');
 
 /** Returns the hour around the peak. */
-function peakHour(at: string, fromMs: number): Period {
+export function peakHour({ peak: { at }, from }: Load): Period {
+  const fromMs = Date.parse(from);
   const startMs = fromMs + Math.floor((Date.parse(at) - fromMs) / hourMs) * hourMs;
   return { fromMs: startMs, toMs: startMs + hourMs };
 }
 
-function useJobs(period: Period | null): readonly LoadedJob[] {
-  const { answer } = useLiveQuery(
-    'GET /v1/forecast/jobs',
-    period === null ? {} : { from: new Date(period.fromMs).toISOString(), to: new Date(period.toMs).toISOString() },
-    { concerns: ({ topic }) => topic === 'job', restMs: 5_000, isOff: period === null },
-  );
+function useJobs(period: Period): readonly LoadedJob[] {
+  const { answer } = useLiveQuery('GET /v1/forecast/jobs', periodOf(period.fromMs, period.toMs), {
+    concerns: ({ topic }) => topic === 'job',
+    restMs: 5_000,
+  });
   return answer?.body ?? [];
 }
 
-interface ShownPlan {
-  /** The moves of the selected jobs, and the load before and after them. Null if no job is selected. */
-  readonly plan: Plan | null;
-  /** False while the previous plan is still shown. It must not be applied, because the user has selected another one. */
-  readonly isCurrent: boolean;
-}
+type Planning = ReturnType<typeof usePlanning>;
 
-function usePlan(from: string | undefined, jobs: readonly string[], move: Move): ShownPlan {
+/** The selected jobs, how they are moved, and the resulting plan. `from` is undefined while no jobs can be selected. */
+export function usePlanning(from: string | undefined) {
+  const [jobs, setJobs] = useState<ReadonlySet<string>>(new Set());
+  const [move, setMove] = useState<Move>('spread 60');
+  const isAsked = from !== undefined && jobs.size > 0;
   const [kind, minutes] = move.split(' ');
   const amount = kind === 'spread' ? { spread_minutes: Number(minutes) } : { move_minutes: Number(minutes) };
   const body = { jobs: [...jobs], ...amount, ...(from === undefined ? {} : { from }) };
   const { data, isPlaceholderData } = useQuery({
     queryKey: ['load plan', body],
     queryFn: async ({ signal }) => (await request('POST /v1/forecast/plan', { body, signal })).body,
-    enabled: jobs.length > 0,
+    enabled: isAsked,
     gcTime: 0,
     placeholderData: (before) => before,
   });
-  return { plan: jobs.length === 0 ? null : (data ?? null), isCurrent: !isPlaceholderData };
+  // While the previous plan is still shown, it must not be applied, because the user has selected another one.
+  return { jobs, setJobs, move, setMove, plan: isAsked ? (data ?? null) : null, isCurrent: !isPlaceholderData };
 }
 
 interface RowProps {
@@ -255,7 +230,7 @@ function Row({ job: { job, at, followers, duration_ms: took, nodes, owner }, pla
   );
 }
 
-type SlowerJob = Operations['GET /v1/forecast/load']['answer']['slower'][number];
+type SlowerJob = Load['slower'][number];
 
 /** Jobs whose latest runs all took longer than earlier ones. */
 const Slower = ({ jobs }: { readonly jobs: readonly SlowerJob[] }) => (

@@ -3,6 +3,8 @@ import { everyJob } from '../../api/job-selection.ts';
 import { type ServerEvent, useLiveQuery } from '../../api/live.ts';
 import { usePauses } from '../../api/pauses.ts';
 import { Notice } from '../../components/notice.tsx';
+import type { Period } from '../../components/time-axis.tsx';
+import { LoadingChart } from '../../components/time-chart.tsx';
 import { useNow } from '../../components/use-now.ts';
 import { useTeam } from '../../components/use-team.ts';
 import { useTitle } from '../../components/use-title.ts';
@@ -12,9 +14,11 @@ import { Loading } from '../runs/list/loading.tsx';
 import { Agenda } from './agenda.tsx';
 import { dayStart, type Entry, hourStart, periodOf } from './agenda-rows.ts';
 import { Filters } from './filters.tsx';
-import { LoadPanel } from './load-panel.tsx';
+import { selectedPeriod } from './load.ts';
+import { chartHeight, LoadChart } from './load-chart.tsx';
+import { MoveJobs, peakHour, usePlanning } from './plan.tsx';
 import type { GroupQuery } from './run-rows.tsx';
-import { useView } from './use-view.ts';
+import { isWholeDay, useView } from './use-view.ts';
 
 const minuteMs = 60_000;
 const none: readonly Entry[] = [];
@@ -26,9 +30,53 @@ const describedJobs = 6;
  */
 const restPerEntryMs = 20;
 
-/** Shows what is due when, and whether the load is normal. */
+const dayMs = 24 * 60 * minuteMs;
+
+/** Shows the expected load, and below it either what is due when, or jobs that can be moved. */
 export default function SchedulePage() {
   useTitle('Schedule');
+  const [view, change] = useView();
+  const [team] = useTeam();
+  const startMs = hourStart(useNow(60_000));
+  const { answer, renew } = useLiveQuery(
+    'GET /v1/forecast/load',
+    { from: new Date(startMs).toISOString() },
+    { concerns: ({ topic }) => topic === 'job', restMs: 10_000 },
+  );
+  const load = answer?.body;
+  const planning = usePlanning(view.isPlan ? load?.from : undefined);
+  const hours = isWholeDay(view) ? null : selectedPeriod(view, startMs);
+  const period = view.isPlan && load !== undefined ? (hours ?? peakHour(load)) : hours;
+  const select = ({ fromMs, toMs }: Period): void => {
+    if (toMs - fromMs >= dayMs) change({ fromHour: 0, toHour: 24 });
+    else change({ fromHour: new Date(fromMs).getHours(), toHour: new Date(toMs).getHours() || 24 });
+  };
+  return (
+    <>
+      <div className="head">
+        <h1>Schedule</h1>
+        <span className="quiet">{ownZone}</span>
+        <span className="push" />
+        <button className="button" type="button" onClick={() => change({ isPlan: !view.isPlan })}>
+          {view.isPlan ? 'Show runs' : 'Move jobs'}
+        </button>
+        <PauseButton selection={{ ...everyJob, owner: team }} />
+      </div>
+      {load === undefined ? (
+        <LoadingChart height={chartHeight} />
+      ) : (
+        <LoadChart load={load} planned={planning.plan?.after} selected={period} onSelect={select} />
+      )}
+      {view.isPlan ? (
+        load && period && <MoveJobs load={load} period={period} planning={planning} renew={renew} />
+      ) : (
+        <DueRuns />
+      )}
+    </>
+  );
+}
+
+function DueRuns() {
   const [view, change] = useView();
   const [team] = useTeam();
   const nowMs = Math.floor(useNow(5_000) / minuteMs) * minuteMs;
@@ -62,13 +110,6 @@ export default function SchedulePage() {
   const error = parts.find((part) => part.error !== null)?.error ?? null;
   return (
     <>
-      <div className="head">
-        <h1>Schedule</h1>
-        <span className="quiet">{ownZone}</span>
-        <span className="push" />
-        <PauseButton selection={{ ...everyJob, owner: team }} />
-      </div>
-      <LoadPanel nowMs={nowMs} pauses={pauses} onSelect={(fromHour, toHour) => change({ fromHour, toHour })} />
       <Filters
         view={view}
         change={change}

@@ -15,6 +15,8 @@ export interface View {
   readonly hasFrequent: boolean;
   /** Whether all runs of today are shown, and not only the current hour and earlier problems. */
   readonly isWhole: boolean;
+  /** Whether the page lists jobs to move instead of runs. */
+  readonly isPlan: boolean;
 }
 
 const hourIn = (text: string | null, otherwise: number): number => {
@@ -31,6 +33,7 @@ export function readView(parameters: URLSearchParams): View {
     node: parameters.get('node') ?? '',
     hasFrequent: parameters.has('frequent'),
     isWhole: parameters.has('whole'),
+    isPlan: parameters.has('plan'),
   };
 }
 
@@ -45,6 +48,7 @@ export function writeView(view: View, before: URLSearchParams): URLSearchParams 
   write('node', view.node);
   write('frequent', view.hasFrequent ? 'true' : '');
   write('whole', view.isWhole ? 'true' : '');
+  write('plan', view.isPlan ? 'true' : '');
   return parameters;
 }
 
