@@ -4,6 +4,7 @@ import {
   count,
   flag,
   listOf,
+  mapOf,
   objectOf,
   oneOf,
   optional,
@@ -14,13 +15,15 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { criticalPath, type Delay, findDelays, periodOf } from '../../../src/state/runs/chains/chain-delays.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
+import type { RunRef } from '../../../src/state/runs/records.ts';
 import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import type { Services } from '../server/services.ts';
+import { findJob, type Services } from '../server/services.ts';
+import { readNeighbours } from './chain-neighbours.ts';
 import { runListLimits } from './limits.ts';
 import { shownAttempt } from './next-attempts.ts';
 import { type Chain, type ChainRun, chainStates, readChain } from './read-chain.ts';
@@ -74,10 +77,8 @@ const getChain = route('GET /v1/runs/:run/chain', {
   answers: { 200: ['The chain.', chainSchema] },
   errors: ['query_invalid', runNotFound],
   handle({ path, query: { timezone }, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>) {
-    const runStamp = stampOfRunId(path.run);
-    const job = runStamp === null ? undefined : services.state.jobOfRun(runStamp);
-    if (runStamp === null || job === undefined || !mayAccessJob(caller, job)) return refuse(runNotFound);
-    const reading = readChain(services.state, { job, runStamp }, (name) => mayAccessJob(caller, name));
+    const isVisible = (name: string): boolean => mayAccessJob(caller, name);
+    const reading = readChain(services.state, findRun(services, path.run, isVisible), isVisible);
     return ({ reply }) =>
       runInSlices(reading, services.after, (chain) =>
         reply(() => (chain.runs.length === 0 ? refuse(runNotFound) : chainJson(services, chain, timezone))),
@@ -85,7 +86,60 @@ const getChain = route('GET /v1/runs/:run/chain', {
   },
 });
 
-export const chainRoutes = [getChain];
+const nightSchema = objectOf({
+  run: { ...text, description: 'Id of one of its runs.' },
+  from: time,
+  states: { ...mapOf(oneOf(chainStates)), description: 'The latest state of each job.' },
+  selected: flag,
+});
+
+const listChains = route('GET /v1/jobs/:job/chains', {
+  id: 'getJobChains',
+  tag: 'executions',
+  summary: 'Get one run of the chain to which a job belongs, and the results of the runs before and after it.',
+  access: 'viewer of the job',
+  isQueryStrict: true,
+  query: {
+    run: { ...text, description: 'Id of a run in the chain. Default: the latest one.' },
+    timezone: { ...text, description: 'Time zone for `answer`. Default: the time zone of the first job.' },
+  },
+  answers: {
+    200: [
+      'The selected chain, which is omitted if it has never run, and its neighbours, oldest first.',
+      objectOf({ chain: optional(chainSchema), neighbours: listOf(nightSchema) }),
+    ],
+  },
+  errors: ['query_invalid', 'job_not_found', runNotFound],
+  handle({ path, query: { run, timezone }, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>) {
+    const isVisible = (name: string): boolean => mayAccessJob(caller, name);
+    const selected = run === undefined ? null : findRun(services, run, isVisible);
+    const reading = readNeighbours(services.state, findJob(services, path.job).name, selected, isVisible);
+    return ({ reply }) =>
+      runInSlices(reading, services.after, (found) =>
+        reply(() => {
+          const chosen = found.find(({ isSelected }) => isSelected);
+          if (selected !== null && chosen === undefined) return refuse(runNotFound);
+          return {
+            chain: chosen && chainJson(services, chosen.chain, timezone),
+            neighbours: found.map(({ runStamp, chain: { runs }, isSelected }) => ({
+              run: runId(runStamp),
+              from: timeOf(periodOf(runs, services.nowMs())[0]),
+              states: Object.fromEntries(runs.map(({ job, state }) => [job, state])),
+              selected: isSelected,
+            })),
+          };
+        }),
+      );
+  },
+});
+
+export const chainRoutes = [getChain, listChains];
+
+function findRun({ state }: Pick<Services, 'state'>, id: string, isVisible: (job: string) => boolean): RunRef {
+  const runStamp = stampOfRunId(id);
+  const job = runStamp === null ? undefined : state.jobOfRun(runStamp);
+  return runStamp === null || job === undefined || !isVisible(job) ? refuse(runNotFound) : { job, runStamp };
+}
 
 const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
 

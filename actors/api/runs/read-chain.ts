@@ -2,7 +2,13 @@ import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
-import { awaitedParents, followsStatus, parentsOf } from '../../../src/state/runs/chains/after.ts';
+import {
+  awaitedParents,
+  awaitsAll,
+  followsStatus,
+  getParentWaitMs,
+  parentsOf,
+} from '../../../src/state/runs/chains/after.ts';
 import type { ChainTimes } from '../../../src/state/runs/chains/chain-delays.ts';
 import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
@@ -77,6 +83,8 @@ class ChainSearch {
   readonly #open: (RunRef | Follower)[];
   readonly #seen: Set<Stamp>;
   readonly #followers = new Map<JobName, readonly JobName[]>();
+  /** The jobs with several parents for which the runs of all parents were already looked up. */
+  readonly #joined = new Set<JobName>();
   readonly found = new Map<Stamp, FoundRun>();
   /** The jobs that one of the runs would have triggered, but that were skipped. */
   readonly skipped = new Map<JobName, { readonly by: Stamp; readonly state: ChainState; readonly reason: string }>();
@@ -144,10 +152,18 @@ class ChainSearch {
   }
 
   /** Finds the run of a child that this run has triggered. */
-  #addFollower({ child, after: { runStamp } }: Follower): void {
+  #addFollower({ child, after }: Follower): void {
+    const { runStamp } = after;
     if (!this.#isVisible(child)) return;
-    const isTriggered = ({ startedBy }: { readonly startedBy?: StartedBy | undefined }): boolean =>
-      startedBy?.parents?.some((parent) => parent.runStamp === runStamp) === true;
+    const found = this.#triggeredBy(child, runStamp);
+    const note = found === undefined ? this.#state.notes(child).find(isTriggeredBy(runStamp)) : undefined;
+    if (found !== undefined) this.#add(found);
+    else if (note === undefined) this.#addOtherParents(child, after);
+    else this.skipped.set(child, { by: runStamp, state: note.result, reason: describeReason(note.reason) });
+  }
+
+  #triggeredBy(child: JobName, runStamp: Stamp): RunRef | undefined {
+    const isTriggered = isTriggeredBy(runStamp);
     let left: number = limits.searchedFollowers;
     let found: RunRef | undefined;
     const visit = (_: string, run: Run): boolean => {
@@ -156,15 +172,36 @@ class ChainSearch {
       return found === undefined && left > 0;
     };
     this.#state.scan('runs', startedRuns(child), visit, keyOfRun(child, runStamp));
-    if (found !== undefined) {
-      this.#add(found);
-      return;
+    return found;
+  }
+
+  /**
+   * If a job with several parents hasn't run, no run connects those of its parents. Two of them belong to the same night
+   * if each is the nearest run of its job to the other one.
+   */
+  #addOtherParents(name: JobName, { job, runStamp }: RunRef): void {
+    const child = this.#state.job(name);
+    const dueMs = this.found.get(runStamp)?.dueMs;
+    if (child?.after == null || !awaitsAll(child) || dueMs === undefined || this.#joined.has(name)) return;
+    this.#joined.add(name);
+    for (const parent of child.after.jobs.map(jobName)) {
+      const other = parent === job ? undefined : this.#nearestRun(parent, dueMs);
+      if (other === undefined || Math.abs(other.scheduledAtMs - dueMs) > getParentWaitMs(child.after)) continue;
+      const isMutual = this.#nearestRun(job, other.scheduledAtMs)?.scheduledAtMs === dueMs;
+      if (isMutual && this.#triggeredBy(name, other.runStamp) === undefined) this.#add(other);
     }
-    const note = this.#state.notes(child).find(isTriggered);
-    if (note !== undefined)
-      this.skipped.set(child, { by: runStamp, state: note.result, reason: describeReason(note.reason) });
+  }
+
+  #nearestRun(job: JobName, atMs: WallMs): StoredRun | undefined {
+    const distance = ({ scheduledAtMs }: StoredRun): number => Math.abs(scheduledAtMs - atMs);
+    return this.#state.runs(job, limits.searchedFollowers).toSorted((a, b) => distance(a) - distance(b))[0];
   }
 }
+
+const isTriggeredBy =
+  (runStamp: Stamp) =>
+  ({ startedBy }: { readonly startedBy?: StartedBy | undefined }): boolean =>
+    startedBy?.parents?.some((parent) => parent.runStamp === runStamp) === true;
 
 /** Reads the chain to which a run belongs. Empty if the run is no longer stored. */
 export function* readChain(state: Reads, first: RunRef, isVisible: (job: JobName) => boolean): TimeSliced<Chain> {
@@ -178,7 +215,13 @@ export function* readChain(state: Reads, first: RunRef, isVisible: (job: JobName
     runs.push(withTimes(run, positions, usualMs(run.job)));
     if (runs.length % RUNS_PER_SLICE === 0) yield;
   }
-  yield* addIdleJobs(state, runs, search, positions, isVisible);
+  // A job that needs all its parents is blocked as soon as one of them is, even if it also waits for another one.
+  const passes: readonly Pass[] = [
+    (child, idle) => idle !== 'waiting' && child.after?.when !== 'any',
+    (_, idle) => idle === 'waiting',
+    () => true,
+  ];
+  for (const pass of passes) yield* addIdleJobs(state, runs, search, positions, isVisible, pass);
   return { runs, isCut: !isComplete };
 }
 
@@ -205,6 +248,9 @@ function withTimes(
   };
 }
 
+/** Whether a job with this state is added now, and not in a later pass. */
+type Pass = (child: JobRecord, state: ChainState) => boolean;
+
 /** Adds the jobs that should have followed these runs, but haven't run, and the jobs that follow them. */
 function* addIdleJobs(
   state: Reads,
@@ -212,6 +258,7 @@ function* addIdleJobs(
   search: ChainSearch,
   positions: ReadonlyMap<Stamp, number>,
   isVisible: (job: JobName) => boolean,
+  isAdded: Pass,
 ): TimeSliced<void> {
   const present = new Set(runs.map(({ job }) => job));
   const repeated = new Set(runs.map(({ repeats }) => repeats));
@@ -225,7 +272,7 @@ function* addIdleJobs(
       if (runs.length >= runListLimits.chainRuns) return;
       const known = search.skipped.get(child.name);
       const idle = known ?? (parentsOf(child).includes(run.job) ? whyIdle(child, run) : null);
-      if (idle === null) continue;
+      if (idle === null || !isAdded(child, idle.state)) continue;
       present.add(child.name);
       const by = known === undefined ? at : (positions.get(known.by) ?? at);
       const times = { startMs: null, endMs: null, usualMs: null, dueMs: run.dueMs, parents: [by] };

@@ -62,8 +62,9 @@ export const activityPath = (job: string): string => `/activity?job=${encodeURIC
 export const runPath = (job: string, execution: string): string =>
   `${jobPath(job)}/runs/${encodeURIComponent(execution)}`;
 
-/** Returns the path of the page that shows all runs of the chain to which a run belongs. */
-export const chainPath = (run: string): string => `/chains/${encodeURIComponent(run)}`;
+/** Returns the path of the page that shows the chain of a job. `run` selects another run than the latest one. */
+export const chainPath = (job: string, run?: string): string =>
+  `${jobPath(job)}/chain${run === undefined ? '' : `?run=${encodeURIComponent(run)}`}`;
 
 /** Returns the path of the page that explains why a job ran or didn't run at a certain time. */
 export const whyPath = (job: string, at?: string): string =>

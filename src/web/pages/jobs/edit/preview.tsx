@@ -7,11 +7,11 @@ import { State } from '../../../components/state.tsx';
 import { afterWords } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
 import { locale } from '../../../format/formats.ts';
-import { jobPath } from '../../../format/job-state.ts';
+import { chainPath, jobPath } from '../../../format/job-state.ts';
 import { specWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
-import { type GraphJob, linked } from '../graph/links.ts';
-import { loadGraph } from '../graph/load-graph.ts';
+import { type GraphJob, linked } from '../../chains/links.ts';
+import { loadGraph } from '../../chains/load-graph.ts';
 import { type Change, type Draft, textAt } from './draft.ts';
 import { followerIn, parentsIn } from './parents.ts';
 import { useDebounced, usePreview } from './use-form.ts';
@@ -123,7 +123,7 @@ function Around({ draft }: { readonly draft: Draft }) {
         </ul>
       </div>
       {own !== undefined && (
-        <Link className="link" href={`${jobPath(name)}/graph`}>
+        <Link className="link" href={chainPath(name)}>
           View all {jobs.size.toLocaleString(locale)} jobs
         </Link>
       )}

@@ -7,7 +7,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { hasDueTimes } from '../../../components/past-times.tsx';
 import { State } from '../../../components/state.tsx';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
-import { jobPath } from '../../../format/job-state.ts';
+import { chainPath, jobPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
@@ -77,6 +77,9 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       <ActionButton job={name} className="button" onClick={() => start(disabled ? 'enable' : 'disable')}>
         {disabled ? 'Enable' : 'Disable'}
       </ActionButton>
+      <Link className="button" href={chainPath(name)}>
+        Chain
+      </Link>
       <FormLink job={name} className="button" href={`${jobPath(name)}/edit`}>
         Edit
       </FormLink>

@@ -20,7 +20,6 @@ import { useKeys } from '../../../layout/keys.ts';
 import { JobActivity } from '../../activity/job-activity.tsx';
 import { Refusal } from '../list/refusal.tsx';
 import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
-import { Chain } from './chain.tsx';
 import { Definition } from './facts.tsx';
 import { JobHead } from './head.tsx';
 import { History } from './history.tsx';
@@ -130,7 +129,6 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
           <div className="stack">
             <NextRuns job={job} renew={renew} />
             <PlannedRuns name={name} />
-            <Chain name={name} state={state} latest={runs[0]?.run} />
             <Definition job={job} />
             <JobActivity name={name} />
           </div>

@@ -22,7 +22,7 @@ export function Refusal({ refused, start, forget }: Props) {
       : {
           job_disabled: { label: 'Enable', run: () => start('enable', [job]) },
           run_invalid: goTo('Enter parameters', `${path}?with=`),
-          has_dependents: goTo('Show chain', `${path}/graph`),
+          has_dependents: goTo('Show chain', `${path}/chain`),
           no_targets: goTo('View nodes', '/nodes'),
         };
   return (

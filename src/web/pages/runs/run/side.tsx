@@ -39,7 +39,7 @@ export function Side({ run, runs }: Props) {
       {run.state !== 'running' && job?.processors?.s3 !== undefined && <StoredOutput job={name} execution={run.id} />}
       {run.pod !== undefined && <Pod pod={run.pod} />}
       {run.state === 'running' && <Followers names={job?.dependent_jobs ?? []} job={name} />}
-      {job !== undefined && isLinked(job) && <ChainLink run={run.run} />}
+      {job !== undefined && isLinked(job) && <ChainLink job={run.job_name} run={run.run} />}
       <LastGood run={run} runs={runs} />
     </div>
   );
@@ -99,12 +99,12 @@ function Attempts({ run, runs }: Props) {
 const isLinked = ({ parent_job: parent, dependent_jobs: children }: Job): boolean =>
   parent !== '' || (children ?? []).length > 0;
 
-const ChainLink = ({ run }: { readonly run: string }) => (
+const ChainLink = ({ job, run }: { readonly job: string; readonly run: string }) => (
   <section>
     <div className="section-head">
       <h2>Chain</h2>
       <span className="push" />
-      <Link className="button low plain" href={chainPath(run)}>
+      <Link className="button low plain" href={chainPath(job, run)}>
         Show all runs
       </Link>
     </div>
@@ -259,7 +259,7 @@ function Followers({ names, job }: { readonly names: readonly string[]; readonly
         ))}
         {names.length > shown.length && (
           <li>
-            <Link className="link" href={`${jobPath(job)}/graph`}>
+            <Link className="link" href={chainPath(job)}>
               {(names.length - shown.length).toLocaleString(locale)} more
             </Link>
           </li>

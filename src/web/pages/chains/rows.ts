@@ -1,24 +1,9 @@
-import type { Operations } from '../../../../../dist/api-types.d.ts';
-import { type StateName, shownRunStates } from '../../../format/states.ts';
+import type { Operations } from '../../../../dist/api-types.d.ts';
 
 export type Chain = Operations['GET /v1/runs/{run}/chain']['answer'];
 export type ChainRun = Chain['runs'][number];
 
-/** If a chain has more runs than this, only the notable ones are shown at first. */
-const fewRuns = 40;
-
-const states: Readonly<Record<ChainRun['state'], StateName>> = {
-  ...shownRunStates,
-  not_started: 'waiting',
-};
-export const stateOf = ({ state }: ChainRun): StateName => states[state];
-
-/** Whether the run has influenced when and how the chain ended. */
-const isNotable = ({ state, critical }: ChainRun): boolean => critical || state !== 'succeeded';
-
-/** Returns the runs to show first. It is the whole list if it is short. */
-export const notableRuns = (runs: readonly ChainRun[]): readonly ChainRun[] =>
-  runs.length <= fewRuns ? runs : runs.filter(isNotable);
+export type Neighbour = Operations['GET /v1/jobs/{job}/chains']['answer']['neighbours'][number];
 
 /** Whether the run has failed, and no later run has repeated it. The chain continues if it is repeated successfully. */
 export const canRerun = (runs: readonly ChainRun[], { run, state }: ChainRun): boolean =>

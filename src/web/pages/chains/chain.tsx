@@ -1,0 +1,128 @@
+import { useQuery } from '@tanstack/react-query';
+import { Link, Redirect, useParams, useSearchParams } from 'wouter';
+import type { ApiError } from '../../api/client.ts';
+import { useEvents, useLiveQuery, useRenewal } from '../../api/live.ts';
+import { ActionButton } from '../../components/action-button.tsx';
+import { Problem } from '../../components/dialog-parts.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { Notice } from '../../components/notice.tsx';
+import { useAttempt } from '../../components/use-attempt.ts';
+import { useTitle } from '../../components/use-title.ts';
+import { countText } from '../../format/formats.ts';
+import { chainPath, jobPath } from '../../format/job-state.ts';
+import { minuteWords } from '../../format/time-of-day.ts';
+import { ownZone } from '../../format/zone.ts';
+import { useProblemsOf } from '../problems/count.tsx';
+import { problemPath } from '../problems/words.ts';
+import { rerunOrAsk } from '../reruns/start.ts';
+import { Drawing } from './drawing.tsx';
+import { AddChild, removeParent } from './edit-links.tsx';
+import { JobRows } from './job-rows.tsx';
+import { type Graph, loadGraph } from './load-graph.ts';
+import { canRerun, type Neighbour } from './rows.ts';
+
+/** Shows which jobs run after which, how one run of this chain went, and the runs before and after it. */
+export default function ChainPage() {
+  const { name = '', run } = useParams();
+  return run === undefined ? <Chain key={name} name={name} /> : <ChainOfRun run={run} />;
+}
+
+/** Finds the job for an address that only contains a run. */
+function ChainOfRun({ run }: { readonly run: string }) {
+  const { answer, error } = useLiveQuery('GET /v1/runs/{run}/chain', {}, { path: { run }, concerns: () => false });
+  const job = answer?.body.runs[0]?.job;
+  return job === undefined ? error && <Failure error={error} /> : <Redirect to={chainPath(job, run)} replace />;
+}
+
+const Failure = ({ error }: { readonly error: ApiError }) => (
+  <Notice isBad isPage title="Couldn't load the chain.">
+    {error.message}
+  </Notice>
+);
+
+function useGraph(name: string) {
+  const queryKey = ['graph', name];
+  const query = useQuery<Graph, ApiError>({ queryKey, queryFn: ({ signal }) => loadGraph(name, signal), gcTime: 0 });
+  const renewal = useRenewal({ queryKey, exact: true });
+  useEvents(({ events, missed }) => {
+    if (missed || events.some(({ job = '' }) => query.data?.jobs.has(job))) renewal.dataChanged(1_000);
+  });
+  return query;
+}
+
+function Chain({ name }: { readonly name: string }) {
+  useTitle(`Chain of ${name}`);
+  const run = useSearchParams()[0].get('run');
+  const { data: graph, error: graphError } = useGraph(name);
+  const { answer, error: runError } = useLiveQuery(
+    'GET /v1/jobs/{job}/chains',
+    { timezone: ownZone, ...(run === null ? {} : { run }) },
+    // Events that arrive before the jobs are known may concern them too.
+    { path: { job: name }, concerns: ({ job = '' }) => graph?.jobs.has(job) ?? true },
+  );
+  const { chain, neighbours = [] } = answer?.body ?? {};
+  const failed = chain?.runs.filter((one) => canRerun(chain.runs, one)) ?? [];
+  const problems = useProblemsOf(failed[0]?.job ?? '');
+  const problem = failed.length === 0 || problems.isPrevious ? undefined : problems.answer?.body.causes[0];
+  const { attempt, error, isBusy } = useAttempt();
+  const failure = graphError ?? runError;
+  if (graph === undefined || answer === undefined) return failure && <Failure error={failure} />;
+  const at = neighbours.findIndex(({ selected }) => selected);
+  const step = (to: Neighbour | undefined, label: string, icon: 'left' | 'right') =>
+    to !== undefined && (
+      <Link className="button square" href={chainPath(name, to.run)} aria-label={label} title={label}>
+        <Icon name={icon} />
+      </Link>
+    );
+  return (
+    <>
+      <div className="job-head">
+        <div>
+          <h1>
+            <span className="one-line">
+              Chain of <Link href={jobPath(name)}>{name}</Link>
+            </span>
+          </h1>
+          <p className="quiet">
+            {graph.isCut && 'More than '}
+            {countText(graph.jobs.size, 'job')}
+            {chain && ` · Run of ${minuteWords(chain.from).replace('Today', 'today')}`}
+            {chain?.complete === false && ` · Only ${countText(chain.runs.length, 'run')} are shown`}
+          </p>
+        </div>
+        <span className="push only-wide" />
+        {step(neighbours[at - 1], 'Previous run', 'left')}
+        {step(neighbours[at + 1], 'Next run', 'right')}
+        <AddChild name={name} />
+      </div>
+      <div className="panel chain-answer">
+        <p>{chain?.answer ?? 'No run of this chain is stored.'}</p>
+        {problem !== undefined && (
+          <Link className="button low" href={problemPath(problem.id)}>
+            View problem
+          </Link>
+        )}
+        {failed.length > 0 && (
+          <ActionButton
+            needs="runner"
+            job={failed[0]?.job ?? ''}
+            className="button low"
+            disabled={isBusy}
+            onClick={() => attempt(() => rerunOrAsk(failed))}
+          >
+            Rerun
+          </ActionButton>
+        )}
+        <Problem error={error ?? runError?.message ?? null} />
+      </div>
+      <Drawing jobs={graph.jobs} name={name} states={neighbours[at]?.states ?? {}} />
+      <JobRows
+        name={name}
+        jobs={graph.jobs}
+        chain={chain}
+        neighbours={neighbours}
+        unlink={(child) => attempt(() => removeParent(child, name))}
+      />
+    </>
+  );
+}

@@ -1,0 +1,113 @@
+import { type CSSProperties, type KeyboardEvent, useState } from 'react';
+import { Link } from 'wouter';
+import { jobPath } from '../../format/job-state.ts';
+import { type Place, placesOf, reachable } from './layout.ts';
+import type { GraphJob } from './links.ts';
+import type { Graph } from './load-graph.ts';
+import type { ChainRun } from './rows.ts';
+import { ChainState } from './run-state.tsx';
+
+const rowPx = 44;
+const nodePx = 28;
+/** Width of a job as a fraction of the column's width. */
+const nodeShare = 0.8;
+
+interface Props {
+  readonly jobs: Graph['jobs'];
+  readonly name: string;
+  /** The state of each job in the selected run. */
+  readonly states: Readonly<Record<string, ChainRun['state']>>;
+}
+
+/** Draws which jobs run after which. The lines through the job that has the pointer or the focus are highlighted. */
+export function Drawing({ jobs, name: first, states }: Props) {
+  const [chosen, choose] = useState(first);
+  const places = placesOf([...jobs.values()]);
+  const columns = Math.max(...[...places.values()].map(({ column }) => column)) + 1;
+  const rows = Math.max(...[...places.values()].map(({ row }) => row)) + 1;
+  const width = 100 / (columns - 1 + nodeShare);
+  const heightPx = rows * rowPx - (rowPx - nodePx);
+  const related = new Set([
+    chosen,
+    ...reachable(chosen, (name) => jobs.get(name)?.parents ?? []),
+    ...reachable(chosen, (name) => jobs.get(name)?.children ?? []),
+  ]);
+  const isOnWay = (from: string, to: string): boolean => related.has(from) && related.has(to);
+  const inColumn = (column: number): readonly GraphJob[] =>
+    [...places]
+      .filter(([, place]) => place.column === column)
+      .sort(([, a], [, b]) => a.row - b.row)
+      .flatMap(([name]) => jobs.get(name) ?? []);
+  const move = (event: KeyboardEvent, job: GraphJob): void => {
+    const column = inColumn(places.get(job.name)?.column ?? 0);
+    const at = column.indexOf(job);
+    const next = {
+      ArrowRight: job.children[0],
+      ArrowLeft: job.parents[0],
+      ArrowDown: column[at + 1]?.name,
+      ArrowUp: column[at - 1]?.name,
+    }[event.key];
+    if (next === undefined) return;
+    event.preventDefault();
+    document.getElementById(`graph-${next}`)?.focus();
+  };
+  return (
+    <div className="graph-frame only-wide">
+      <nav
+        className="graph"
+        aria-label="Jobs, in the order they run"
+        style={{ height: heightPx, minWidth: columns * 160, maxWidth: columns * 280 }}
+      >
+        <svg className="edges" viewBox={`0 0 100 ${heightPx}`} preserveAspectRatio="none" aria-hidden="true">
+          {[...jobs.values()].flatMap((job) =>
+            job.parents.map((parent) => (
+              <path
+                key={`${parent} ${job.name}`}
+                className={`${job.job.after?.on === 'failure' ? 'if-failed' : ''} ${isOnWay(parent, job.name) ? 'on' : ''}`}
+                d={edge(places.get(parent), places.get(job.name), width)}
+              />
+            )),
+          )}
+        </svg>
+        {[...jobs.values()].map((job) => (
+          <Link
+            key={job.name}
+            id={`graph-${job.name}`}
+            className={states[job.name] ?? ''}
+            style={placeStyle(places.get(job.name), width)}
+            href={jobPath(job.name)}
+            title={job.name}
+            tabIndex={job.name === chosen ? 0 : -1}
+            aria-current={job.name === chosen}
+            onFocus={() => choose(job.name)}
+            onPointerEnter={() => choose(job.name)}
+            onKeyDown={(event) => move(event, job)}
+          >
+            <ChainState state={states[job.name]} />
+            <span className="one-line">{job.name}</span>
+          </Link>
+        ))}
+      </nav>
+    </div>
+  );
+}
+
+const placeStyle = ({ column, row }: Place = { column: 0, row: 0 }, width: number): CSSProperties =>
+  ({ '--x': column * width, '--y': row * rowPx, '--w': nodeShare * width }) as CSSProperties;
+
+/**
+ * Draws a line from the right side of one job to the left side of another. In the columns between them, the line runs
+ * between two rows, so that it doesn't cross other jobs.
+ */
+function edge(from: Place | undefined, to: Place | undefined, width: number): string {
+  if (from === undefined || to === undefined) return '';
+  const gap = (1 - nodeShare) * width;
+  const [startY = 0, endY = 0] = [from, to].map(({ row }) => row * rowPx + nodePx / 2);
+  const curve = (x: number, fromY: number, toY: number): string =>
+    `C${x + gap / 2} ${fromY} ${x + gap / 2} ${toY} ${x + gap} ${toY}`;
+  const startX = (from.column + nodeShare) * width;
+  const lastX = to.column * width - gap;
+  if (to.column - from.column === 1) return `M${startX} ${startY}${curve(startX, startY, endY)}`;
+  const laneY = startY + rowPx / 2;
+  return `M${startX} ${startY}${curve(startX, startY, laneY)}L${lastX} ${laneY}${curve(lastX, laneY, endY)}`;
+}

@@ -1,0 +1,149 @@
+import { useState } from 'react';
+import { Link } from 'wouter';
+import { ActionButton } from '../../components/action-button.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { TimeAxis } from '../../components/time-axis.tsx';
+import { useNow } from '../../components/use-now.ts';
+import { afterWords } from '../../format/after.ts';
+import { duration, roughly } from '../../format/duration.ts';
+import { dateFormat, locale } from '../../format/formats.ts';
+import { chainPath, jobPath, runPath } from '../../format/job-state.ts';
+import { scheduleWords } from '../../format/schedule.ts';
+import { minuteWords, timeOfDay } from '../../format/time-of-day.ts';
+import { placesOf } from './layout.ts';
+import type { GraphJob } from './links.ts';
+import type { Graph } from './load-graph.ts';
+import { barsOf, type Chain, type ChainRun, type Neighbour, type Span } from './rows.ts';
+import { ChainState } from './run-state.tsx';
+
+/** If a chain has more jobs than this, those that had no effect on its end are hidden at first. */
+const fewJobs = 40;
+
+interface Props {
+  /** The job whose chain is shown. */
+  readonly name: string;
+  readonly jobs: Graph['jobs'];
+  readonly chain: Chain | undefined;
+  readonly neighbours: readonly Neighbour[];
+  readonly unlink: (child: string) => void;
+}
+
+/** One row for each job: its results in the neighbouring runs of the chain, and its times in the selected one. */
+export function JobRows(props: Props) {
+  const { name, jobs, chain, neighbours } = props;
+  const [isWhole, setWhole] = useState(false);
+  // The selected run can contain jobs that have left the chain since then.
+  const names = [...new Set([...placesOf([...jobs.values()]).keys(), ...(chain?.runs ?? []).map(({ job }) => job)])];
+  const runsOf = (job: string): readonly ChainRun[] => chain?.runs.filter((run) => run.job === job) ?? [];
+  const isPlain = (job: string): boolean =>
+    runsOf(job).length > 0 && runsOf(job).every(({ state, critical }) => state === 'succeeded' && !critical);
+  const shown = isWhole || names.length <= fewJobs ? names : names.filter((job) => !isPlain(job));
+  const isDaily = new Set(neighbours.map(({ from }) => new Date(from).toDateString())).size === neighbours.length;
+  const format = dateFormat(isDaily ? { weekday: 'short' } : { hour: '2-digit', minute: '2-digit' });
+  return (
+    <section className="panel chain-run" aria-label="Jobs of the chain">
+      {chain !== undefined && (
+        <div className="chain-axis">
+          <nav className="nights" aria-label="Runs of the chain">
+            {neighbours.map(({ run, from, selected }) => (
+              <Link key={run} href={chainPath(name, run)} title={minuteWords(from)} aria-current={selected}>
+                {format.format(Date.parse(from))}
+              </Link>
+            ))}
+          </nav>
+          <TimeAxis fromMs={Date.parse(chain.from)} toMs={Math.max(Date.parse(chain.to), Date.parse(chain.from) + 1)} />
+        </div>
+      )}
+      <ol>
+        {shown.map((job) => (
+          <Row key={job} {...props} job={job} runs={runsOf(job)} />
+        ))}
+      </ol>
+      {shown.length < names.length && (
+        <button className="button low" type="button" onClick={() => setWhole(true)}>
+          Show {(names.length - shown.length).toLocaleString(locale)} more successful jobs
+        </button>
+      )}
+    </section>
+  );
+}
+
+function Row({
+  name,
+  jobs,
+  chain,
+  neighbours,
+  unlink,
+  job,
+  runs,
+}: Props & { readonly job: string; readonly runs: readonly ChainRun[] }) {
+  const linked = jobs.get(job);
+  const last = runs.at(-1);
+  const when = linked && (linked.parents.length === 0 ? scheduleWords(linked.job) : afterWords(linked.job));
+  const leave = `Don't run ${job} after ${name}`;
+  return (
+    <li className={last?.critical ? 'critical' : undefined}>
+      <div className="chain-job">
+        <Link className="one-line" href={last?.execution === undefined ? jobPath(job) : runPath(job, last.execution)}>
+          {job}
+        </Link>
+        <span className="quiet small one-line" title={when}>
+          {when}
+        </span>
+        {linked?.parents.includes(name) === true && (
+          <ActionButton
+            job={job}
+            className="button low plain square"
+            aria-label={leave}
+            title={leave}
+            onClick={() => unlink(job)}
+          >
+            <Icon name="close" />
+          </ActionButton>
+        )}
+      </div>
+      <div className="nights">
+        {neighbours.map(({ run, states, selected }) => (
+          <span key={run} aria-current={selected}>
+            <ChainState state={Object.hasOwn(states, job) ? states[job] : undefined} />
+          </span>
+        ))}
+      </div>
+      <div className="track" aria-hidden="true">
+        {chain && runs.map((run) => <Bars key={run.run ?? ''} chain={chain} run={run} />)}
+      </div>
+      <p className={last?.late_ms === undefined ? 'note quiet' : 'note late'}>{last && noteOf(last, linked)}</p>
+    </li>
+  );
+}
+
+/** Why jobs are blocked is said only once, above the list. */
+function noteOf(run: ChainRun, job: GraphJob | undefined): string {
+  const { state, late_ms: lateMs, delay, reason, started_at: started, ended_at: ended, repeats } = run;
+  if (state === 'not_started') return 'Blocked';
+  if (lateMs !== undefined) return `${roughly(lateMs)} late: ${delay}`;
+  const expected = ended === undefined ? job?.expected : null;
+  if (started === undefined) return expected ? `Starts around ${timeOfDay(expected.beginsMs)}` : (reason ?? '');
+  const start = `${repeats === undefined ? '' : 'Rerun at '}${timeOfDay(started)}`;
+  if (ended !== undefined) return `${start}, ${duration(Date.parse(ended) - Date.parse(started))}`;
+  return reason ?? (expected ? `${start}, ends around ${timeOfDay(expected.endsMs)}` : start);
+}
+
+function Bars({ chain, run }: { readonly chain: Chain; readonly run: ChainRun }) {
+  const nowMs = useNow(run.state === 'running' ? 1_000 : 60_000);
+  const bars = barsOf(chain, run, nowMs);
+  const bar = (className: string, span: Span | null) =>
+    span !== null && (
+      <span
+        className={className}
+        style={{ left: `${span.from * 100}%`, width: `${Math.max(0, span.to - span.from) * 100}%` }}
+      />
+    );
+  return (
+    <>
+      {bar('wait', bars.wait)}
+      {bar(`is-${run.state}`, bars.run)}
+      {bar('excess', bars.excess)}
+    </>
+  );
+}
