@@ -1,10 +1,11 @@
 import { useState } from 'react';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { ActionButton } from '../../components/action-button.tsx';
 import { DocLink } from '../../components/doc-link.tsx';
 import { FormDialog } from '../settings/form-dialog.tsx';
-import { Section } from '../settings/section.tsx';
+import { RowButton, Section } from '../settings/section.tsx';
+import { useSummaries } from './summaries.tsx';
+import { useWebhooks } from './webhooks.tsx';
 
 const kinds = {
   mail: 'Email server',
@@ -14,30 +15,31 @@ const kinds = {
   slack: 'Chat',
 } as const;
 
-/** Shows where notifications are sent. This is configured on the servers and can't be changed here. */
+/** Lists where notifications can be sent: the channels in the configuration of the server, webhooks and summaries. */
 export function Notifications() {
   const { answer, error } = useLiveQuery('GET /v1/notifications', {}, { concerns: () => false });
   const [chosen, setChosen] = useState<string | null>(null);
-  const rows = (answer?.body ?? []).map(({ kind, to, place }) => ({
-    name: place,
-    cells: [kinds[kind]],
-    actions: (
-      <ActionButton needs="admin" className="button low plain" onClick={() => setChosen(to)}>
-        Send a test<span className="only-reader"> to {place}</span>
-      </ActionButton>
-    ),
+  const [webhooks, summaries] = [useWebhooks(setChosen), useSummaries()];
+  const channels = (answer?.body ?? []).map(({ kind, to, place }) => ({
+    key: `${kind} ${place}`,
+    name: kinds[kind],
+    cells: ['Configured on this server', place],
+    actions: <RowButton verb="Send a test" name={`to ${place}`} run={() => setChosen(to)} />,
   }));
   return (
-    <>
+    <div>
       <Section
         id="notifications"
         title="Notifications"
-        about="Configured on this server. Each job defines who is notified"
-        columns={['Type']}
-        rows={rows}
-        error={error?.message ?? null}
-        none="Not configured"
+        about="Each job defines who is notified"
+        columns={['Type', 'Sends to']}
+        rows={[...channels, ...webhooks.rows, ...summaries.rows]}
+        error={(error ?? webhooks.error ?? summaries.error)?.message ?? null}
+        none="No email server, webhooks or daily summaries"
+        add={[webhooks.add, summaries.add]}
       />
+      {webhooks.dialog}
+      {summaries.dialog}
       <p className="quiet">
         <DocLink page="reference/notifications">Set up emails, chat messages and webhooks</DocLink>
       </p>
@@ -57,6 +59,6 @@ export function Notifications() {
           onClose={() => setChosen(null)}
         />
       )}
-    </>
+    </div>
   );
 }

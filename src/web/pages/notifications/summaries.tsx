@@ -4,7 +4,7 @@ import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
-import { Remove, RowButton, Section } from '../settings/section.tsx';
+import { Remove, RowButton } from '../settings/section.tsx';
 
 type Summary = Operations['GET /v1/summaries']['answer'][number];
 
@@ -13,15 +13,16 @@ type Step =
   | { readonly type: 'edit'; readonly summary: Summary | null }
   | { readonly type: 'send'; readonly name: string };
 
-/** Manages the daily messages about all runs. */
-export function Summaries() {
+/** The rows and dialogs for daily messages about all runs. */
+export function useSummaries() {
   const { answer, error, renew } = useLiveQuery('GET /v1/summaries', {}, { concerns: () => false });
   const [step, setStep] = useState<Step | null>(null);
   const rows = (answer?.body ?? []).map((summary) => {
     const { name, at, since, timezone, owner, to } = summary;
     return {
       name,
-      cells: [`${since || at} to ${at} ${timezone}`.trim(), owner || 'All', to.join(', ')],
+      key: `summary ${name}`,
+      cells: [`Summary of ${owner || 'all jobs'}, ${since || at} to ${at} ${timezone}`.trim(), to.join(', ')],
       actions: (
         <>
           <RowButton verb="Send now" name={name} run={() => setStep({ type: 'send', name })} />
@@ -39,18 +40,8 @@ export function Summaries() {
     };
   });
   const close = (): void => setStep(null);
-  return (
+  const dialog = (
     <>
-      <Section
-        id="summaries"
-        title="Summaries"
-        about="Daily messages: what failed, what did not run, and what is late"
-        columns={['Period', 'Jobs of', 'To']}
-        rows={rows}
-        error={error?.message ?? null}
-        none="No summaries"
-        add={{ label: 'Add summary', run: () => setStep({ type: 'edit', summary: null }) }}
-      />
       {step?.type === 'edit' && <EditSummary summary={step.summary} renew={renew} onClose={close} />}
       {step?.type === 'send' && (
         <FormDialog
@@ -66,6 +57,7 @@ export function Summaries() {
       )}
     </>
   );
+  return { rows, error, dialog, add: { label: 'Add summary', run: () => setStep({ type: 'edit', summary: null }) } };
 }
 
 interface EditProps {

@@ -4,7 +4,7 @@ import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
-import { Remove, RowButton, Section } from '../settings/section.tsx';
+import { Remove, RowButton } from '../settings/section.tsx';
 
 type Webhook = Operations['GET /v1/webhooks']['answer'][number];
 type Recipe = Operations['GET /v1/webhook-recipes']['answer'][number];
@@ -13,8 +13,7 @@ type Step =
   | { readonly type: 'choose' }
   | { readonly type: 'add'; readonly recipe: Recipe }
   /** `webhook` is null when a new webhook is created. */
-  | { readonly type: 'edit'; readonly webhook: Webhook | null }
-  | { readonly type: 'test'; readonly webhook: Webhook };
+  | { readonly type: 'edit'; readonly webhook: Webhook | null };
 
 const OTHER = 'Other';
 const never = { concerns: () => false };
@@ -24,17 +23,18 @@ const secretOf = (webhook: string): string => `webhook-${webhook}`;
 
 const placeOf = ({ url }: Webhook): string => /^https?:\/\/[^/${]+/.exec(url)?.[0] ?? 'A secret URL';
 
-/** Manages webhooks for chats and on-call services. */
-export function Webhooks() {
+/** The rows and dialogs for webhooks of chats and on-call services. */
+export function useWebhooks(test: (to: string) => void) {
   const { answer, error, renew } = useLiveQuery('GET /v1/webhooks', {}, never);
   const { answer: known } = useLiveQuery('GET /v1/webhook-recipes', {}, never);
   const [step, setStep] = useState<Step | null>(null);
   const rows = (answer?.body ?? []).map((webhook) => ({
     name: webhook.name,
-    cells: [placeOf(webhook)],
+    key: `webhook ${webhook.name}`,
+    cells: ['Webhook', placeOf(webhook)],
     actions: (
       <>
-        <RowButton verb="Send a test" name={`to ${webhook.name}`} run={() => setStep({ type: 'test', webhook })} />
+        <RowButton verb="Send a test" name={`to ${webhook.name}`} run={() => test(`webhook:${webhook.name}`)} />
         <RowButton verb="Edit" name={webhook.name} run={() => setStep({ type: 'edit', webhook })} />
         <Remove verb="Delete" name={webhook.name} act={() => remove(webhook)} onDone={renew}>
           Jobs that use this webhook will no longer send notifications to it.
@@ -42,23 +42,14 @@ export function Webhooks() {
       </>
     ),
   }));
-  return (
-    <>
-      <Section
-        id="webhooks"
-        title="Webhooks"
-        about="Chats and on-call services that jobs can notify"
-        columns={['Sends to']}
-        rows={rows}
-        error={error?.message ?? null}
-        none="No webhooks"
-        add={{ label: 'Add webhook', run: () => setStep({ type: 'choose' }) }}
-      />
-      {step !== null && (
-        <StepDialog key={step.type} step={step} recipes={known?.body ?? []} go={setStep} renew={renew} />
-      )}
-    </>
-  );
+  return {
+    rows,
+    error,
+    add: { label: 'Add webhook', run: () => setStep({ type: 'choose' }) },
+    dialog: step !== null && (
+      <StepDialog key={step.type} step={step} recipes={known?.body ?? []} go={setStep} renew={renew} />
+    ),
+  };
 }
 
 async function remove({ name }: Webhook): Promise<void> {
@@ -81,23 +72,8 @@ function StepDialog({ step, recipes, go, renew }: StepProps) {
       return <ChooseService recipes={recipes} go={go} />;
     case 'add':
       return <AddWebhook recipe={step.recipe} renew={renew} onClose={close} />;
-    case 'edit':
+    default:
       return <EditWebhook webhook={step.webhook} renew={renew} onClose={close} />;
-    default: {
-      const to = `webhook:${step.webhook.name}`;
-      return (
-        <FormDialog
-          title="Send a test"
-          label="Send"
-          fields={[{ name: 'to', label: 'To', value: to, isFixed: true }]}
-          submit={async () => {
-            await request('POST /v1/notifications/test', { body: { to } });
-            return 'Delivered';
-          }}
-          onClose={close}
-        />
-      );
-    }
   }
 }
 

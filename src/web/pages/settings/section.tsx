@@ -15,7 +15,12 @@ interface Props {
   readonly error: string | null;
   /** Text that is shown if there are no rows. */
   readonly none: string;
-  readonly add?: { readonly label: string; readonly run: () => void };
+  readonly add?: Addition | readonly Addition[];
+}
+
+interface Addition {
+  readonly label: string;
+  readonly run: () => void;
 }
 
 export interface Row {
@@ -27,21 +32,19 @@ export interface Row {
 }
 
 /** A table for one type of settings. */
-export function Section({ id, title, about, columns, rows, error, none, add }: Props) {
-  // Users who aren't allowed to add entries don't see the button.
-  const mayChange = useRefusal('admin') === null;
+export function Section({ id, title, about, columns, rows, error, none, add = [] }: Props) {
   return (
     <section id={id} aria-labelledby={`${id}-title`}>
       <div className="section-head">
         <h2 id={`${id}-title`}>{title}</h2>
         <span className="quiet">{about}</span>
         <span className="push" />
-        {add !== undefined && mayChange && (
-          <ActionButton needs="admin" className="button low" onClick={add.run}>
+        {[add].flat().map(({ label, run }) => (
+          <ActionButton key={label} needs="admin" className="button low" onClick={run}>
             <Icon name="plus" />
-            {add.label}
+            {label}
           </ActionButton>
-        )}
+        ))}
       </div>
       {error !== null && <p className="quiet all-well">{error}</p>}
       {error === null && rows.length === 0 && <p className="quiet all-well">{none}</p>}

@@ -1,12 +1,11 @@
-import type { ReactNode } from 'react';
+import { type ReactNode, useEffect } from 'react';
 import { Link } from 'wouter';
 import { useTitle } from '../../components/use-title.ts';
 import { LoginGroups } from '../access/login-groups.tsx';
 import { Tokens } from '../access/tokens.tsx';
+import { Backups } from '../backups/backups.tsx';
 import { Calendars } from '../calendars/calendars.tsx';
 import { Notifications } from '../notifications/notifications.tsx';
-import { Summaries } from '../notifications/summaries.tsx';
-import { Webhooks } from '../notifications/webhooks.tsx';
 import { Pools } from '../pools/pools.tsx';
 import { Secrets } from '../secrets/secrets.tsx';
 import { Variables } from '../variables/variables.tsx';
@@ -18,14 +17,19 @@ const parts: readonly (readonly [id: string, label: string, part: () => ReactNod
   ['calendars', 'Calendars', Calendars],
   ['secrets', 'Secrets', Secrets],
   ['variables', 'Variables', Variables],
-  ['webhooks', 'Webhooks', Webhooks],
   ['notifications', 'Notifications', Notifications],
-  ['summaries', 'Summaries', Summaries],
+  ['backups', 'Backups', Backups],
 ];
 
 /** The page for access rights and for settings that jobs share. */
 export default function Settings() {
   useTitle('Settings');
+  // The sections didn't exist yet when the browser looked for the one in the address. Two former ones are now merged.
+  useEffect(() => {
+    document
+      .getElementById(location.hash.slice(1).replace(/^(?:webhooks|summaries)$/, 'notifications'))
+      ?.scrollIntoView();
+  }, []);
   return (
     <>
       <div className="head">
@@ -39,8 +43,7 @@ export default function Settings() {
               {label}
             </a>
           ))}
-          <Link href="/settings/audit">Audit log</Link>
-          <Link href="/settings/backups">Backups</Link>
+          <Link href="/activity">Activity</Link>
           <Link href="/docs/README">Documentation</Link>
         </nav>
         <div className="stack">
