@@ -4,13 +4,14 @@ import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { RunsOn } from '../../../components/runs-on.tsx';
 import { locale } from '../../../format/formats.ts';
+import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
 import { type Draft, draftOf, settings, textAt, valueAt } from '../edit/draft.ts';
-import { type Field, mainFieldsOf, paramsIn, readRows, type Section, sectionsFor, valuesIn } from '../edit/fields.ts';
+import { exceptField, type Field, mainFieldsOf, paramsIn, readRows, sectionsFor } from '../edit/fields.ts';
 
 /** Settings that other parts of the page show. */
 const shownElsewhere =
-  /^(?:name|displayname|schedule|timezone|parent_job|after|executor|tags|disabled|owner|metadata)\b/;
+  /^(?:name|displayname|schedule|timezone|parent_job|after|executor|tags|disabled|owner|owner_email|metadata)\b/;
 
 /**
  * Shows all settings of the job, so that users who may not edit it can read them, too. The fields of the form define
@@ -19,20 +20,19 @@ const shownElsewhere =
 export function Definition({ job }: { readonly job: Job }) {
   const draft = draftOf(job);
   const main = mainFieldsOf(draft) ?? [];
-  const sections = sectionsFor(job.executor);
-  const known = new Set([...main, ...sections.flatMap(({ fields }) => fields)].map(({ path }) => path));
+  const fields = [exceptField, ...sectionsFor(job.executor).flatMap((section) => section.fields)];
+  const known = [...main, ...fields].map(({ path }) => path);
   const others = settings(draft).filter(
-    ([path]) => !shownElsewhere.test(path) && ![...known].some((one) => path === one || path.startsWith(`${one}.`)),
+    ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
   );
+  const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const facts: readonly Fact[] = [
-    ...main.map(({ path, label }) => [label, textAt(draft, path) && <Text text={textAt(draft, path)} />] as const),
+    ...main.map(factOf),
     ['Run on', <RunsOn key="nodes" tags={job.tags} />],
-    ...sections.map((section) => {
-      const values = valuesOf(section, draft);
-      return [section.title, section.title === 'Notifications' ? <Notified key="all" own={values} /> : values] as const;
-    }),
+    ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
+    ...useGeneralRecipients(job),
     ['Metadata', job.metadata && <Tags tags={job.metadata} />],
-    ...others.map(([path, value]) => [path, <Text key={path} text={value} />] as const),
+    ...others.map(([path, value]): Fact => [labelOf(path), value === '{}' ? 'Yes' : <Text key={path} text={value} />]),
     [
       'Total runs',
       `${job.success_count.toLocaleString(locale)} succeeded, ${job.error_count.toLocaleString(locale)} failed`,
@@ -48,24 +48,39 @@ export function Definition({ job }: { readonly job: Job }) {
   );
 }
 
-/**
- * Returns the values of a section. It is left out if it has none, except that it is always shown who is notified, because
- * that also depends on the email address of the team.
- */
-function valuesOf(section: Section, draft: Draft): ReactNode {
-  const { title, fields, none } = section;
-  if (title === 'Team') return null;
-  const [long, short] = [fields.filter(isLong), fields.filter((field) => !isLong(field))];
-  const words = valuesIn({ ...section, fields: short }, draft);
-  const lines = long.flatMap((field) => linesOf(field, draft));
-  if (words === '' && lines.length === 0)
-    return title === 'Notifications' ? (typeof none === 'string' ? none : none(draft)) : null;
-  return (
-    <>
-      {words}
-      {lines.length > 0 && <Text text={lines.join('\n')} />}
-    </>
-  );
+/** Names a setting for which the form has no field, such as `Processors, files, log dir`. */
+const labelOf = (path: string): string =>
+  capitalized(path.replace('executor_config.', '').replaceAll('.', ', ').replaceAll('_', ' '));
+
+const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** Returns the value of a setting in words. Null if it has the default value. */
+function wordsAt(field: Field, draft: Draft): ReactNode {
+  const { path, kind, options = [] } = field;
+  const value = valueAt(draft, path);
+  if (value === undefined || value === null || value === '') return null;
+  const text = textAt(draft, path);
+  const optionOf = (name: string): string => options.find(([option]) => option === name)?.[1] ?? name;
+  if (isLong(field)) return <Text text={linesOf(field, draft).join('\n')} />;
+  if (kind === 'flag') return text === 'false' ? 'No' : 'Yes';
+  if (kind === 'time') return minuteWords(text);
+  if (!Array.isArray(value)) return optionOf(text);
+  const wordsOf = kind === 'choices' ? (name: string) => capitalized(optionOf(name)) : recipientWords;
+  return value.map(String).map((item) => <div key={item}>{path.startsWith('notify.') ? wordsOf(item) : item}</div>);
+}
+
+const channels: Readonly<Record<string, string>> = {
+  mail: 'Email to',
+  webhook: 'Webhook',
+  ping: 'Ping to',
+  slack: 'Slack',
+};
+
+/** Describes an entry such as `failure:mail:ann@example.com`. */
+function recipientWords(recipient: string): string {
+  const [, event, channel = '', address] = /^(?:(\w+):)??(mail|webhook|ping|slack):(.*)$/.exec(recipient) ?? [];
+  if (address === undefined) return recipient;
+  return `${channels[channel]} ${address}${event === undefined ? '' : ` (only ${event.replaceAll('_', ' ')})`}`;
 }
 
 const generalChannels: Readonly<Record<string, string>> = {
@@ -74,29 +89,23 @@ const generalChannels: Readonly<Record<string, string>> = {
   cronitor: 'before and after each run',
 };
 
-/** `own`: who is notified because of the job's settings. Some webhooks are notified of all jobs. */
-function Notified({ own }: { readonly own: ReactNode }) {
+/** Who is notified without being among the recipients of the job: its team, and webhooks for all jobs. */
+function useGeneralRecipients({ notify, owner_email: email }: Job): readonly Fact[] {
   const { answer } = useLiveQuery('GET /v1/notifications', {}, { concerns: () => false });
   const general = (answer?.body ?? []).filter(({ kind }) => Object.hasOwn(generalChannels, kind));
-  return (
-    <>
-      {(own !== 'Nobody' || general.length === 0) && own}
-      {general.map(({ kind, place }) => (
-        <div key={kind}>
-          {place}, {generalChannels[kind]} of all jobs
-        </div>
-      ))}
-    </>
-  );
+  const lines = general.map(({ kind, place }) => `${place}, ${generalChannels[kind]} of all jobs`);
+  const hasOwn = (notify?.to ?? []).length > 0;
+  if (!hasOwn && email !== '') lines.unshift(notify === undefined ? `${email}, about every run` : email);
+  const list = lines.map((line) => <div key={line}>{line}</div>);
+  return [hasOwn ? ['Also notified', list.length > 0 && list] : ['Notified', list.length > 0 ? list : 'Nobody']];
 }
 
-/** Whether the form only summarises the value, such as `2 variables`. */
+/** Whether the value can have many lines. */
 const isLong = ({ kind, path }: Field): boolean =>
   kind === 'environment' || kind === 'headers' || kind === 'params' || kind === 'area' || path === 'env_secrets';
 
 function linesOf({ kind, path }: Field, draft: Draft): readonly string[] {
   const value = valueAt(draft, path);
-  if (value === undefined) return [];
   if (kind === 'params') return paramsIn(value).map(paramText);
   if (path === 'env_secrets') return settings(draft).flatMap(([key, name]) => secretLine(key, name));
   const text = textAt(draft, path);

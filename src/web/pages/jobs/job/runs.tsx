@@ -34,6 +34,9 @@ interface Props {
   readonly runAgain: (run: RecentExecution) => void;
 }
 
+/** Longer names of nodes are truncated, because they would leave no space for the trigger. */
+const maxNodeLength = 32;
+
 /** Lists runs that wait, followed by all others, and due times that were missed or skipped, latest first. */
 export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }: Props) {
   const rows = [
@@ -43,13 +46,17 @@ export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }:
   const [latest] = runs;
   // Short runs have no measured memory.
   const hasMemory = runs.some((run) => run.memory_bytes !== undefined);
+  const nodeLength = Math.min(
+    maxNodeLength,
+    Math.max(4, ...[...runs, ...waiting].map(({ node_name: node = '' }) => node.length)),
+  );
   return (
     <table className="runs">
       <colgroup>
         <col className="runs-result" />
         <col className="runs-due" />
         <col className="runs-took" />
-        <col className="only-wide runs-node" />
+        <col className="only-wide" style={{ width: `calc(${nodeLength}ch + 24px)` }} />
         {hasMemory && <col className="only-broad runs-memory" />}
         <col className="only-wide" />
         <col className="only-wide runs-actions" />
