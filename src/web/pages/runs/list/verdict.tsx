@@ -1,11 +1,13 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { countText, locale } from '../../../format/formats.ts';
+import { missedWords } from './missed-words.ts';
 import type { RunSummary } from './summary.ts';
 import { ViewLink } from './view-link.tsx';
 
 /** Summarises how the runs of the period went. What is left to do is on the Problems page. */
-export function Verdict({ summary: { jobs, runs, before } }: { readonly summary: RunSummary }) {
+export function Verdict({ summary }: { readonly summary: RunSummary }) {
+  const { jobs, runs, before } = summary;
   const total = runs.succeeded + runs.failed;
   const usual = before.succeeded + before.failed;
   return (
@@ -13,8 +15,8 @@ export function Verdict({ summary: { jobs, runs, before } }: { readonly summary:
       <Figure count={jobs.failing} result="failed">
         {jobs.failing === 1 ? 'job' : 'jobs'} still failing
       </Figure>
-      <Figure count={jobs.missed} result="missed">
-        {jobs.missed === 1 ? 'job' : 'jobs'} did not run
+      <Figure count={runs.missed} result="missed">
+        {missedWords(summary)}
       </Figure>
       <Figure count={jobs.recovered} result="recovered">
         {jobs.recovered === 1 ? 'job' : 'jobs'} failed, then recovered
