@@ -285,7 +285,10 @@ export class OutputArchive {
 function briefly(reason: string): string {
   const [status] = /^the storage responded with \d+/.exec(reason) ?? [];
   const [, code] = /<Code>(\w+)<\/Code>/.exec(reason) ?? [];
-  return (status === undefined ? reason : code === undefined ? status : `${status} (${code})`).slice(0, REASON_CHARACTERS);
+  return (status === undefined ? reason : code === undefined ? status : `${status} (${code})`).slice(
+    0,
+    REASON_CHARACTERS,
+  );
 }
 
 const lastLine = ({ success, error }: ExecutionResult): Uint8Array =>

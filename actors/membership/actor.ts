@@ -20,8 +20,8 @@ import {
   type OwnTag,
   onlyTag,
   secretKeysTag,
-  uploadErrorTag,
   sharedSettingsTag,
+  uploadErrorTag,
 } from '../../src/state/nodes/targets.ts';
 import type { ExecutorCommand, RunningCount } from '../executor/protocol.ts';
 import type { LogCommand, RemovalReply } from '../log/protocol.ts';
@@ -397,7 +397,10 @@ class MembershipActor implements Actor<MembershipCommand> {
         return;
       case 'announceUploadError':
         this.#announce({
-          tags: message.reason === '' ? this.#tags.without(uploadErrorTag) : this.#tags.with(uploadErrorTag, message.reason),
+          tags:
+            message.reason === ''
+              ? this.#tags.without(uploadErrorTag)
+              : this.#tags.with(uploadErrorTag, message.reason),
         });
         return;
       case 'changeKeys':

@@ -1,7 +1,7 @@
 import type { TimeSliced } from '../../src/common/time-slices.ts';
 import { type JobName, type WallMs, wallMs } from '../../src/common/units.ts';
-import { groupByProblem } from '../../src/notifications/reported-problems.ts';
 import { titleOfProblem } from '../../src/notifications/problem-titles.ts';
+import { groupByProblem } from '../../src/notifications/reported-problems.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { isPausedByFailures } from '../../src/state/jobs/records.ts';

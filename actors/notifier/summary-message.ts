@@ -1,6 +1,6 @@
 import { executionId, type JobName, type WallMs, wallMsOf } from '../../src/common/units.ts';
-import type { GroupedJob, JobGroup } from '../../src/notifications/reported-problems.ts';
 import { pageOfProblem } from '../../src/notifications/problem-titles.ts';
+import type { GroupedJob, JobGroup } from '../../src/notifications/reported-problems.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { HeldRun } from '../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord } from '../../src/state/runs/records.ts';

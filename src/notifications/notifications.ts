@@ -250,7 +250,15 @@ export function notificationJson(
           finished_at: run.finishedAtNs === 0n ? null : isoTime(run.finishedAtNs),
           output: run.output,
         };
-  return JSON.stringify({ event, job, text: `${job} ${summary}`, reporting_node: reportingNode, ...about, problem, link });
+  return JSON.stringify({
+    event,
+    job,
+    text: `${job} ${summary}`,
+    reporting_node: reportingNode,
+    ...about,
+    problem,
+    link,
+  });
 }
 
 const isoTime = (ns: bigint): string => new Date(Number(ns / 1_000_000n)).toISOString();

@@ -116,7 +116,9 @@ function createWebhookRequest(
 ): HttpMessage {
   const data = alertData(notification, context, areLinksRejected);
   const request = fillWebhook(webhook, data, context.webhooks.secretOf);
-  return webhook.body === '' ? { ...request, body: notificationJson(notification, context.nodeName, context.webhooks.publicUrl) } : request;
+  return webhook.body === ''
+    ? { ...request, body: notificationJson(notification, context.nodeName, context.webhooks.publicUrl) }
+    : request;
 }
 
 /** Fills in the templates for a sample failure and a sample recovery. Returns an error message if that fails. */

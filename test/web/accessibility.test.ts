@@ -15,7 +15,7 @@ const filledCharacters = 80;
 const pages = {
   jobs: 'jobs',
   job: 'jobs/catalogue-embeddings',
-  history: 'jobs/catalogue-embeddings/history',
+  activity: 'activity?job=catalogue-embeddings',
   edit: 'jobs/catalogue-embeddings/edit',
   new: 'new',
   problems: 'problems',

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
@@ -22,26 +23,61 @@ describe('the page of a chain', needsBrowser, () => {
     );
     await node().request({ method: 'POST', path: '/v1/jobs/extract/run?wait' });
     await visit('/ui/jobs/load', async (page) => {
-      await page.getByRole('link', { name: 'Latest run' }).click();
-      await page.waitForURL('**/ui/chains/*');
+      await page.getByRole('link', { name: 'Chain', exact: true }).click();
       await page.getByText('load failed. report did not run.').waitFor();
       const rows = page.locator('.chain-run li');
       expect(await rows.locator('a').allTextContents()).toEqual(['extract', 'load', 'report']);
+      expect(await rows.last().locator('.note').textContent()).toBe('Blocked');
       expect(await barriersOf(page, 'chain')).toEqual([]);
-      await takePicture(page, 'chain');
+      await page.getByRole('link', { name: 'View problem' }).click();
+      await page.getByRole('link', { name: 'View chain' }).click();
+      await page.waitForURL('**/ui/jobs/extract/chain?run=*');
       const job = { name: 'load', schedule: '', parent_job: 'extract', executor: 'shell' };
       const body = JSON.stringify({ ...job, executor_config: { command: 'true' } });
       await node().request({ method: 'POST', path: '/v1/jobs', body });
-      await page.getByRole('button', { name: 'Rerun from here' }).click();
+      await page.getByRole('button', { name: 'Rerun', exact: true }).click();
       const dialog = page.getByRole('dialog', { name: 'Start 1 run?' });
-      await dialog.getByText('If it succeeds, these jobs also start: report.').waitFor();
+      await dialog.getByRole('list', { name: 'Jobs that follow' }).getByText('report').waitFor();
       const beganMs = Date.now();
       await dialog.getByRole('button', { name: 'Start' }).click();
       const end = await page.getByText(/^Finished at /).textContent();
       // The server uses another time zone than the browser.
       expect(minutesInBerlin(beganMs)).toContain(/\d\d:\d\d/.exec(end ?? '')?.[0]);
       await page.getByTitle('All pages show times in this time zone').waitFor({ state: 'attached' });
-      expect(await rows.locator('a').allTextContents()).toEqual(['extract', 'load', 'load', 'report']);
+      await rows
+        .nth(1)
+        .getByText(/Rerun at|was repeated/)
+        .waitFor();
+    });
+  });
+
+  it('shows the last runs side by side, and leads to the previous and the next one', async () => {
+    const flag = `${node().dataDir}/bank-is-down`;
+    await create(
+      { name: 'shop' },
+      { name: 'bank', executor_config: { command: `test ! -e ${flag}` } },
+      { name: 'join', schedule: '', after: { jobs: ['shop', 'bank'] } },
+      { name: 'alert', schedule: '', after: { jobs: ['join'], on: 'failure' } },
+    );
+    await visit('/ui/jobs/join/graph', async (page) => {
+      await page.getByText('No run of this chain is stored.').waitFor();
+      await page.getByText('If join fails').waitFor();
+      const runNight = () =>
+        Promise.all(
+          ['shop', 'bank'].map((job) => node().request({ method: 'POST', path: `/v1/jobs/${job}/run?wait` })),
+        );
+      await runNight();
+      await page.getByText(/^Finished at /).waitFor();
+      writeFileSync(flag, '');
+      await runNight();
+      await page.getByText('bank failed. join did not run.').waitFor();
+      const join = page.locator('.chain-run li').filter({ has: page.getByRole('link', { name: 'join' }) });
+      expect(await join.locator('.nights > *').allTextContents()).toEqual(['Succeeded', 'Blocked']);
+      await takePicture(page, 'chain');
+      await page.getByRole('link', { name: 'Previous run' }).click();
+      await page.getByText(/^Finished at /).waitFor();
+      await page.getByRole('link', { name: 'Next run' }).click();
+      await page.getByText('bank failed. join did not run.').waitFor();
     });
   });
 
@@ -55,9 +91,9 @@ describe('the page of a chain', needsBrowser, () => {
     await node().request({ method: 'POST', path: '/v1/jobs/split/run?wait' });
     await visit('/ui/jobs/split', async (page) => {
       await page.setViewportSize({ width: 844, height: 390 });
-      await page.getByRole('link', { name: 'Latest run' }).click();
+      await page.getByRole('link', { name: 'Chain', exact: true }).click();
       await page.getByText(/^Finished at /).waitFor();
-      await page.getByRole('button', { name: /more successful runs$/ }).click();
+      await page.getByRole('button', { name: /more successful jobs$/ }).click();
       const last = page.locator('.chain-run li').last();
       await last.scrollIntoViewIfNeeded();
       await page.setViewportSize({ width: 390, height: 844 });

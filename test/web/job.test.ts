@@ -272,13 +272,13 @@ describe('a job in the web UI', needsBrowser, () => {
     await create({ name: 'feed', owner: 'Catalogue', ...shell('import --batch 5') });
     await visit('/ui/jobs/feed', async (page) => {
       await page.getByRole('button', { name: 'More for feed' }).press('Enter');
-      await page.getByRole('menuitem', { name: 'Change history' }).press('Enter');
+      await page.getByRole('menuitem', { name: 'Activity' }).press('Enter');
       const [latest, first] = [0, 1].map((place) => page.locator('.changes > li').nth(place));
       await latest?.getByText('- import --batch 500').or(latest.getByText('import --batch 500')).first().waitFor();
       await latest?.getByText('Current').waitFor();
       await first?.getByText('Created').waitFor();
-      await page.getByRole('searchbox', { name: 'Search changes' }).fill('PRICES catalogue');
-      expect(await page.locator('.changes > li').count()).toBe(1);
+      await page.getByRole('searchbox', { name: 'Search the activity' }).fill('PRICES catalogue');
+      await expect.poll(() => page.locator('.changes > li').count()).toBe(1);
       await page.getByRole('searchbox').fill('');
       await page.getByRole('button', { name: /^Restore/ }).press('Enter');
       await page.getByText('2 settings will change:').waitFor();
@@ -352,23 +352,6 @@ describe('a job in the web UI', needsBrowser, () => {
     });
   });
 
-  it('the page of a job shows all its parents, and marks the jobs that only run after a failure', async () => {
-    const parents = ['parent-a', 'parent-b', 'parent-c'];
-    await create(...parents.map((name) => ({ name })), { name: 'middle', after: { jobs: parents } });
-    await create(
-      { name: 'handler', after: { jobs: ['middle'], on: 'failure' } },
-      { name: 'next', parent_job: 'middle' },
-    );
-    await visit('/ui/jobs/middle', async (page) => {
-      const nodeOf = (name: string) => page.locator('.node').filter({ hasText: name });
-      for (const name of parents) await nodeOf(name).waitFor();
-      await nodeOf('handler').getByText('On failure').waitFor();
-      expect(await nodeOf('next').getByText('On failure').count()).toBe(0);
-      const border = 'getComputedStyle(document.querySelector(".on-failure > .node")).borderTopStyle';
-      expect(await page.evaluate(border)).toBe('dashed');
-    });
-  });
-
   it('the chart of a job shows failed runs at the same scale as successful ones', async () => {
     expect((await node().request({ method: 'POST', path: '/v1/restore', body: exampleBackup() })).status).toBe(200);
     const { text } = await node().request({ method: 'GET', path: '/v1/executions?job=backup-billing-db&_end=20' });
@@ -402,15 +385,17 @@ describe('a job in the web UI', needsBrowser, () => {
       await node().request({ method: 'POST', path: `/v1/jobs/${name}/run?wait` });
     await visit('/ui/jobs/report', async (page) => {
       await page.getByText('Waiting for clicks').waitFor();
-      await page.getByRole('link', { name: 'Graph' }).click();
-      await page.getByText('clicks failed and blocks 2 jobs. Exit code 3').waitFor();
-      await page.getByText('Chain of 4 jobs: 1 succeeded, 1 failed, 1 waiting').waitFor();
-      expect(await barriersOf(page, 'graph')).toEqual([]);
-      const graph = page.getByRole('navigation', { name: 'Jobs, in the order they run' });
-      await graph.getByRole('link', { name: 'report' }).first().focus();
-      await page.keyboard.press('ArrowRight');
-      await page.getByRole('region', { name: 'Selected job' }).getByText('mail').first().waitFor();
+      await page.getByRole('link', { name: 'Chain', exact: true }).click();
+      await page.getByText('clicks failed. report and mail did not run.').waitFor();
+      expect(await barriersOf(page, 'chain')).toEqual([]);
+      if (isPhone) await page.getByRole('link', { name: 'mail' }).focus();
+      else {
+        const graph = page.getByRole('navigation', { name: 'Jobs, in the order they run' });
+        await graph.getByRole('link', { name: 'report' }).focus();
+        await page.keyboard.press('ArrowRight');
+      }
       await page.keyboard.press('Enter');
+      await page.getByRole('button', { name: 'More for mail' }).waitFor();
       await page.getByText('After report').first().waitFor();
       await page.keyboard.press('e');
       await page.getByRole('link', { name: 'View all 4 jobs' }).waitFor();
@@ -426,14 +411,11 @@ describe('a job in the web UI', needsBrowser, () => {
     });
   });
 
-  it('the page of a job shows new jobs that run after it, even if events arrive faster than responses', async () => {
+  it('the chain of a job shows new jobs that run after it, even if events arrive faster than responses', async () => {
     await create({ name: 'beats', schedule: '@every 1s' }, { name: 'echo-0', parent_job: 'beats' });
     const showsNew = async (page: Page, name: string): Promise<void> => {
-      // On phones, the graph can hide the jobs that have succeeded.
-      const all = page.getByRole('radio', { name: /^All/ });
-      if (isPhone && page.url().endsWith('/graph')) await all.press('Space');
       await page.getByRole('link', { name: 'echo-0' }).first().waitFor();
-      // Only delays the requests of the chain and the graph, which load jobs together with their runs.
+      // Only delays the requests of the graph, which load jobs together with their runs.
       await page.route('**/v1/jobs/*?runs=*', async (route) => {
         await delay(700);
         // The page may have cancelled the request.
@@ -442,22 +424,8 @@ describe('a job in the web UI', needsBrowser, () => {
       await create({ name, parent_job: 'beats' });
       await page.getByRole('link', { name }).first().waitFor();
     };
-    await visit('/ui/jobs/beats', (page) => showsNew(page, 'echo-1'));
     await visit('/ui/jobs/beats/graph', (page) => showsNew(page, 'echo-2'));
     await node().request({ method: 'POST', path: '/v1/jobs/beats/toggle' });
-  });
-
-  it('the graph lists all jobs on phones if none of them is unfinished', async () => {
-    await create({ name: 'import' }, { name: 'publish', parent_job: 'import' });
-    await node().request({ method: 'POST', path: '/v1/jobs/import/run?wait' });
-    await expect.poll(async () => (await jobOf('publish')).status).toBe('success');
-    await visit(
-      '/ui/jobs/import/graph',
-      async (page) => {
-        await page.getByRole('link', { name: 'publish' }).waitFor();
-      },
-      { width: 390, height: 844 },
-    );
   });
 
   it('the page of a job shows changed settings even if events arrive faster than responses', async () => {
@@ -475,6 +443,39 @@ describe('a job in the web UI', needsBrowser, () => {
     await node().request({ method: 'POST', path: '/v1/jobs/ticks/toggle' });
   });
 
+  it('the definition of a job has one fact in each cell, in words, and the name of its node is not cut', async () => {
+    await node().request({ method: 'PUT', path: '/v1/calendars/sg-holidays', body: '{"days":["2099-08-09"]}' });
+    const notify = { on: ['failure', 'recovery'], to: ['mail:ops@example.com', 'late:webhook:chat'] };
+    const settings = { retries: 2, retry: { interval: '10m' }, concurrency: 'forbid', processors: { log: {} } };
+    await create({ name: 'worded', schedule: '@yearly', calendars: { except: ['sg-holidays'] }, notify, ...settings });
+    await node().request({ method: 'POST', path: '/v1/jobs/worded/run?wait' });
+    await visit('/ui/jobs/worded', async (page) => {
+      const name = 'batch-worker-singapore-017';
+      await page.route('**/v1/executions?*', async (route) => {
+        const runs: readonly object[] = await (await route.fetch()).json();
+        await route.fulfill({ json: runs.map((run) => ({ ...run, node_name: name })) });
+      });
+      await page.reload();
+      await page.getByText('Total runs').waitFor();
+      const facts = (await page.locator('.fact').allInnerTexts()).map((text) => text.replace(/\n/g, '|'));
+      expect(facts).toEqual(
+        expect.arrayContaining([
+          'Skip days in|sg-holidays',
+          'Retries|2',
+          'Retry interval|10m',
+          'If the previous run is active|Skip the new run',
+          'Notify when|A run fails after all retries|The job succeeds again',
+          'Recipients|Email to ops@example.com|Webhook chat (only late)',
+          'Processors, log|Yes',
+        ]),
+      );
+      await takePicture(page, 'job-definition');
+      const cell = page.locator('td', { hasText: name });
+      if (!isPhone) expect(await cell.evaluate((td) => td.scrollWidth - td.clientWidth)).toBe(0);
+      await page.unrouteAll({ behavior: 'ignoreErrors' });
+    });
+  });
+
   it('the page of a job announces no more runs after the job was disabled', async () => {
     await create({ name: 'announced', schedule: '@daily' });
     await visit('/ui/jobs/announced', async (page) => {
@@ -487,7 +488,7 @@ describe('a job in the web UI', needsBrowser, () => {
 
   it("a job can be added after another one and removed again, but the jobs can't form a cycle", async () => {
     await create({ name: 'first' }, { name: 'second', parent_job: 'first' }, { name: 'third' });
-    await visit('/ui/jobs/second', async (page) => {
+    await visit('/ui/jobs/second/chain', async (page) => {
       const add = async (child: string): Promise<void> => {
         await page
           .getByRole('textbox', { name: 'Job to run after this one' })
@@ -499,11 +500,10 @@ describe('a job in the web UI', needsBrowser, () => {
       await add('first');
       await page.getByText('would close a cycle').waitFor();
       await add('third');
-      await page.getByRole('link', { name: 'third' }).waitFor();
+      await page.getByRole('link', { name: 'third' }).last().waitFor();
       expect([(await jobOf('first')).parent_job, (await jobOf('third')).parent_job]).toEqual(['', 'second']);
-      await page.getByRole('link', { name: 'third' }).hover();
       await page.getByRole('button', { name: "Don't run third after second" }).click();
-      await page.getByRole('link', { name: 'third' }).waitFor({ state: 'detached' });
+      await page.getByRole('link', { name: 'third' }).last().waitFor({ state: 'detached' });
       expect(await jobOf('third')).toMatchObject({ parent_job: '', schedule: '@manually' });
     });
   });

@@ -185,7 +185,10 @@ describe('the Jobs page', needsBrowser, () => {
     await visit('/ui/jobs?q=long-', async (page) => {
       await page.getByRole('link', { name: 'long-a' }).waitFor();
       for (const key of ['j', 'x', 'j', 'j', 'Shift+X', 'r']) await page.keyboard.press(key);
-      await page.getByRole('dialog', { name: 'Start 3 runs?' }).getByRole('button', { name: 'Start' }).press('Enter');
+      await page
+        .getByRole('dialog', { name: 'Start 3 runs?' })
+        .getByRole('button', { name: 'Start', disabled: false })
+        .press('Enter');
       await page.getByText('0 of 3 runs finished').waitFor();
       await expect.poll(states).toEqual(['long-a', 'long-a', 'long-b', 'long-c']);
       await page.getByRole('button', { name: 'Stop…' }).press('Enter');
@@ -257,7 +260,7 @@ describe('the Jobs page', needsBrowser, () => {
     });
     await expect.poll(existing).toBe(0);
     await visit('/ui/jobs', async (page) => {
-      await page.getByRole('button', { name: 'Recent changes' }).press('Enter');
+      await page.getByRole('link', { name: 'Activity' }).press('Enter');
       await page.getByRole('button', { name: 'Undo 3 jobs deleted' }).press('Enter');
       await expect.poll(existing).toBe(3);
       expect(await jobOf('closed-b')).toMatchObject({ parent_job: 'closed-a' });

@@ -112,7 +112,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     const { page, complaints } = await openPage(browser, node.url);
     expect((await page.request.post('/v1/login', { data: { token: admin } })).status()).toBe(200);
     await page.goto('/ui/settings#webhooks');
-    const section = page.getByRole('region', { name: 'Webhooks' });
+    const section = page.getByRole('region', { name: 'Notifications' });
     const dialog = page.getByRole('dialog');
     const press = (name: string): Promise<void> => dialog.getByRole('button', { name, exact: true }).click();
     await section.getByRole('button', { name: 'Add webhook' }).click();
@@ -138,7 +138,8 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await press('Cancel');
     await section.getByRole('button', { name: 'Delete ops' }).click();
     await press('Delete ops');
-    await section.getByText('No webhooks').waitFor();
+    await section.getByRole('button', { name: 'Edit ops' }).waitFor({ state: 'detached' });
+    await dialog.waitFor({ state: 'detached' });
     expect((await asAdmin('GET', '/v1/secrets')).text).not.toContain('webhook-ops');
     expect(complaints).toEqual([]);
     await page.close();
@@ -231,14 +232,17 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     expect((await page.request.post('/v1/login', { data: { token } })).status()).toBe(200);
     await page.goto('/ui/jobs/guarded');
     await page.getByRole('button', { name: 'Logged in as vera, viewer' }).waitFor();
-    await page.getByRole('heading', { name: 'Chain' }).waitFor();
-    const changing = /^(?:Run|Rerun|Disable|Enable|Add|Stop|Delete|Drain|Select|Recent changes)/;
+    await page.getByRole('heading', { name: 'Activity' }).waitFor();
+    const changing = /^(?:Run|Rerun|Disable|Enable|Add|Stop|Delete|Drain|Select|Undo|Restore)/;
     const offered = () => page.getByRole('main').getByRole('button', { name: changing }).allTextContents();
     expect(await offered()).toEqual([]);
     await page.goto('/ui/jobs');
     await page.getByRole('link', { name: 'guarded' }).waitFor();
     expect(await page.getByRole('checkbox').count()).toBe(0);
     expect(await offered()).toEqual([]);
+    await page.goto('/ui/activity');
+    await page.getByText('Job created: guarded').waitFor();
+    expect([await offered(), await page.getByText('Token').count()]).toEqual([[], 0]);
     await page.goto('/ui/nodes');
     await page.getByRole('button', { name: 'n0', exact: true }).click();
     await page.getByText('No active runs').waitFor();
@@ -262,7 +266,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await logged.waitFor();
     expect(await page.getByRole('link', { name: 'Edit' }).count()).toBe(0);
     await page.getByRole('button', { name: 'More for guarded' }).click();
-    await page.getByRole('menuitem', { name: 'Change history' }).waitFor();
+    await page.getByRole('menuitem', { name: 'Activity' }).waitFor();
     expect(await page.getByRole('menuitem', { name: /Edit|Duplicate|Delete|Run|Backfill/ }).count()).toBe(0);
     await page.goto('/ui/jobs');
     await page.getByRole('link', { name: 'guarded' }).waitFor();

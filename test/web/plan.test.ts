@@ -25,20 +25,19 @@ describe('the planner', needsBrowser, () => {
   it('spreads jobs, compares the peaks, and can undo the change', async () => {
     const schedule = await createNight();
     await visit('/ui/schedule', async (page) => {
-      await page.getByRole('img', { name: /^Busy nodes, next 24 hours: at most 1 of 1/ }).waitFor();
-      await page.getByRole('link', { name: 'Plan' }).click();
-      await page.getByText('Peak of 4 runs').waitFor();
+      await page.getByRole('button', { name: 'Move jobs' }).click();
+      await page.getByText(/^Peak of 4 at/).waitFor();
       await page.getByRole('checkbox', { name: 'Select all jobs' }).check();
       await page.getByLabel('Change').selectOption({ label: 'Spread over 30 min' });
-      await page.getByText('Peak: 4 → 1 run').waitFor();
+      await page.getByText(/, 1 after the move$/).waitFor();
       expect(await barriersOf(page, 'plan')).toEqual([]);
       await takePicture(page, 'plan');
       await page.getByRole('button', { name: 'Move 3 jobs' }).click();
       await page.getByText('3 jobs changed').waitFor();
-      await page.getByText('Peak of 1 run').waitFor();
+      await page.getByText(/^Peak of 1 at/).waitFor();
       expect(new Set(await schedules()).size).toBe(4);
       await page.getByRole('button', { name: 'Undo' }).click();
-      await page.getByText('Peak of 4 runs').waitFor();
+      await page.getByText(/^Peak of 4 at/).waitFor();
       expect(new Set(await schedules())).toEqual(new Set([schedule]));
     });
   });

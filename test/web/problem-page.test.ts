@@ -44,7 +44,10 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
   /** The first click is the link in the email. */
   async function rerun(page: Page, button: string | RegExp): Promise<void> {
     await page.getByRole('region', { name: 'Status' }).getByRole('button', { name: button }).click();
-    await page.getByRole('dialog').getByRole('button', { name: /^Start/ }).click();
+    await page
+      .getByRole('dialog')
+      .getByRole('button', { name: /^Start/ })
+      .click();
     await page.getByRole('heading', { name: /^Resolved after/ }).waitFor();
   }
 
@@ -100,7 +103,10 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
     }
     await visit(path, async (page) => {
       await page.getByRole('link', { name: 'View chain' }).click();
-      await page.getByText(/orders failed/).first().waitFor();
+      await page
+        .getByText(/orders failed/)
+        .first()
+        .waitFor();
       await page.goto('/ui/jobs/orders');
       await page.getByRole('region', { name: 'Current problem' }).getByRole('link', { name: 'View problem' }).click();
       await page.waitForURL(`**${path}`);
@@ -110,7 +116,10 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       await page.getByText(/^Mira is working on it since/).waitFor();
       rmSync(broken);
       await rerun(page, 'Rerun 2 jobs');
-      await page.getByRole('region', { name: 'What happened' }).getByText(/orders: Rerun/).waitFor();
+      await page
+        .getByRole('region', { name: 'What happened' })
+        .getByText(/orders: Rerun/)
+        .waitFor();
       await takePicture(page, 'problem-resolved');
     });
     await mailTo('finance', /^Resolved after/);

@@ -243,15 +243,14 @@ describe('the page of a run', needsBrowser, () => {
     });
   });
 
-  it.each(['of-run', 'of-comparison', 'of-graph'])(
+  it.each(['of-run', 'of-comparison', 'of-chain'])(
     'repeats a failed run only once and for the same scheduled time, even after a double click: %s',
     async (job) => {
-      // The command succeeds the first time and then fails. The job needs a child, because the graph only offers to
-      // repeat runs that block another job.
-      await create({ name: job, ...shell(`mkdir ${node().dataDir}/${job}`) }, { name: `${job}-next`, parent_job: job });
+      // The command succeeds the first time and then fails.
+      await create({ name: job, ...shell(`mkdir ${node().dataDir}/${job}`) });
       await run(job, '?wait');
       const address = await run(job, '?wait');
-      const pages = { 'of-run': address, 'of-comparison': `${address}/compare`, 'of-graph': `/ui/jobs/${job}/graph` };
+      const pages = { 'of-run': address, 'of-comparison': `${address}/compare`, 'of-chain': `/ui/jobs/${job}/chain` };
       const scheduled = async (): Promise<readonly string[]> =>
         JSON.parse((await node().request({ method: 'GET', path: `/v1/executions?job=${job}` })).text).map(
           ({ scheduled_at: at }: { readonly scheduled_at: string }) => at,
@@ -263,7 +262,7 @@ describe('the page of a run', needsBrowser, () => {
         });
         await page.getByRole('button', { name: 'Rerun' }).dblclick();
         await expect.poll(async () => (await scheduled()).length).toBe(3);
-        expect(changes).toEqual(['/v1/reruns']);
+        expect(changes).toEqual(['/v1/reruns/plan', '/v1/reruns']);
       });
       expect(new Set(await scheduled()).size).toBe(2);
     },

@@ -217,9 +217,7 @@ describe('the Runs page', needsBrowser, () => {
       const list = region(page, 'Runs');
       await list.getByText('20 that did not succeed').waitFor();
       expect(await textOf(rows(page).nth(1))).toMatch(
-        isNarrow
-          ? /^Failed tiles 22:30 HTTP 502 Bad Gateway/
-          : /^Failed tiles Data 22:30 .* HTTP 502 Bad Gateway/,
+        isNarrow ? /^Failed tiles 22:30 HTTP 502 Bad Gateway/ : /^Failed tiles Data 22:30 .* HTTP 502 Bad Gateway/,
       );
       await list.getByRole('button', { name: 'Show all 113' }).click();
       await list.getByText('50 of 113').waitFor();
@@ -276,22 +274,19 @@ describe('the Runs page', needsBrowser, () => {
     const due = [3, 2, 1].map((ago) => new Date((Math.floor(Date.now() / hourMs) - ago) * hourMs).toISOString());
     const request = { method: 'POST', path: '/v1/jobs/rebuild/backfill', body: JSON.stringify({ due_times: due }) };
     expect((await node().request(request)).status).toBe(202);
-    await visit('/ui/runs', async (page) => {
-      const active = region(page, 'Reruns in progress').getByRole('listitem').filter({ hasText: 'rebuild' });
+    await visit('/ui/runs/reruns', async (page) => {
+      const active = page.getByRole('listitem').filter({ hasText: 'Backfill of rebuild' });
       await active.getByText('0 of 3 runs finished').waitFor();
       await active.getByRole('button', { name: /^Stop/ }).click();
       const plan = page.getByRole('dialog', { name: 'Cancel waiting runs?' });
-      await plan.getByText('Backfill of rebuild: 0 of 3 runs finished.').waitFor();
+      await plan.getByText('Backfill of rebuild: active runs continue').waitFor();
       await plan.getByRole('button', { name: 'Cancel runs' }).press('Enter');
       await active.getByText('Stopping').waitFor();
       const { text } = await node().request({ method: 'GET', path: '/v1/jobs/rebuild/executions' });
       const [{ id }] = JSON.parse(text);
       await node().request({ method: 'POST', path: `/v1/jobs/rebuild/executions/${id}/stop` });
-      await active.waitFor({ state: 'detached' });
-      await page.getByRole('link', { name: 'Reruns', exact: true }).click();
-      const finished = region(page, 'Finished').getByRole('listitem').filter({ hasText: 'Backfill of rebuild' });
-      await finished.getByText('3 runs, 1 failed, 2 cancelled').click();
-      await finished.getByText('Cancelled: the rerun was stopped').first().waitFor();
+      await active.getByText('3 runs, 1 failed, 2 cancelled').click();
+      await active.getByText('Cancelled: the rerun was stopped').first().waitFor();
       expect(await barriersOf(page, 'reruns')).toEqual([]);
       await takePicture(page, 'reruns');
     });

@@ -82,52 +82,34 @@ const entries: readonly Entry[] = [
   entryOf('27 03:00', 'upcoming', 'ledger-export vat-check'),
 ];
 
-const quarter = 15 * minute;
-
-/** Statistics of a week in which the same number of jobs runs every day, most of them at noon. */
-function loadAt(atMs: number): number {
-  const hour = new Date(atMs).getUTCHours() + new Date(atMs).getUTCMinutes() / 60;
-  return Math.round(15 * (56 + 36 * Math.cos(((hour - 12) / 12) * Math.PI) + (atMs % (4 * quarter) === 0 ? 20 : 0)));
-}
-
 /** Between 02:00 and 05:00, almost all nodes are busy, and one of the pools is full. */
 const load = (() => {
   const steps = Array.from({ length: 288 }, (_, step) => {
     const hour = (14 + step / 12) % 24;
     return hour >= 2 && hour < 5 ? 14 - Math.floor((hour - 2) * 3) : 2 + (step % 12 < 3 ? 3 : 0);
   });
-  const pool = { name: 'warehouse', size: 4, runs: steps.map((runs) => Math.min(6, runs >> 1)) };
+  const pool = {
+    name: 'warehouse',
+    size: 4,
+    runs: steps.map((runs) => Math.min(4, runs >> 1)),
+    waiting: steps.map((runs) => Math.max(0, (runs >> 1) - 4)),
+  };
   const busy = { runs: steps, busy_nodes: steps.map((runs) => Math.min(6, runs)), pools: [pool] };
   const peak = { at: '2027-03-27T01:00:00Z', runs: 14 };
-  return { from: '2027-03-26T13:00:00Z', step_seconds: 300, nodes: 6, ...busy, peak, slower: [] };
+  return { from: '2027-03-26T13:00:00Z', step_seconds: 300, nodes: 8, matching_nodes: 6, ...busy, peak, slower: [] };
 })();
 
 /** Replaces the server's responses with the examples, and sets the page's clock to the time of the examples. */
 async function showExamples(page: Page, all: readonly Entry[] = entries): Promise<void> {
   await page.clock.install({ time: now });
-  await page.route(/\/v1\/(?:agenda|stats|forecast)\b/, async (route) => {
+  await page.route(/\/v1\/(?:agenda|forecast)\b/, async (route) => {
     const { pathname, searchParams } = new URL(route.request().url());
     const [from, to] = ['from', 'to'].map((name) => Date.parse(searchParams.get(name) ?? ''));
     if (pathname.endsWith('agenda')) {
       const isAsked = ({ at }: Entry): boolean => Date.parse(at) >= (from ?? 0) && Date.parse(at) < (to ?? 0);
       await route.fulfill({ json: { hidden: 2, incomplete: false, entries: all.filter(isAsked) } });
-    } else if (pathname.endsWith('stats')) {
-      const startMs = Number.isNaN(from) ? now.getTime() - 7 * 96 * quarter : (from ?? 0);
-      const count = Math.floor((now.getTime() - startMs) / quarter) + 1;
-      const first = Math.floor(startMs / quarter) * quarter;
-      const steps = Array.from({ length: count }, (_, step) => {
-        const atMs = first + step * quarter;
-        const isOutage = Math.abs(atMs - Date.parse('2027-03-25T21:15:00+01:00')) < quarter;
-        // The last interval is not over yet.
-        const share = Math.min(1, (now.getTime() - atMs) / quarter);
-        return { at: new Date(atMs).toISOString(), launches: isOutage ? 120 : loadAt(atMs) * share };
-      });
-      await route.fulfill({ json: { steps } });
-    } else if (pathname.endsWith('load')) {
-      await route.fulfill({ json: load });
     } else {
-      const due = Array.from({ length: 1_440 }, (_, at) => loadAt(now.getTime() + at * minute) / 15);
-      await route.fulfill({ json: { from: now.toISOString(), step_seconds: 60, due } });
+      await route.fulfill({ json: load });
     }
   });
 }
@@ -188,14 +170,14 @@ describe('the Schedule page', needsBrowser, () => {
   });
 
   // These tests run last, because the browser keeps the clock of the examples.
-  it('shows past and upcoming runs by hour, and whether the load is normal', async () => {
+  it('shows past and upcoming runs by hour, and the load of the nodes and pools', async () => {
     for (const [look, options] of pictures === undefined ? looks : allLooks) {
       await visit(
         '/ui/jobs',
         async (page) => {
           await showExamples(page);
           await page.goto('/ui/schedule');
-          await page.getByRole('img', { name: /^Busy nodes, next 24 hours: at most 6 of 6/ }).waitFor();
+          await page.getByRole('img', { name: /^Active runs in the next 24 hours. Peak of 14 at Sat 02:00/ }).waitFor();
           await page.getByRole('heading', { name: 'Today, Friday 26 March' }).waitFor();
           const earlier = hourOf(page, 'Earlier');
           await earlier.getByText('The previous run was still active').waitFor();
@@ -207,8 +189,10 @@ describe('the Schedule page', needsBrowser, () => {
           await page.getByRole('heading', { name: 'Saturday 27 March' }).waitFor();
           await takePicture(page, `schedule-${look}`);
           expect(await barriersOf(page, 'schedule')).toEqual([]);
-          await page.getByLabel('Load of').selectOption('Runs per minute');
-          await page.getByRole('img', { name: /^Runs per minute .* on average, as usual$/ }).waitFor();
+          await page.getByLabel('Load of').selectOption('Busy nodes');
+          await page.getByText(/^Peak of 6 of 6 at/).waitFor();
+          await page.getByLabel('Load of').selectOption('Pool warehouse');
+          await page.getByText(/^Peak of 4 of 4 at .*, up to 3 runs waiting$/).waitFor();
 
           await current.getByText('4 jobs failed').click();
           await current.getByRole('link', { name: 'ledger-close-check' }).waitFor();

@@ -127,12 +127,11 @@ describe('tasks of users', needsBrowser, () => {
         await page.getByRole('link', { name: 'reminders' }).first().waitFor();
         await page.getByRole('link', { name: 'other-team' }).waitFor({ state: 'detached' });
         await page.getByRole('link', { name: 'Jobs', exact: true }).click();
-        await page.getByRole('button', { name: 'Recent changes' }).click();
-        const changes = page.getByRole('dialog', { name: 'Recent changes' });
-        const change = changes.getByRole('listitem').filter({ hasText: 'reminders changed' });
-        await change.getByText(/, oli$/).waitFor();
-        await change.getByRole('link', { name: 'retries' }).waitFor();
-        await change.getByRole('button', { name: 'Undo reminders changed' }).click();
+        await page.getByRole('link', { name: 'Activity' }).click();
+        const change = page.getByRole('listitem').filter({ hasText: 'Job changed: reminders' });
+        await change.getByText(/^oli/).waitFor();
+        await change.getByText('retries').waitFor();
+        await change.getByRole('button', { name: 'Undo' }).click();
         await expect.poll(async () => JSON.parse((await ask('GET', '/v1/jobs/reminders')).text).retries).toBe(0);
       });
     },
@@ -181,20 +180,25 @@ describe('tasks of users', needsBrowser, () => {
     await visit('/ui/', async (page) => {
       await logIn(page, 'ann');
       await page.getByRole('heading', { name: 'No jobs yet' }).waitFor();
-      await page.getByRole('button', { name: 'Recent changes' }).click();
+      await page.getByRole('link', { name: 'Activity' }).click();
       await page.getByRole('button', { name: `Undo ${names.length} jobs deleted` }).click();
-      await page.getByRole('link', { name: 'invoices' }).waitFor();
-      await page.goto('/ui/settings');
-      await page.getByRole('link', { name: 'Audit log' }).click();
-      await page.getByLabel('Search the audit log').fill('oli deleted');
-      await page.getByRole('row').filter({ hasText: 'jobs deleted' }).getByText('oli', { exact: true }).waitFor();
-      await page.getByLabel('Search the audit log').fill('problem acknowledged');
-      await page.getByText('problem acknowledged', { exact: true }).first().waitFor();
+      await page.getByText(`${names.length} jobs restored`).waitFor();
+      expect(await jobs()).toHaveLength(names.length);
+      await page.goto('/ui/settings/audit');
+      await page.getByLabel('Search the activity').fill('oli deleted');
+      await page
+        .getByRole('listitem')
+        .filter({ hasText: 'jobs deleted' })
+        .getByText(/^oli, /)
+        .waitFor();
+      await page.getByLabel('Search the activity').fill('problem acknowledged');
+      await page.getByText('Problem acknowledged: invoices').first().waitFor();
       await page.goto('/ui/settings/backups');
       const download = page.waitForEvent('download');
       await page.getByRole('link', { name: 'Download backup' }).click();
       expect((await download).suggestedFilename()).toMatch(/\.backup$/);
-      await page.getByText('backup created').waitFor();
+      await page.getByRole('link', { name: 'Latest backups' }).click();
+      await page.getByText('Backup created').waitFor();
     });
   });
 
@@ -210,7 +214,7 @@ describe('tasks of users', needsBrowser, () => {
       for (const text of [
         'echo line 19',
         'REGION=eu-1',
-        'pool db',
+        /^db$/,
         'billing@example.com, about every run',
         'https://chat.example, after each run of all jobs',
       ])
@@ -218,7 +222,7 @@ describe('tasks of users', needsBrowser, () => {
       expect(await page.getByRole('button', { name: 'Run now' }).count()).toBe(0);
       expect(await page.getByRole('link', { name: 'Edit', exact: true }).count()).toBe(0);
       await page.goto('/ui/jobs/read-me-too');
-      await page.getByText('webhook:ops-chat').waitFor();
+      await page.getByText('Webhook ops-chat').waitFor();
     });
   });
 });

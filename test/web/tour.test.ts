@@ -179,9 +179,6 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await look('jobs undo');
     await page.getByRole('button', { name: 'Undo' }).click();
     await page.getByRole('button', { name: 'Undo' }).waitFor({ state: 'detached' });
-    await page.getByRole('button', { name: 'Recent changes' }).click();
-    await dialogOf(page).waitFor();
-    await look('jobs recent changes');
   });
 
   walk('a rejected action, the search and the shortcuts', 'jobs?q=legacy-report', async (page, look) => {
@@ -202,7 +199,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
 
   walk('the page of a job and its dialogs', `jobs?q=${job}`, async (page, look) => {
     await page.getByRole('link', { name: job }).click();
-    await page.getByRole('heading', { name: 'Chain' }).waitFor();
+    await page.getByRole('heading', { name: 'Activity' }).waitFor();
     await look('job');
     if (isPhone) await choose(page, job, 'Run with options…');
     else await page.getByRole('button', { name: 'Run with options…' }).click();
@@ -212,10 +209,6 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await choose(page, job, 'Backfill…');
     await page.getByLabel('From', { exact: true }).waitFor();
     await look('job past due times');
-    await close(page);
-    await page.getByRole('button', { name: 'Add job' }).click();
-    await dialogOf(page).waitFor();
-    await look('job add child');
     await close(page);
     await page.getByRole('button', { name: `More for ${job}` }).click();
     await page.getByRole('menuitem', { name: 'Delete…' }).waitFor();
@@ -229,10 +222,14 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await look('job stop');
   });
 
-  walk('the job graph and the page of a run', `jobs/${job}`, async (page, look) => {
-    await page.getByRole('link', { name: 'Graph' }).click();
-    await page.getByText(/^Chain of \d+ jobs/).waitFor();
-    await look('graph');
+  walk('a chain and the page of a run', `jobs/${job}`, async (page, look) => {
+    await page.getByRole('link', { name: 'Chain', exact: true }).click();
+    await page.getByRole('heading', { name: /^Chain of/ }).waitFor();
+    await look('chain');
+    await page.getByRole('button', { name: 'Add job' }).click();
+    await dialogOf(page).waitFor();
+    await look('job add child');
+    await close(page);
     await page.goBack();
     await page.getByRole('link', { name: 'Open log' }).click();
     await page.getByRole('button', { name: /^\d+ errors?, go to next$/ }).waitFor();
@@ -242,8 +239,8 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await look('run not wrapped');
   });
 
-  walk('the change history of a job', `jobs/${job}`, async (page, look) => {
-    await choose(page, job, 'Change history');
+  walk('the activity of a job', `jobs/${job}`, async (page, look) => {
+    await choose(page, job, 'Activity');
     await page.getByText('Current').waitFor();
     await look('history');
     const restore = page.getByRole('button', { name: /^Restore/ }).first();
@@ -318,11 +315,14 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await page.getByRole('region', { name: 'Acknowledged' }).waitFor();
     await look('now acknowledged');
     await open(page, 'Schedule');
-    await page.getByRole('img', { name: /^Busy nodes/ }).waitFor();
+    await page.getByRole('img', { name: /^Active runs/ }).waitFor();
     await look('schedule');
     const earlier = page.getByRole('button', { name: /^Show (?:run|all)/ }).first();
     if (await earlier.isVisible()) await earlier.click();
     await look('whole schedule');
+    await page.getByRole('button', { name: 'Move jobs' }).click();
+    await page.getByRole('heading', { name: /^Due from/ }).waitFor();
+    await look('move jobs');
   });
 
   walk('the Runs page and the reruns', 'jobs', async (page, look) => {
@@ -331,20 +331,19 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     const due = [3, 2, 1].map((ago) => new Date((Math.floor(Date.now() / hourMs) - ago) * hourMs).toISOString());
     await post('/v1/jobs/rebuild-index/backfill', { due_times: due });
     await open(page, 'Runs');
+    await page.getByRole('region', { name: 'Summary' }).waitFor();
+    await look('runs');
+    await page.getByRole('link', { name: 'Activity' }).click();
     const active = page.getByRole('listitem').filter({ hasText: 'Backfill of rebuild-index' });
     await active.getByText('0 of 3 runs finished').click();
     await active.getByRole('link', { name: 'Why?' }).waitFor();
-    await look('runs');
+    await look('reruns');
     await active.getByRole('button', { name: 'Stop' }).click();
     const question = page.getByRole('dialog', { name: 'Cancel waiting runs?' });
     await question.waitFor();
     await look('runs to cancel');
     await question.getByRole('button', { name: 'Cancel runs' }).click();
     await active.getByText('Stopping').waitFor();
-    await page.getByRole('link', { name: 'Reruns', exact: true }).click();
-    await page.getByRole('heading', { name: 'Reruns' }).waitFor();
-    await active.waitFor();
-    await look('reruns');
   });
 
   walk('the Nodes page', 'nodes', async (page, look) => {
@@ -407,15 +406,10 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await look('settings');
   });
 
-  walk('the audit log and the backups', 'settings', async (page, look) => {
-    await page.getByRole('link', { name: 'Audit log' }).click();
-    const entry = page.locator('tbody').getByRole('row').first();
-    await entry.waitFor();
-    await look('audit log');
-    await page.goto('/ui/settings/backups');
-    await page.getByRole('heading', { name: 'Latest backups' }).waitFor();
-    await entry.waitFor();
-    await look('backups');
+  walk('the Activity page', 'settings', async (page, look) => {
+    await page.getByRole('link', { name: 'Activity' }).click();
+    await page.locator('.changes > li').first().waitFor();
+    await look('activity');
   });
 
   walk('the current problem on the page of a job', 'jobs/copy-a', async (page, look) => {
@@ -451,7 +445,9 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await outage.getByText('2 jobs missed a run').click();
     await look('now outage');
     await outage.getByRole('button', { name: 'Run 2 jobs' }).click();
-    await page.getByRole('dialog').getByRole('button', { name: 'Start' }).click();
+    await dialogOf(page).getByRole('button', { name: 'Start', disabled: false }).waitFor();
+    await look('rerun');
+    await dialogOf(page).getByRole('button', { name: 'Start' }).click();
     // The pointer is over the list, so the entry remains.
     await outage.getByText('Resolved', { exact: true }).last().waitFor();
 

@@ -64,7 +64,10 @@ export const listedJobSchema = named('ListedJob', {
           started_at: time,
           duration_ms: optional({ ...count, description: 'Omitted while the execution is running.' }),
           stop: optional(text),
-          awaits_retry: optional({ ...flag, description: 'True if this is the latest execution, and it will be retried.' }),
+          awaits_retry: optional({
+            ...flag,
+            description: 'True if this is the latest execution, and it will be retried.',
+          }),
         }),
       ),
     ),

@@ -42,7 +42,13 @@ const getProblem = route('GET /v1/problems/:problem', {
         services,
         () => false,
         (activity) => {
-          const situation = { state, nowMs: nowMs(), prefix, times, isRunning: (job: JobName) => activity.jobs.has(job) };
+          const situation = {
+            state,
+            nowMs: nowMs(),
+            prefix,
+            times,
+            isRunning: (job: JobName) => activity.jobs.has(job),
+          };
           runInSlices(readAccount(problem, situation), after, (account) =>
             reply(() => account ?? refuse('problem_not_found')),
           );
@@ -98,10 +104,7 @@ const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueO
   job: jobs.length === 1 ? jobs[0]?.job : undefined,
 });
 
-function* readAccount(
-  problem: Problem,
-  situation: Situation,
-): TimeSliced<ValueOf<typeof accountSchema> | null> {
+function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueOf<typeof accountSchema> | null> {
   const { state, nowMs, prefix, times, isRunning } = situation;
   const jobs = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
   if (jobs.length === 0 && !isOfNode(problem)) return null;

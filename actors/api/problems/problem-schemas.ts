@@ -90,7 +90,10 @@ const blocked = {
     objectOf({
       job: text,
       after: text,
-      run: optional({ ...text, description: 'The run at which the chain has stopped, for `GET /v1/runs/{run}/chain`.' }),
+      run: optional({
+        ...text,
+        description: 'The run at which the chain has stopped, for `GET /v1/runs/{run}/chain`.',
+      }),
     }),
   ),
   description: 'Jobs that will not start, because they wait for a success of the job in `after`.',

@@ -184,6 +184,10 @@ export function causeJson(
     next: nexts.sort()[0],
     blocked: findBlockedJobs(state, jobs)
       .filter(({ job, after }) => job.startsWith(prefix) && after.startsWith(prefix))
-      .map(({ job, after, stop }) => ({ job, after, run: stop && state.run(stop) ? String(stop.runStamp) : undefined })),
+      .map(({ job, after, stop }) => ({
+        job,
+        after,
+        run: stop && state.run(stop) ? String(stop.runStamp) : undefined,
+      })),
   };
 }

@@ -70,7 +70,11 @@ export class ProblemWatch {
         );
         const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
         this.#propose({
-nodes: changedNodes(stored, members), reports: changedReports(stored, members), jobs: changedJobs(stored, conditions), expired: ids });
+          nodes: changedNodes(stored, members),
+          reports: changedReports(stored, members),
+          jobs: changedJobs(stored, conditions),
+          expired: ids,
+        });
       }),
     );
   }
@@ -112,7 +116,10 @@ function changedNodes(stored: readonly ProblemWithJobs[], members: readonly Clus
 }
 
 /** All nodes that can't store outputs have one problem, because they usually share the storage. */
-function changedReports(stored: readonly ProblemWithJobs[], members: readonly ClusterMember[]): readonly ReportFinding[] {
+function changedReports(
+  stored: readonly ProblemWithJobs[],
+  members: readonly ClusterMember[],
+): readonly ReportFinding[] {
   const known = stored.find(({ problem }) => problem.isReported)?.problem.cause;
   const refused = members.filter(({ status, tags }) => status === 'alive' && tags[uploadErrorTag] !== undefined);
   const [first] = refused.toSorted((a, b) => (a.name < b.name ? -1 : 1));

@@ -55,7 +55,13 @@ const listProblems = route('GET /v1/problems', {
             answer({
               no_leader_since: timeOrNull(cluster.leaderlessSince()),
               settings: settingsDifferences(cluster.regionMembers()),
-              ...problemsJson([...outage, ...open], view, { state, prefix: view.prefix, times, isRunning, nowMs: nowMs() }),
+              ...problemsJson([...outage, ...open], view, {
+                state,
+                prefix: view.prefix,
+                times,
+                isRunning,
+                nowMs: nowMs(),
+              }),
               active: activity.counts,
             });
           }),

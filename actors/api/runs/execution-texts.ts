@@ -82,7 +82,9 @@ export function latestRunsJson(
     started_at: formatInstant(instantOfNs(startNs(record))),
     duration_ms: record.outcome === 'running' ? undefined : durationMs(record),
     stop: record.stop ?? undefined,
-    awaits_retry: (at === 0 && record.outcome === 'failed' && state.waitingWork(job).some((work) => isNextAttempt(work, record))) || undefined,
+    awaits_retry:
+      (at === 0 && record.outcome === 'failed' && state.waitingWork(job).some((work) => isNextAttempt(work, record))) ||
+      undefined,
   }));
   return { runs, usual_ms: usualMs(latest) };
 }

@@ -193,7 +193,8 @@ export class CombinedMessages {
       const lines = message.list?.headlines ?? [one.line];
       const [problem] = message.problems ?? [];
       // The link to a problem follows its last job.
-      const pageOf = (at: number): string => (problem !== undefined && at === lines.length - 1 ? pageOfProblem(problem) : '');
+      const pageOf = (at: number): string =>
+        problem !== undefined && at === lines.length - 1 ? pageOfProblem(problem) : '';
       return lines.map((line, at) => ({ ...one, job: message.list?.jobs[at] ?? message.job, line, page: pageOf(at) }));
     });
     const hidden = messages.reduce(

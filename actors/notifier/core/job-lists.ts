@@ -69,7 +69,10 @@ interface ListTexts {
 }
 
 /** Creates a message that lists several jobs. */
-export function listOf(news: readonly JobNews[], { title, summary, shown, unlisted = 0, pages = [] }: ListTexts): Notification {
+export function listOf(
+  news: readonly JobNews[],
+  { title, summary, shown, unlisted = 0, pages = [] }: ListTexts,
+): Notification {
   const [first] = news;
   assert(first !== undefined, 'a message must be about a job');
   const linesOf = (key: 'title' | 'line'): readonly string[] =>

@@ -134,7 +134,14 @@ export function writeNews(
     ...(message.list === undefined || times === null
       ? []
       : [`The problem began at ${times.at(problem.openedMs)} (${times.zone.name}).`]),
-    ...describeBlocked(isOver ? [] : findBlockedJobs(sources, items.map(({ affected }) => affected))),
+    ...describeBlocked(
+      isOver
+        ? []
+        : findBlockedJobs(
+            sources,
+            items.map(({ affected }) => affected),
+          ),
+    ),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
   const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };

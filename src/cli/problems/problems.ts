@@ -101,7 +101,10 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
   ];
 }
 
-const nodeRow = ({ id, kind, since, title, acknowledged }: Answer<'GET /v1/problems'>['nodes'][number], time: TimeFormat) =>
+const nodeRow = (
+  { id, kind, since, title, acknowledged }: Answer<'GET /v1/problems'>['nodes'][number],
+  time: TimeFormat,
+) =>
   [id, time(since), '0', kind === 'node' ? 'down' : 'failed', title, acknowledged?.who ?? ''].map((text) => ({ text }));
 
 async function acknowledge(

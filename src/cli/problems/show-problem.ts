@@ -75,7 +75,9 @@ function accountText(problem: Account, host: CliHost): string {
       ['BLOCKED JOB', 'WAITS FOR'],
       blocked.map(({ job, after }) => [job, after]),
     ),
-    paragraph([...new Set(blocked.flatMap(({ run }) => run ?? []))].map((run) => `To see the chain: carillon chain ${run}`)),
+    paragraph(
+      [...new Set(blocked.flatMap(({ run }) => run ?? []))].map((run) => `To see the chain: carillon chain ${run}`),
+    ),
     table(
       ['TIME', 'BY', 'JOB', 'WHAT HAPPENED'],
       actions.map(({ at, by, job = '', text }) => [time(at), by, job, text]),

@@ -87,7 +87,8 @@ function reasonWithoutTimes(job: AnyJob, time?: TimeFormat): string | null {
   return isBefore(textOf(job, 'next'), textOf(job, 'expires_at')) ? null : expiryText(job, time);
 }
 
-const expiryText = (job: AnyJob, time: TimeFormat = (text) => text): string => `will not run again: its expires_at is ${time(textOf(job, 'expires_at'))}`;
+const expiryText = (job: AnyJob, time: TimeFormat = (text) => text): string =>
+  `will not run again: its expires_at is ${time(textOf(job, 'expires_at'))}`;
 
 /**
  * Returns the due times of the job, starting with its `next`. As in Dkron, `next` may also be the start time of the

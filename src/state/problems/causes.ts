@@ -15,7 +15,17 @@ import { unreachableServer } from './unreachable-servers.ts';
 const CAUSE_CHARACTERS = 300;
 
 /** The kinds of problems in the API and in metrics. */
-export const problemKinds = ['failure', 'node', 'outage', 'cannot_run', 'late', 'slow', 'overdue', 'crontab', 'upload'] as const;
+export const problemKinds = [
+  'failure',
+  'node',
+  'outage',
+  'cannot_run',
+  'late',
+  'slow',
+  'overdue',
+  'crontab',
+  'upload',
+] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
 const kinds: Readonly<Record<CauseCode, ProblemKind>> = {

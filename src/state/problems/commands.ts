@@ -4,7 +4,13 @@ import { release07Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyAcknowledge, jobsOfCause } from './acknowledgements.ts';
-import { applyAlarm, applyJobFinding, applyNodeFinding, applyReportFinding, expireMissedRuns } from './apply-findings.ts';
+import {
+  applyAlarm,
+  applyJobFinding,
+  applyNodeFinding,
+  applyReportFinding,
+  expireMissedRuns,
+} from './apply-findings.ts';
 import { partKey } from './problem-reads.ts';
 import { acknowledgement, jobAlarm, jobFinding, nodeFinding, reportFinding, toldRecipient } from './records.ts';
 

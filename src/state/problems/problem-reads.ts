@@ -93,7 +93,8 @@ export const raisedAlarms = (reads: ProblemReads, job: JobName): readonly JobAla
 export function problemOfAlarm(reads: ProblemReads, job: JobName, raised: JobAlarm): string | undefined {
   const isSame = ({ event, raisedMs, execution }: JobAlarm): boolean =>
     event === raised.event && raisedMs === raised.raisedMs && execution === raised.execution;
-  return problemsOfJob(reads, job).find(({ affected }) => affected.alarms.some(({ alarm }) => isSame(alarm)))?.problem.id;
+  return problemsOfJob(reads, job).find(({ affected }) => affected.alarms.some(({ alarm }) => isSame(alarm)))?.problem
+    .id;
 }
 
 export const isAffected = ({ awaits, condition, alarms }: AffectedJob): boolean =>

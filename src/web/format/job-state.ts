@@ -64,8 +64,11 @@ export const runPath = (job: string, execution: string): string =>
   `${jobPath(job)}/runs/${encodeURIComponent(execution)}`;
 
 /** Returns the path of the page that shows the chain of a job. `run` selects another run than the latest one. */
-export const chainPath = (job: string, run?: string): string =>
+export const jobChainPath = (job: string, run?: string): string =>
   `${jobPath(job)}/chain${run === undefined ? '' : `?run=${encodeURIComponent(run)}`}`;
+
+/** Returns a path that leads to the same page if only the run is known. */
+export const chainPath = (run: string): string => `/chains/${encodeURIComponent(run)}`;
 
 /** Returns the path of the page that explains why a job ran or didn't run at a certain time. */
 export const whyPath = (job: string, at?: string): string =>

@@ -2,14 +2,29 @@ import { expect } from 'vitest';
 import type { Effect } from '../../../actors/notifier/core/effects.ts';
 import { NotifierCore } from '../../../actors/notifier/core/notifier.ts';
 import { Prng } from '../../../bench/support/prng.ts';
-import { type JobName, type NodeName, nodeName, type Stamp, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
+import {
+  type JobName,
+  type NodeName,
+  nodeName,
+  type Stamp,
+  wallMs,
+  wallMsOf,
+  wallNs,
+} from '../../../src/common/units.ts';
 import type { Notification } from '../../../src/notifications/notification.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { causeOf } from '../../../src/state/problems/causes.ts';
 import { limits } from '../../../src/state/problems/problem-ledger.ts';
-import { isAffected, jobsOf, openProblems, partKey, problemsOfJob, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import {
+  isAffected,
+  jobsOf,
+  openProblems,
+  partKey,
+  problemsOfJob,
+  validAcknowledgement,
+} from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, AffectedRun } from '../../../src/state/problems/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { type Entries, Replica } from './replica.ts';
@@ -143,7 +158,11 @@ class ProblemJudge {
   /** Proposes that a node, a job or the storage has begun or ceased to have trouble that no run shows. */
   #find(): void {
     const none = { type: 'recordFindings', nowMs: this.#nowMs, nodes: [], reports: [], jobs: [], expired: [] } as const;
-    const [node, job, cause] = [this.#any(nodes), this.#any(this.#reader.jobNamesAfter('', 100)), this.#any(foundCauses)];
+    const [node, job, cause] = [
+      this.#any(nodes),
+      this.#any(this.#reader.jobNamesAfter('', 100)),
+      this.#any(foundCauses),
+    ];
     const subject = this.#any(['node', 'node', 'job', 'job', 'uploads']);
     if (subject === 'uploads') {
       this.#areUploadsRefused = !this.#areUploadsRefused;
@@ -352,7 +371,10 @@ class ProblemJudge {
         ) {
           // An acknowledgement may prevent the first message, but never leaves an all-clear as the last one.
           const isSilenced = validAcknowledgement(problem, [], this.#nowMs) !== undefined;
-          this.#expect(last === undefined ? isSilenced : !isAllClear, `${team} doesn't know that problem ${id} is open`);
+          this.#expect(
+            last === undefined ? isSilenced : !isAllClear,
+            `${team} doesn't know that problem ${id} is open`,
+          );
           this.#count('last message is an alarm');
         } else if (last !== undefined && reported.length > 0 && own.every(({ end }) => end?.how === 'succeeded')) {
           this.#expect(isAllClear, `${team} doesn't know that problem ${id} is over`);

@@ -81,7 +81,10 @@ function summaryJson(
     groups
       .filter((group) => group.status === status)
       .map((group) => ({
- error: group.error, problem: group.problem ?? undefined, jobs: group.jobs.map((job) => jobJson(job, states)) }));
+        error: group.error,
+        problem: group.problem ?? undefined,
+        jobs: group.jobs.map((job) => jobJson(job, states)),
+      }));
   return {
     from: timeOf(fromMs),
     to: timeOf(toMs),

@@ -9,7 +9,7 @@ import { Notice } from '../../components/notice.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { useTitle } from '../../components/use-title.ts';
 import { countText } from '../../format/formats.ts';
-import { chainPath, jobPath } from '../../format/job-state.ts';
+import { jobChainPath, jobPath } from '../../format/job-state.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
 import { ownZone } from '../../format/zone.ts';
 import { useProblemsOf } from '../problems/count.tsx';
@@ -31,7 +31,7 @@ export default function ChainPage() {
 function ChainOfRun({ run }: { readonly run: string }) {
   const { answer, error } = useLiveQuery('GET /v1/runs/{run}/chain', {}, { path: { run }, concerns: () => false });
   const job = answer?.body.runs[0]?.job;
-  return job === undefined ? error && <Failure error={error} /> : <Redirect to={chainPath(job, run)} replace />;
+  return job === undefined ? error && <Failure error={error} /> : <Redirect to={jobChainPath(job, run)} replace />;
 }
 
 const Failure = ({ error }: { readonly error: ApiError }) => (
@@ -70,7 +70,7 @@ function Chain({ name }: { readonly name: string }) {
   const at = neighbours.findIndex(({ selected }) => selected);
   const step = (to: Neighbour | undefined, label: string, icon: 'left' | 'right') =>
     to !== undefined && (
-      <Link className="button square" href={chainPath(name, to.run)} aria-label={label} title={label}>
+      <Link className="button square" href={jobChainPath(name, to.run)} aria-label={label} title={label}>
         <Icon name={icon} />
       </Link>
     );

@@ -7,7 +7,7 @@ import { useNow } from '../../components/use-now.ts';
 import { afterWords } from '../../format/after.ts';
 import { duration, roughly } from '../../format/duration.ts';
 import { dateFormat, locale } from '../../format/formats.ts';
-import { chainPath, jobPath, runPath } from '../../format/job-state.ts';
+import { jobChainPath, jobPath, runPath } from '../../format/job-state.ts';
 import { scheduleWords } from '../../format/schedule.ts';
 import { minuteWords, timeOfDay } from '../../format/time-of-day.ts';
 import { placesOf } from './layout.ts';
@@ -46,7 +46,7 @@ export function JobRows(props: Props) {
         <div className="chain-axis">
           <nav className="nights" aria-label="Runs of the chain">
             {neighbours.map(({ run, from, selected }) => (
-              <Link key={run} href={chainPath(name, run)} title={minuteWords(from)} aria-current={selected}>
+              <Link key={run} href={jobChainPath(name, run)} title={minuteWords(from)} aria-current={selected}>
                 {format.format(Date.parse(from))}
               </Link>
             ))}

@@ -1,37 +1,15 @@
-import { forEachJob, jobActions } from '../../api/actions.ts';
+import { jobActions } from '../../api/actions.ts';
 import { request } from '../../api/client.ts';
-import { type RunToRepeat, startRerun } from '../../api/reruns.ts';
 import { rerunSteps } from '../../api/server-limits.ts';
 import type { Problem } from '../../format/problem.ts';
+import { rerunOrAsk } from '../reruns/start.ts';
 import type { Cause } from './words.ts';
 
-/** The jobs to start for a problem, with their latest runs. Jobs that are running are left out. */
-export const jobsToRerun = async (cause: Cause, owner: string): Promise<readonly Problem[]> =>
-  cause.job_count === 1 ? [cause.latest] : await loadIdleJobs(cause, owner);
-
-/** The latest runs of these jobs that are still stored. */
-export const storedRuns = (problems: readonly Problem[]): readonly RunToRepeat[] =>
-  problems.flatMap(({ job, scheduled_at: at }) => (at === undefined ? [] : [{ job, scheduled_at: at }]));
-
-/** The jobs whose failed runs are no longer stored. They can't be repeated, so new runs are started instead. */
-export const jobsWithoutRun = (problems: readonly Problem[]): readonly string[] =>
-  problems.filter(({ scheduled_at: at }) => at === undefined).map(({ job }) => job);
-
-/** Repeats the latest runs with a single request. Returns why some jobs were not started, or an empty string. */
-export async function rerunJobs({ job_count: count, latest, state }: Cause, problems: readonly Problem[]) {
-  if (count === 1 && state === 'partially_failed') {
-    await jobActions.runFailed(latest.job);
-    return '';
-  }
-  const runs = storedRuns(problems);
-  const notStarted = runs.length === 0 ? null : await startRerun(runs);
-  const [refusal] = await forEachJob(
-    jobsWithoutRun(problems),
-    (job) => jobActions.run(job),
-    () => undefined,
-  );
-  if (refusal !== undefined) return `${refusal.job}: ${refusal.message}`;
-  return notStarted === null ? '' : `${notStarted.title} ${notStarted.reason}`;
+/** Repeats the latest runs of the jobs that aren't running. If a run is no longer stored, its job gets a new one. */
+export async function rerunJobs(cause: Cause, owner: string): Promise<void> {
+  const { job_count: count, latest, state } = cause;
+  if (count === 1 && state === 'partially_failed') await jobActions.runFailed(latest.job);
+  else await rerunOrAsk(count === 1 ? [latest] : await loadIdleJobs(cause, owner));
 }
 
 /**

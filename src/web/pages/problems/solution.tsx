@@ -9,9 +9,8 @@ import { State } from '../../components/state.tsx';
 import { askToStop } from '../../components/stop-run.tsx';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
-import { type Problem, timeLimitOf } from '../../format/problem.ts';
-import { askToRerun } from '../reruns/rerun-plan.tsx';
-import { jobsToRerun, jobsWithoutRun, rerunJobs, storedRuns } from './rerun.ts';
+import { timeLimitOf } from '../../format/problem.ts';
+import { rerunJobs } from './rerun.ts';
 import type { Cause } from './words.ts';
 
 interface Props {
@@ -63,10 +62,7 @@ export function Solution(props: Props) {
     return <CrontabsLink>View crontabs</CrontabsLink>;
   }
   // As long as there is no node for the runs, they can't be repeated.
-  if (
-    state === 'never_runs' ||
-    (state === 'missed' && (code === 'no_node' || isNodeDown))
-  ) {
+  if (state === 'never_runs' || (state === 'missed' && (code === 'no_node' || isNodeDown))) {
     return (
       <Link className="button low" href="/nodes">
         View nodes
@@ -90,23 +86,16 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
   const [isBusy, setBusy] = useState(false);
   const idle = Math.min(count - running, rerunSteps);
   if (idle <= 0) return <State state="running" label={count === 1 ? 'Running' : `${count} running`} />;
-  const start = async (problems: readonly Problem[]): Promise<void> => {
+  const start = async (): Promise<void> => {
     setBusy(true);
-    const refusal = await rerunJobs(cause, problems).catch((error: unknown) => messageOf(error));
-    onRefusal(refusal);
+    onRefusal(await rerunJobs(cause, owner).then(() => '', messageOf));
     await renew();
     setBusy(false);
-  };
-  /** Several jobs only start after the user has seen which ones. */
-  const ask = async (): Promise<void> => {
-    const problems = await jobsToRerun(cause, owner).catch((error: unknown) => onRefusal(messageOf(error)));
-    if (problems && count === 1) await start(problems);
-    else if (problems) askToRerun(storedRuns(problems), () => void start(problems), jobsWithoutRun(problems));
   };
   const click = ({ currentTarget }: MouseEvent<HTMLButtonElement>): void => {
     // The button disappears while the job runs, so its row gets the focus.
     currentTarget.closest<HTMLElement>('[data-row]')?.focus();
-    void ask();
+    void start();
   };
   const verb = state === 'missed' ? 'Run' : 'Rerun';
   const jobs = `${verb} ${countText(idle, 'job')}`;

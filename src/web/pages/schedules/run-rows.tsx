@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { request } from '../../api/client.ts';
+import { useClusterZone } from '../../api/cluster-zone.ts';
 import type { Pause } from '../../api/pauses.ts';
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
@@ -13,7 +14,6 @@ import { scheduleWords } from '../../format/schedule.ts';
 import { shownRunStates } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../format/trigger.ts';
-import { useClusterZone } from '../../api/cluster-zone.ts';
 import { zoneLabel } from '../../format/zone.ts';
 import { type Entry, type Item, periodOf, type Row } from './agenda-rows.ts';
 
@@ -127,7 +127,9 @@ function Run({ state, reason, item, time }: RunProps) {
         </Link>
       </span>
       <span className="one-line quiet note">
-        {[isUnrun ? reasonWords(reason) : timingOf(item, clusterZone), repeated].filter((text) => text !== '').join('. ')}
+        {[isUnrun ? reasonWords(reason) : timingOf(item, clusterZone), repeated]
+          .filter((text) => text !== '')
+          .join('. ')}
       </span>
       {isUnrun ? (
         <Link className="link" href={whyPath(job, item.at)}>

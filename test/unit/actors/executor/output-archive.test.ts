@@ -147,7 +147,10 @@ it('repeats failed uploads after increasing pauses, and logs the failure once', 
 
 it.each([
   [[503], []],
-  [[403, 403, 403, 403], ['the storage responded with 403', '']],
+  [
+    [403, 403, 403, 403],
+    ['the storage responded with 403', ''],
+  ],
 ])('after the responses %j, reports the errors %j', async (statuses, errors) => {
   answers.push(...statuses);
   const [archive, reported] = [open(), [] as string[]];
@@ -169,7 +172,14 @@ it.each([
       return systemTimers.after(0, () => undefined);
     },
   };
-  const options = { folder: join(folder.path, 'uploads'), accounts, send: sendToS3, nowMs: () => Date.now(), timers, errorChanged: changed };
+  const options = {
+    folder: join(folder.path, 'uploads'),
+    accounts,
+    send: sendToS3,
+    nowMs: () => Date.now(),
+    timers,
+    errorChanged: changed,
+  };
   const archive = new OutputArchive(options, harness.context.log);
   const events = { output: () => undefined, ended: () => undefined };
   archive.follow({ job: 'a', id: '1-n', settings: {}, isOutside: false }, events).ended(succeeded);

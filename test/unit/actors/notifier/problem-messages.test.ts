@@ -341,7 +341,8 @@ it.each([
   [['load', 'report'], 'These later jobs of the chain will not start: load, report.'],
 ])('an email names the blocked jobs %j', async (blocked, sentence) => {
   const jobs = create(1);
-  for (const [at, name] of blocked.entries()) state.setJob(name, { schedule: '', parentJob: blocked[at - 1] ?? 'job0' });
+  for (const [at, name] of blocked.entries())
+    state.setJob(name, { schedule: '', parentJob: blocked[at - 1] ?? 'job0' });
   end(jobs, 'failed');
   await pass(5);
   expect(mails[0]?.text).toContain(sentence);

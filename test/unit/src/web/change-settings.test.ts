@@ -26,3 +26,12 @@ it('converts the fields of the dialog to a merge patch', () => {
     disabled: false,
   });
 });
+
+it('adds entries to lists and removes them, and leaves a list alone if its field is empty', () => {
+  const draft = { '+notify': { to: ['mail:a@example.com'] }, '-calendars': { except: ['holidays'] } };
+  expect(patch(['+notify.to', '-notify.to', '-calendars.except'], draft)).toEqual({
+    notify: { to: { add: ['mail:a@example.com'] } },
+    calendars: { except: { remove: ['holidays'] } },
+  });
+  expect(patch(['-notify.to'], {})).toBeNull();
+});

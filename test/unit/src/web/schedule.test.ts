@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Forecast, Stats } from '../../../../dist/api-types.d.ts';
 import { currentRows, type Entry, hoursOf, type Row, rowsOf } from '../../../../src/web/pages/schedules/agenda-rows.ts';
-import { compareLoad, loadOf, topOfScale } from '../../../../src/web/pages/schedules/load.ts';
+import { selectedPeriod, topOfScale } from '../../../../src/web/pages/schedules/load.ts';
 import { includesHour, readView, writeView } from '../../../../src/web/pages/schedules/use-view.ts';
 
 const atTime = (clock: string): string => new Date(`2027-03-26T${clock}:00`).toISOString();
@@ -81,37 +80,14 @@ describe('the selected hours', () => {
 });
 
 describe('the load', () => {
-  const nowMs = Date.parse(atTime('14:30'));
-  const stepMs = 15 * 60_000;
-  const dayMs = 96 * stepMs;
-  /** Statistics with the same number of runs in each step. */
-  const stats = (fromMs: number, toMs: number, launches: number): Stats => {
-    const steps: { at: string; launches: number }[] = [];
-    for (let atMs = fromMs; atMs < toMs; atMs += stepMs) steps.push({ at: new Date(atMs).toISOString(), launches });
-    return { steps } as Stats;
-  };
-  const forecast: Forecast = {
-    from: new Date(nowMs).toISOString(),
-    step_seconds: 60,
-    due: Array.from({ length: 1_440 }, () => 3),
-  };
-
   it.each([
-    [30, 'as usual'],
-    [45, '50% more than usual'],
-    [15, '50% less than usual'],
-  ])('of %d runs per quarter of an hour is described as %j', (launches, words) => {
-    const week = stats(nowMs - 7 * dayMs, nowMs - dayMs, 30);
-    const load = loadOf(stats(nowMs - 2 * dayMs, nowMs, launches), week, forecast, nowMs);
-    expect(compareLoad(load)).toBe(words);
-    expect(load.steps.filter(({ atMs }) => atMs > nowMs).every(({ due, ended }) => due === 3 && ended === null)).toBe(
-      true,
-    );
-  });
-
-  it('the load is not compared with earlier days if there are none', () => {
-    const day = stats(nowMs - dayMs, nowMs, 30);
-    expect(compareLoad(loadOf(day, day, forecast, nowMs))).toBe('');
+    ['from=22:00&to=06:00', 8, 16],
+    ['from=12:00&to=16:00', 0, 2],
+    ['from=13:00&to=14:00', 23, 24],
+  ])('of the hours %s is found in a forecast that begins at 14:00', (address, first, end) => {
+    const startMs = new Date('2027-01-12T14:00:00').getTime();
+    const [fromMs, toMs] = [first, end].map((hours) => startMs + hours * 3_600_000);
+    expect(selectedPeriod(readView(new URLSearchParams(address)), startMs)).toEqual({ fromMs, toMs });
   });
 
   it.each([

@@ -7,7 +7,7 @@ import { State } from '../../../components/state.tsx';
 import { afterWords } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
 import { locale } from '../../../format/formats.ts';
-import { chainPath, jobPath } from '../../../format/job-state.ts';
+import { jobChainPath, jobPath } from '../../../format/job-state.ts';
 import { specWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { type GraphJob, linked } from '../../chains/links.ts';
@@ -123,7 +123,7 @@ function Around({ draft }: { readonly draft: Draft }) {
         </ul>
       </div>
       {own !== undefined && (
-        <Link className="link" href={chainPath(name)}>
+        <Link className="link" href={jobChainPath(name)}>
           View all {jobs.size.toLocaleString(locale)} jobs
         </Link>
       )}
@@ -142,7 +142,9 @@ export function NextLine({ draft }: { readonly draft: Draft }) {
       onClick={() => document.querySelector('.next-runs')?.scrollIntoView({ block: 'start' })}
     >
       <b>Next</b>
-      <span className="one-line"><DueWords time={next} zone={textAt(draft, 'timezone')} /></span>
+      <span className="one-line">
+        <DueWords time={next} zone={textAt(draft, 'timezone')} />
+      </span>
       <span className="push" />
       <Icon name="down" />
     </button>

@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import type { Job, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
@@ -7,11 +8,10 @@ import { Icon } from '../../../components/icon.tsx';
 import { hasDueTimes } from '../../../components/past-times.tsx';
 import { State } from '../../../components/state.tsx';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
-import { chainPath, jobPath } from '../../../format/job-state.ts';
+import { jobChainPath, jobPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
-import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { zoneLabel } from '../../../format/zone.ts';
 import { JobMenu } from '../list/job-menu.tsx';
 import type { ActionKind } from '../list/use-job-actions.ts';
@@ -78,7 +78,7 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       <ActionButton job={name} className="button" onClick={() => start(disabled ? 'enable' : 'disable')}>
         {disabled ? 'Enable' : 'Disable'}
       </ActionButton>
-      <Link className="button" href={chainPath(name)}>
+      <Link className="button" href={jobChainPath(name)}>
         Chain
       </Link>
       <FormLink job={name} className="button" href={`${jobPath(name)}/edit`}>

@@ -75,7 +75,10 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
     r: () => mayRun && start('run'),
     e: () => mayChange && navigate(`${jobPath(name)}/edit`),
   });
-  const state = jobState({ ...job, runs: runs.slice(0, 1).map((one) => ({ ...one, awaits_retry: one.next_attempt !== undefined })) });
+  const state = jobState({
+    ...job,
+    runs: runs.slice(0, 1).map((one) => ({ ...one, awaits_retry: one.next_attempt !== undefined })),
+  });
   const shown = all ? runs : runs.slice(0, fewRuns);
   return (
     <>

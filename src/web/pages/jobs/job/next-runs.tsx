@@ -52,7 +52,9 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
       <div className="section-head">
         <h2>Next runs</h2>
         <span className="push" />
-        <span className="quiet"><ZoneWords times={times} zone={timezone} /></span>
+        <span className="quiet">
+          <ZoneWords times={times} zone={timezone} />
+        </span>
         {times.length > 0 && next !== null && <SkipNext job={job} next={next} renew={renew} />}
       </div>
       {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} />}

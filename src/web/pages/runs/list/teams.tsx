@@ -1,7 +1,7 @@
 import { locale } from '../../../format/formats.ts';
-import { ViewLink } from './view-link.tsx';
 import type { RunSummary } from './summary.ts';
 import type { Result } from './view.ts';
+import { ViewLink } from './view-link.tsx';
 
 /** Shows for each team how many runs there were, and how many of its jobs have problems. */
 export function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {

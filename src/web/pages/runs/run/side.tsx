@@ -9,7 +9,7 @@ import { bytes, memory } from '../../../format/bytes.ts';
 import { duration } from '../../../format/duration.ts';
 import { dateFormat, locale, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
-import { activityPath, chainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
+import { activityPath, jobChainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 import { StoredOutput } from './stored-output.tsx';
@@ -104,7 +104,7 @@ const ChainLink = ({ job, run }: { readonly job: string; readonly run: string })
     <div className="section-head">
       <h2>Chain</h2>
       <span className="push" />
-      <Link className="button low plain" href={chainPath(job, run)}>
+      <Link className="button low plain" href={jobChainPath(job, run)}>
         Show all runs
       </Link>
     </div>
@@ -259,7 +259,7 @@ function Followers({ names, job }: { readonly names: readonly string[]; readonly
         ))}
         {names.length > shown.length && (
           <li>
-            <Link className="link" href={chainPath(job)}>
+            <Link className="link" href={jobChainPath(job)}>
               {(names.length - shown.length).toLocaleString(locale)} more
             </Link>
           </li>

@@ -232,3 +232,20 @@ describe('a bulk change of settings', () => {
     }
   });
 });
+
+it('a bulk change adds entries to a list and removes others, and keeps the rest of each list', () => {
+  const api = new ApiHarness();
+  const [ann, ben, eve] = ['ann', 'ben', 'eve'].map((name) => `mail:${name}@example.com`);
+  for (const [name, to] of Object.entries({ a: [ann, ben], b: [eve] })) {
+    const body = JSON.stringify({ name, schedule: '@manually', executor: 'shell', notify: { on: ['failure'], to } });
+    expect(api.send('POST', '/v1/jobs', { body }).status).toBe(201);
+  }
+  const change = (to: object): number => {
+    const body = JSON.stringify({ action: 'change', names: ['a', 'b'], settings: { notify: { to } } });
+    return api.send('POST', '/v1/bulk-changes', { body }).status;
+  };
+  expect(change({ add: [eve], remove: [ann] })).toBe(202);
+  const lists = ['a', 'b'].map((name) => JSON.parse(textOf(api.send('GET', `/v1/jobs/${name}`))).notify.to);
+  expect(lists).toEqual([[ben, eve], [eve]]);
+  expect([change({ add: [3] }), change({ add: eve })]).toEqual([400, 400]);
+});

@@ -71,7 +71,11 @@ it('the page of a problem has its jobs, log, blocked jobs, runbook and actions, 
     runbooks: ['https://wiki/db'],
   });
   const [{ run: stop }] = get('/v1/problems').causes[0].blocked;
-  expect(get(`/v1/runs/${stop}/chain`).runs.map(({ job }: { job: string }) => job)).toEqual(['extract', 'load', 'report']);
+  expect(get(`/v1/runs/${stop}/chain`).runs.map(({ job }: { job: string }) => job)).toEqual([
+    'extract',
+    'load',
+    'report',
+  ]);
   run('extract', 'success');
   expect(get(`/v1/problems/${id}`)).toMatchObject({
     resolved_at: expect.stringContaining('07:05:40'),
@@ -296,7 +300,9 @@ it.each(['open', 'resolved'])('deleting the executions of a job removes their li
   if (when === 'resolved') run('a', 'success');
   api.send('DELETE', '/v1/jobs/a/executions');
   expect(get(`/v1/problems/${id}`)).toMatchObject({ title: 'Error no longer stored', log: null });
-  expect(JSON.stringify([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')])).not.toContain('hunter2');
+  expect(JSON.stringify([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')])).not.toContain(
+    'hunter2',
+  );
 });
 
 it('a job that waits for a retry is shown as waiting, and is no problem yet', () => {

@@ -451,3 +451,19 @@ describe('POST /v1/reruns', () => {
     expect(night.ask('POST', '', body).error).toContain(error);
   });
 });
+
+it('a plan lists the teams of its jobs, of new runs, and of the visible jobs that follow them', () => {
+  const night = new Night('load', 'list');
+  night.set('label', { schedule: '', parent_job: 'list', owner: 'shop' });
+  night.set('report', { schedule: '', parent_job: 'load', owner: 'data' });
+  night.run('load', 1, 'failed');
+  const jobs = (runs: readonly object[]): readonly string[] =>
+    night
+      .ask('POST', '/plan', { runs, new_runs: ['list', 'nothing'] })
+      .json.jobs.map((job: object) => Object.values(job).join(' '));
+  const runs = [{ job: 'load', scheduled_at: timeText(1) }];
+  expect(jobs(runs)).toEqual(['load billing false', 'list billing false', 'report data true', 'label shop true']);
+  expect(jobs([])).toEqual(['list billing false', 'label shop true']);
+  night.headers = personWithRoles(night.api, ['runner', 'l']);
+  expect(jobs(runs)).toEqual(['load billing false', 'list billing false', 'label shop true']);
+});

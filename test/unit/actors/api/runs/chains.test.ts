@@ -177,3 +177,38 @@ it('returns a limited number of runs', () => {
   const chain = chainOf(world, runOf(world, 'child7'));
   expect([chain.complete, chain.runs.length]).toEqual([false, runListLimits.chainRuns]);
 });
+
+it('reports a job as blocked, not as waiting, if one of its parents has failed', () => {
+  const world = startNight();
+  runNight(world, 10);
+  world.run('shop', day(11, '01:00'));
+  const states = (job: string) => chainOf(world, runOf(world, job)).runs.map((run) => `${run.job} ${run.state}`);
+  expect(states('shop')).toEqual(['shop succeeded', 'load waiting', 'report waiting', 'mail waiting']);
+  world.run('bank', day(11, '01:30'), { outcome: 'failed' });
+  const stopped = ['shop succeeded', 'bank failed', 'load not_started', 'report not_started', 'mail not_started'];
+  expect([states('shop'), states('bank')]).toEqual([stopped, stopped]);
+  // The failure of the previous night doesn't block the next one.
+  world.run('shop', day(12, '01:00'));
+  expect(states('shop')).not.toContain('bank failed');
+});
+
+it('lists the nights of a chain side by side, including one that has stopped before the job', () => {
+  const world = startNight();
+  const read = (query = '', headers = {}) => {
+    const answer = world.api.send('GET', `/v1/jobs/report/chains${query}`, { headers });
+    return { status: answer.status, ...JSON.parse(textOf(answer)) };
+  };
+  expect(read()).toEqual({ status: 200, neighbours: [] });
+  for (let date = 10; date < 20; date += 1) runNight(world, date, 10, date === 19 ? 'failed' : 'success');
+  type Night = { readonly from: string; readonly selected: boolean; readonly states: Record<string, string> };
+  const days = (nights: readonly Night[]): string =>
+    nights.map(({ from, selected }) => from.slice(8, 10) + (selected ? '*' : '')).join(' ');
+  const latest = read();
+  expect(days(latest.neighbours)).toBe('13 14 15 16 17 18 19*');
+  expect(latest.chain.answer).toBe('load failed. report and mail did not run.');
+  expect(latest.neighbours.slice(-2).map(({ states }: Night) => states.report)).toEqual(['succeeded', 'not_started']);
+  expect(days(read(`?run=${latest.neighbours[0].run}`).neighbours)).toBe('10 11 12 13* 14 15 16');
+  expect(read('?run=nothing')).toMatchObject({ status: 404, code: 'run_not_found' });
+  const limited = read('', personWithRoles(world.api, ['viewer', 'rep']));
+  expect(Object.keys(limited.neighbours[0].states)).toEqual(['report']);
+});

@@ -16,7 +16,7 @@ beforeEach(() => {
   for (const name of ['extract', 'backup', 'rates']) world.set(name, { ...timing, owner: 'data', pool: 'db' });
   world.set('load', { parent_job: 'extract' });
   world.set('tick', { schedule: '@every 10s' });
-  world.apply({ type: 'setPool', name: 'db', size: 2 });
+  world.apply({ type: 'setPool', name: 'db', size: 3 });
   for (const day of ['10', '11']) {
     for (const name of ['extract', 'backup', 'rates'])
       world.run(name, `2027-03-${day}T02:00:00Z`, { tookMs: 20 * minute });
@@ -44,8 +44,68 @@ it('returns the expected number of active executions, busy nodes and pools', () 
   expect(stepsWith(json.runs, 4)).toEqual(['02:00', '02:05', '02:10', '02:15']);
   expect(stepsWith(json.runs, 2)).toEqual(['02:20', '02:25']);
   expect(Math.max(...json.busy_nodes)).toBe(1);
-  expect(json.pools).toMatchObject([{ name: 'db', size: 2 }]);
+  expect(json.pools).toMatchObject([{ name: 'db', size: 3 }]);
   expect(json.peak).toEqual({ at: '2027-03-12T02:00:00Z', runs: 4 });
+});
+
+it('shows a full pool, and the runs that wait for it', () => {
+  world.apply({ type: 'setPool', name: 'db', size: 2 });
+  const [pool] = send('GET', '/v1/forecast/load').json.pools;
+  expect([Math.max(...pool.runs), Math.max(...pool.waiting)]).toEqual([2, 1]);
+});
+
+it('counts only the nodes that match a job', () => {
+  for (const name of ['load', 'extract', 'backup', 'rates', 'tick']) world.delete(name);
+  world.setNodes({ w1: 'alive', w2: 'alive' }, { role: 'web', zone: 'eu' });
+  for (const tags of [{ role: 'web' }, { zone: 'eu' }])
+    world.set(`by-${Object.keys(tags)}`, { schedule: '@hourly', tags });
+  const { json } = send('GET', '/v1/forecast/load');
+  expect([json.nodes, json.matching_nodes, Math.max(...json.busy_nodes)]).toEqual([3, 2, 2]);
+});
+
+it('forecasts what then runs: short jobs in every minute, and long ones that wait for their pool', () => {
+  for (const name of ['load', 'extract', 'backup', 'rates', 'tick']) world.delete(name);
+  const jobs = [
+    ...Array.from({ length: 12 }, (_, at) => ({
+      name: `short-${at}`,
+      schedule: `${at * 5} * * * * *`,
+      tookMs: 5_000,
+      pool: '',
+    })),
+    ...Array.from({ length: 6 }, (_, at) => ({
+      name: `long-${at}`,
+      schedule: '0 5 * * * *',
+      tookMs: 5 * minute,
+      pool: 'db',
+    })),
+  ];
+  const fromMs = Date.parse('2027-03-11T22:00:00Z');
+  const iso = (atMs: number): string => new Date(atMs).toISOString();
+  for (const [at, { name, tookMs, ...fields }] of jobs.entries()) {
+    world.set(name, { ...fields, timezone: 'UTC' });
+    world.runManually(name, iso(fromMs - (100 - at * 5) * minute));
+    world.finish(name, { tookMs });
+  }
+  world.clock(iso(fromMs));
+  const { json: forecast } = send('GET', '/v1/forecast/load');
+
+  // The state machine decides when the pool lets a run start. Every five seconds, the active executions are counted.
+  const peaks = { runs: [0, 0, 0, 0], pool: [0, 0, 0, 0] };
+  for (let second = 0; second < 20 * 60; second += 5) {
+    const nowMs = world.clock(iso(fromMs + second * 1_000));
+    for (const { name, tookMs } of jobs)
+      for (const record of world.running(name))
+        if (Number(record.startedAtNs / 1_000_000n) + tookMs <= nowMs) world.finish(name, { tookMs }, record);
+    world.launch(`short-${(second % 60) / 5}`, iso(nowMs));
+    if (second === 300) for (const { name, pool } of jobs) if (pool !== '') world.launch(name, iso(nowMs));
+    if (second >= 300) world.assign(iso(nowMs));
+    const active = jobs.filter(({ name }) => world.running(name).length > 0);
+    const step = Math.floor(second / 300);
+    peaks.runs[step] = Math.max(peaks.runs[step] ?? 0, active.length);
+    peaks.pool[step] = Math.max(peaks.pool[step] ?? 0, active.filter(({ pool }) => pool !== '').length);
+  }
+  expect(peaks).toEqual({ runs: [1, 4, 4, 1], pool: [0, 3, 3, 0] });
+  expect({ runs: forecast.runs.slice(0, 4), pool: forecast.pools[0].runs.slice(0, 4) }).toEqual(peaks);
 });
 
 it('lists the jobs of a period, with those that run after them', () => {
