@@ -174,7 +174,8 @@ function innerSetting(type: FieldType, rest: readonly string[]): Setting | null 
       return { path: others.length === 0 ? [key] : [key, others.join('.')], type: others.length === 0 ? type : text };
     case 'parts': {
       const part: Part | undefined = Object.entries(type.parts).find(([name]) => keyOf(name) === key)?.[1];
-      return part === undefined || others.length > 0 ? null : { path: [key], type: part.type };
+      const isListEdit = part?.type.kind === 'texts' && ['add', 'remove'].includes(others.join('.'));
+      return part === undefined || (others.length > 0 && !isListEdit) ? null : { path: rest, type: part.type };
     }
     default:
       return null;

@@ -7,7 +7,7 @@ import { State } from '../../../components/state.tsx';
 import { afterWords } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
 import { locale } from '../../../format/formats.ts';
-import { jobChainPath, jobPath } from '../../../format/job-state.ts';
+import { jobChainPath } from '../../../format/job-state.ts';
 import { specWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { type GraphJob, linked } from '../../chains/links.ts';

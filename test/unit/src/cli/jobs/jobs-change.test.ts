@@ -54,6 +54,13 @@ it.each([
 });
 
 describe('settingsIn', () => {
+  it('adds entries to a list and removes them, but not those of other settings', () => {
+    expect(settingsIn(['notify.on.add=late,stopped', 'notify.on.remove=failure'], [])).toEqual({
+      notify: { on: { add: ['late', 'stopped'], remove: ['failure'] } },
+    });
+    expect(() => settingsIn(['retry.interval.add=1s'], [])).toThrow('retry has no setting "interval.add"');
+  });
+
   it('converts values to the types of the settings', () => {
     const set = [
       'retries=3',
