@@ -471,7 +471,7 @@ describe('a job in the web UI', needsBrowser, () => {
       );
       await takePicture(page, 'job-definition');
       const cell = page.locator('td', { hasText: name });
-      if (!isPhone) expect(await cell.evaluate((td) => td.scrollWidth - td.clientWidth)).toBe(0);
+      if (!isPhone) expect(await cell.evaluate((td: object) => Reflect.get(td, 'scrollWidth') - Reflect.get(td, 'clientWidth'))).toBe(0);
       await page.unrouteAll({ behavior: 'ignoreErrors' });
     });
   });

@@ -185,7 +185,7 @@ class ChainSearch {
     if (child?.after == null || !awaitsAll(child) || dueMs === undefined || this.#joined.has(name)) return;
     this.#joined.add(name);
     for (const parent of child.after.jobs.map(jobName)) {
-      const other = parent === job ? undefined : this.#nearestRun(parent, dueMs);
+      const other: StoredRun | undefined = parent === job ? undefined : this.#nearestRun(parent, dueMs);
       if (other === undefined || Math.abs(other.scheduledAtMs - dueMs) > getParentWaitMs(child.after)) continue;
       const isMutual = this.#nearestRun(job, other.scheduledAtMs)?.scheduledAtMs === dueMs;
       if (isMutual && this.#triggeredBy(name, other.runStamp) === undefined) this.#add(other);

@@ -119,7 +119,7 @@ export class PlannedLoad {
   }
 
   /** Work that exceeds the size of its pool is done in the following minutes. Pools without a size have no limit. */
-  expected(sizes: ReadonlyMap<string, number> = new Map()): ExpectedLoad {
+  expected(sizes: ReadonlyMap<string, number | null> = new Map()): ExpectedLoad {
     const series = (): Float64Array => new Float64Array(this.#minutes);
     const [executions, places] = [series(), new Map<string, Float64Array>()];
     const pools = new Map<string, { readonly active: Float64Array; readonly waiting: Float64Array }>();

@@ -1,5 +1,4 @@
 import type { Operations } from '../../../../dist/api-types.d.ts';
-import type { Period } from '../../components/time-axis.tsx';
 import { includesHour, type View } from './use-view.ts';
 
 export type Load = Operations['GET /v1/forecast/load']['answer'];
@@ -7,7 +6,7 @@ export type Load = Operations['GET /v1/forecast/load']['answer'];
 const hourMs = 3_600_000;
 
 /** Returns when the selected hours occur next in the forecast, which begins with the current hour. */
-export function selectedPeriod(view: View, startMs: number): Period {
+export function selectedPeriod(view: View, startMs: number) {
   const isSelected = (hour: number): boolean => includesHour(view, new Date(startMs + hour * hourMs).getHours());
   const hours = Array.from({ length: 24 }, (_, hour) => hour);
   const first = hours.find(isSelected) ?? 0;
