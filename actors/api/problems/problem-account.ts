@@ -15,7 +15,14 @@ import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import { type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
-import { acknowledgementJson, causeJson, jobProblemJson, leadingJob, type Situation } from './problem-views.ts';
+import {
+  acknowledgementJson,
+  causeJson,
+  isRunning,
+  jobProblemJson,
+  leadingJob,
+  type Situation,
+} from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
 
 export const limits = {
@@ -42,13 +49,7 @@ const getProblem = route('GET /v1/problems/:problem', {
         services,
         () => false,
         (activity) => {
-          const situation = {
-            state,
-            nowMs: nowMs(),
-            prefix,
-            times,
-            isRunning: (job: JobName) => activity.jobs.has(job),
-          };
+          const situation = { state, nowMs: nowMs(), prefix, times, activity };
           runInSlices(readAccount(problem, situation), after, (account) =>
             reply(() => account ?? refuse('problem_not_found')),
           );
@@ -105,7 +106,7 @@ const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueO
 });
 
 function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueOf<typeof accountSchema> | null> {
-  const { state, nowMs, prefix, times, isRunning } = situation;
+  const { state, nowMs, prefix, times } = situation;
   const jobs = yield* readJobs(state, problem.id, ({ job }) => job.startsWith(prefix));
   if (jobs.length === 0 && !isOfNode(problem)) return null;
   const open = jobs.filter(({ end }) => end === null);
@@ -138,7 +139,7 @@ function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueO
       if (isDuring && type !== 'acknowledged') done.push({ atMs, by, text, job: name });
     }
     shown.push({
-      problem: { ...jobProblemJson(one, situation), running: (end === null && isRunning(name)) || undefined },
+      problem: { ...jobProblemJson(one, situation), running: (end === null && isRunning(one, situation)) || undefined },
       owner,
       end: end && { how: end.how, at: timeOf(end.atMs) },
       runs: runs.map(({ state, dueMs, count, execution }) => ({

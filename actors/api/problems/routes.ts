@@ -51,7 +51,6 @@ const listProblems = route('GET /v1/problems', {
       readOpenProblems(services, (open) =>
         readCurrentOutage(services, (outage) =>
           readActivity(services, isCounted, (activity) => {
-            const isRunning = (job: JobName): boolean => activity.jobs.has(job);
             answer({
               no_leader_since: timeOrNull(cluster.leaderlessSince()),
               settings: settingsDifferences(cluster.regionMembers()),
@@ -59,7 +58,7 @@ const listProblems = route('GET /v1/problems', {
                 state,
                 prefix: view.prefix,
                 times,
-                isRunning,
+                activity,
                 nowMs: nowMs(),
               }),
               active: activity.counts,

@@ -167,6 +167,17 @@ it.each(['before', 'after'])(
   },
 );
 
+it('a run that waits for a dead node is not running', () => {
+  api.state.setJob('a', { tags: { gpu: 'yes' }, onLost: 'rerun' });
+  pass(1_000);
+  api.state.launch('a', 0, ['gpu1']);
+  api.members = [testMember, { ...gpuNode, status: 'failed' }];
+  for (const record of api.state.running('a')) api.state.finish(record, 'lost');
+  pass(30_000);
+  expect(api.state.job('a').openRuns).toBe(1);
+  expect(get('/v1/problems').causes).toMatchObject([{ title: 'Node gpu1 is down', job_count: 1, running: 0 }]);
+});
+
 it('an outage of the server is one problem with its missed, late and interrupted runs', () => {
   for (const name of ['lost', 'often', 'rare', 'late']) api.state.setJob(name);
   pass(1_000);
