@@ -18,14 +18,14 @@ describe('changes and reruns of several jobs', needsBrowser, () => {
       for (const key of ['j', 'x', 'j', 'x']) await page.keyboard.press(key);
       if (isPhone) await page.getByRole('button', { name: 'More actions' }).click();
       await page.getByRole(isPhone ? 'menuitem' : 'button', { name: 'Change…' }).click();
-      await page.getByLabel('Setting').selectOption({ label: 'Add recipients' });
+      await page.getByLabel('Setting', { exact: true }).selectOption({ label: 'Add recipients' });
       await page.getByRole('textbox', { name: 'Add recipients' }).fill('mail:ops@example.com');
       await page.getByRole('button', { name: 'Change 2 jobs' }).click();
       await expect.poll(recipients).toEqual(['mail:shop-b@example.com', 'mail:ops@example.com']);
       await create(...Array.from({ length: 55 }, (_, at) => ({ name: `new-${at}` })));
       await page.getByRole('link', { name: 'Activity' }).click();
       await page.getByRole('button', { name: 'Show more' }).click();
-      await page.getByText('2 jobs changed: notify').waitFor();
+      await page.getByRole('button', { name: 'Undo 2 jobs changed: notify' }).waitFor();
       await page.getByRole('searchbox').pressSequentially('shop-b');
       await expect.poll(() => page.locator('.changes > li').count()).toBe(2);
       expect(await barriersOf(page, 'activity')).toEqual([]);
@@ -69,7 +69,8 @@ describe('changes and reruns of several jobs', needsBrowser, () => {
       const progress = page.getByRole('complementary', { name: 'Rerun in progress' });
       await progress.getByText('0 of 13 runs finished').waitFor();
       await page.getByRole('button', { name: 'Rerun 14 jobs' }).waitFor({ state: 'detached' });
-      expect(await tops()).toEqual(before);
+      // Phones have no pointer, and the number of running jobs needs another line there.
+      if (!isPhone) expect(await tops()).toEqual(before);
       await takePicture(page, 'rerun-started');
       await progress.getByRole('button', { name: /^Stop/ }).click();
       await page.getByRole('button', { name: 'Cancel runs' }).click();

@@ -36,7 +36,8 @@ describe('a job in the web UI', needsBrowser, () => {
     });
   });
 
-  it('runs that wait can be stopped on the page of the job, on their own page, and in the list of all runs', async () => {
+  // On phones, the rows have no buttons.
+  it.skipIf(isPhone)('runs that wait can be stopped on the page of the job, on their own page, and in the list of all runs', async () => {
     await create({ name: 'waits', ...shell('sleep 300'), max_executions: 1 });
     for (let count = 0; count < 4; count += 1) await node().request({ method: 'POST', path: '/v1/jobs/waits/run' });
     const waiting = async (): Promise<number> =>

@@ -53,7 +53,7 @@ function useGraph(name: string) {
 function Chain({ name }: { readonly name: string }) {
   useTitle(`Chain of ${name}`);
   const run = useSearchParams()[0].get('run');
-  const { data: graph, error: graphError } = useGraph(name);
+  const { data: graph, error: graphError, refetch } = useGraph(name);
   const { answer, error: runError } = useLiveQuery(
     'GET /v1/jobs/{job}/chains',
     { timezone: ownZone, ...(run === null ? {} : { run }) },
@@ -93,7 +93,7 @@ function Chain({ name }: { readonly name: string }) {
         <span className="push only-wide" />
         {step(neighbours[at - 1], 'Previous run', 'left')}
         {step(neighbours[at + 1], 'Next run', 'right')}
-        <AddChild name={name} />
+        <AddChild name={name} onAdded={() => void refetch()} />
       </div>
       <div className="panel chain-answer">
         <p>{chain?.answer ?? 'No run of this chain is stored.'}</p>

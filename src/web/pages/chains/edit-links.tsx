@@ -32,7 +32,7 @@ async function changeParents(name: string, change: (job: Job) => Job): Promise<v
 }
 
 /** Lets another job run after this one. That job keeps its other parents. */
-export function AddChild({ name }: { readonly name: string }) {
+export function AddChild({ name, onAdded }: { readonly name: string; readonly onAdded: () => void }) {
   const [isOpen, setOpen] = useState(false);
   const [child, setChild] = useState('');
   const [error, setError] = useState<string | null>(null);
@@ -46,6 +46,7 @@ export function AddChild({ name }: { readonly name: string }) {
     if (problem !== null) return;
     setChild('');
     setOpen(false);
+    onAdded();
   };
   return (
     <PopoverProvider open={isOpen} setOpen={setOpen} placement="bottom-end">

@@ -65,6 +65,10 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
               </Link>
             </>
           )}
+          {' · '}
+          <Link className="link" href={jobChainPath(name)}>
+            Chain
+          </Link>
         </p>
       </div>
       <span className="push only-wide" />
@@ -78,9 +82,6 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       <ActionButton job={name} className="button" onClick={() => start(disabled ? 'enable' : 'disable')}>
         {disabled ? 'Enable' : 'Disable'}
       </ActionButton>
-      <Link className="button" href={jobChainPath(name)}>
-        Chain
-      </Link>
       <FormLink job={name} className="button" href={`${jobPath(name)}/edit`}>
         Edit
       </FormLink>

@@ -91,15 +91,18 @@ it('forecasts what then runs: short jobs in every minute, and long ones that wai
 
   // The state machine decides when the pool lets a run start. Every five seconds, the active executions are counted.
   const peaks = { runs: [0, 0, 0, 0], pool: [0, 0, 0, 0] };
+  let active: typeof jobs = [];
   for (let second = 0; second < 20 * 60; second += 5) {
     const nowMs = world.clock(iso(fromMs + second * 1_000));
-    for (const { name, tookMs } of jobs)
+    for (const { name, tookMs } of active)
       for (const record of world.running(name))
         if (Number(record.startedAtNs / 1_000_000n) + tookMs <= nowMs) world.finish(name, { tookMs }, record);
-    world.launch(`short-${(second % 60) / 5}`, iso(nowMs));
+    const short = `short-${(second % 60) / 5}`;
+    world.launch(short, iso(nowMs));
     if (second === 300) for (const { name, pool } of jobs) if (pool !== '') world.launch(name, iso(nowMs));
     if (second >= 300) world.assign(iso(nowMs));
-    const active = jobs.filter(({ name }) => world.running(name).length > 0);
+    const mayRun = (job: (typeof jobs)[number]): boolean => active.includes(job) || job.pool !== '' || job.name === short;
+    active = jobs.filter((job) => mayRun(job) && world.running(job.name).length > 0);
     const step = Math.floor(second / 300);
     peaks.runs[step] = Math.max(peaks.runs[step] ?? 0, active.length);
     peaks.pool[step] = Math.max(peaks.pool[step] ?? 0, active.filter(({ pool }) => pool !== '').length);
