@@ -1,7 +1,7 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { type StateReads, startNs } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/reads.ts';
 import {
   awaitedParents,
   awaitsAll,
@@ -230,7 +230,7 @@ function withTimes(
   positions: ReadonlyMap<Stamp, number>,
   usualMs: number | null,
 ): ChainRun {
-  const starts = executions.map((one) => wallMsOf(startNs(one)));
+  const starts = executions.map((one) => wallMsOf(one.startedAtNs));
   const ends = executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
   return {
     job,

@@ -58,7 +58,7 @@ const capitalized = (text: string): string => text.charAt(0).toUpperCase() + tex
 function wordsAt(field: Field, draft: Draft): ReactNode {
   const { path, kind, options = [] } = field;
   const value = valueAt(draft, path);
-  if (value === undefined || value === null || value === '') return null;
+  if (!value || String(value) === '' || String(value) === field.empty) return null;
   const text = textAt(draft, path);
   const optionOf = (name: string): string => options.find(([option]) => option === name)?.[1] ?? name;
   if (isLong(field)) return <Text text={linesOf(field, draft).join('\n')} />;

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { uploadErrorTag } from '../../../../../src/state/nodes/targets.ts';
@@ -7,6 +8,7 @@ import { effectOf } from '../../../../../src/web/pages/problems/words.ts';
 import { missedWords } from '../../../../../src/web/pages/runs/list/missed-words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
+import { finishItem } from '../../../../support/state/state-harness.ts';
 
 let api: ApiHarness;
 beforeEach(() => {
@@ -167,6 +169,20 @@ it.each(['before', 'after'])(
   },
 );
 
+it('the problem of a node begins when its run is lost, not when the run has started', () => {
+  api.state.setJob('a');
+  api.state.run('a');
+  pass(3_600_000);
+  const atNs = wallNsOf(api.state.nowMs);
+  for (const record of api.state.running('a'))
+    api.state.apply({
+      type: 'finish',
+      nowNs: atNs,
+      items: [{ ...finishItem(record, 'lost', '', api.state.nowMs), finishedAtNs: atNs }],
+    });
+  expect(Date.parse(get(`/v1/problems/${onlyId()}`).opened_at)).toBe(api.state.nowMs);
+});
+
 it('a run that waits for a dead node is not running', () => {
   api.state.setJob('a', { tags: { gpu: 'yes' }, onLost: 'rerun' });
   pass(1_000);
@@ -311,9 +327,9 @@ it.each(['open', 'resolved'])('deleting the executions of a job removes their li
   if (when === 'resolved') run('a', 'success');
   api.send('DELETE', '/v1/jobs/a/executions');
   expect(get(`/v1/problems/${id}`)).toMatchObject({ title: 'Error no longer stored', log: null });
-  expect(JSON.stringify([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')])).not.toContain(
-    'hunter2',
-  );
+  expect(
+    inspect([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')], { depth: null }),
+  ).not.toContain('hunter2');
 });
 
 it('a job that waits for a retry is shown as waiting, and is no problem yet', () => {
