@@ -37,38 +37,42 @@ describe('a job in the web UI', needsBrowser, () => {
   });
 
   // On phones, the rows have no buttons.
-  it.skipIf(isPhone)('runs that wait can be stopped on the page of the job, on their own page, and in the list of all runs', async () => {
-    await create({ name: 'waits', ...shell('sleep 300'), max_executions: 1 });
-    for (let count = 0; count < 4; count += 1) await node().request({ method: 'POST', path: '/v1/jobs/waits/run' });
-    const waiting = async (): Promise<number> =>
-      JSON.parse((await node().request({ method: 'GET', path: '/v1/executions?state=waiting&job=waits' })).text).length;
-    await expect.poll(waiting).toBe(3);
-    await visit('/ui/jobs/waits', async (page) => {
-      const rows = page.getByRole('row').filter({ hasText: 'Waiting' });
-      const confirm = async (): Promise<void> => {
-        const dialog = page.getByRole('dialog', { name: 'Stop waits?' });
-        await dialog.getByText("The run has not started yet, and won't start.").waitFor();
-        await dialog.getByRole('button', { name: 'Stop run' }).click();
-      };
-      await rows.first().getByRole('button', { name: 'Stop…' }).click();
-      await confirm();
-      await expect.poll(() => rows.count()).toBe(2);
-      await page.getByRole('row').filter({ hasText: 'Skipped' }).waitFor();
+  it.skipIf(isPhone)(
+    'runs that wait can be stopped on the page of the job, on their own page, and in the list of all runs',
+    async () => {
+      await create({ name: 'waits', ...shell('sleep 300'), max_executions: 1 });
+      for (let count = 0; count < 4; count += 1) await node().request({ method: 'POST', path: '/v1/jobs/waits/run' });
+      const waiting = async (): Promise<number> =>
+        JSON.parse((await node().request({ method: 'GET', path: '/v1/executions?state=waiting&job=waits' })).text)
+          .length;
+      await expect.poll(waiting).toBe(3);
+      await visit('/ui/jobs/waits', async (page) => {
+        const rows = page.getByRole('row').filter({ hasText: 'Waiting' });
+        const confirm = async (): Promise<void> => {
+          const dialog = page.getByRole('dialog', { name: 'Stop waits?' });
+          await dialog.getByText("The run has not started yet, and won't start.").waitFor();
+          await dialog.getByRole('button', { name: 'Stop run' }).click();
+        };
+        await rows.first().getByRole('button', { name: 'Stop…' }).click();
+        await confirm();
+        await expect.poll(() => rows.count()).toBe(2);
+        await page.getByRole('row').filter({ hasText: 'Skipped' }).waitFor();
 
-      await rows.first().getByRole('link', { name: 'Waiting' }).click();
-      await page.getByRole('main').getByRole('button', { name: 'Stop…' }).click();
-      await confirm();
-      await page.getByRole('heading', { name: 'Skipped: stopped before it had started' }).waitFor();
+        await rows.first().getByRole('link', { name: 'Waiting' }).click();
+        await page.getByRole('main').getByRole('button', { name: 'Stop…' }).click();
+        await confirm();
+        await page.getByRole('heading', { name: 'Skipped: stopped before it had started' }).waitFor();
 
-      await page.goto('/ui/runs?result=waiting');
-      await rows.getByRole('button', { name: 'Stop…' }).click();
-      await confirm();
-      await page.getByText('No waiting runs').waitFor();
-    });
-    expect(await waiting()).toBe(0);
-    const { text } = await node().request({ method: 'GET', path: '/v1/executions?state=running&job=waits' });
-    expect(JSON.parse(text)).toHaveLength(1);
-  });
+        await page.goto('/ui/runs?result=waiting');
+        await rows.getByRole('button', { name: 'Stop…' }).click();
+        await confirm();
+        await page.getByText('No waiting runs').waitFor();
+      });
+      expect(await waiting()).toBe(0);
+      const { text } = await node().request({ method: 'GET', path: '/v1/executions?state=running&job=waits' });
+      expect(JSON.parse(text)).toHaveLength(1);
+    },
+  );
 
   it('can be renamed, which opens its page under the new name', async () => {
     await create({ name: 'old-name' });
@@ -472,7 +476,10 @@ describe('a job in the web UI', needsBrowser, () => {
       );
       await takePicture(page, 'job-definition');
       const cell = page.locator('td', { hasText: name });
-      if (!isPhone) expect(await cell.evaluate((td: object) => Reflect.get(td, 'scrollWidth') - Reflect.get(td, 'clientWidth'))).toBe(0);
+      if (!isPhone)
+        expect(
+          await cell.evaluate((td: object) => Reflect.get(td, 'scrollWidth') - Reflect.get(td, 'clientWidth')),
+        ).toBe(0);
       await page.unrouteAll({ behavior: 'ignoreErrors' });
     });
   });

@@ -101,7 +101,8 @@ it('forecasts what then runs: short jobs in every minute, and long ones that wai
     world.launch(short, iso(nowMs));
     if (second === 300) for (const { name, pool } of jobs) if (pool !== '') world.launch(name, iso(nowMs));
     if (second >= 300) world.assign(iso(nowMs));
-    const mayRun = (job: (typeof jobs)[number]): boolean => active.includes(job) || job.pool !== '' || job.name === short;
+    const mayRun = (job: (typeof jobs)[number]): boolean =>
+      active.includes(job) || job.pool !== '' || job.name === short;
     active = jobs.filter((job) => mayRun(job) && world.running(job.name).length > 0);
     const step = Math.floor(second / 300);
     peaks.runs[step] = Math.max(peaks.runs[step] ?? 0, active.length);
