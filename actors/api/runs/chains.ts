@@ -96,7 +96,7 @@ const nightSchema = objectOf({
 const listChains = route('GET /v1/jobs/:job/chains', {
   id: 'getJobChains',
   tag: 'executions',
-  summary: 'Get one run of the chain to which a job belongs, and the results of the runs before and after it.',
+  summary: "Get a run of a job's chain, and its neighbours.",
   access: 'viewer of the job',
   isQueryStrict: true,
   query: {

@@ -13,9 +13,9 @@ import { OpenNotice, Session } from './session.tsx';
 import { Shortcuts } from './shortcuts.tsx';
 import { Top } from './top.tsx';
 
-const ActivityPage = lazy(() => import('../pages/activity/activity.tsx'));
+const ActivityPage = lazy(() => import('../pages/access/activity/activity.tsx'));
 const EditJob = lazy(() => import('../pages/jobs/edit/edit.tsx'));
-const ChainPage = lazy(() => import('../pages/chains/chain.tsx'));
+const ChainPage = lazy(() => import('../pages/runs/chain/chain.tsx'));
 const ComparePage = lazy(() => import('../pages/runs/compare/compare.tsx'));
 const JobPage = lazy(() => import('../pages/jobs/job/job.tsx'));
 const RunPage = lazy(() => import('../pages/runs/run/run.tsx'));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ListedJob } from '../../../../dist/api-types.d.ts';
-import { placesOf, reachable } from '../../../../src/web/pages/chains/layout.ts';
-import { linked } from '../../../../src/web/pages/chains/links.ts';
+import { placesOf, reachable } from '../../../../src/web/pages/runs/chain/layout.ts';
+import { linked } from '../../../../src/web/pages/runs/chain/links.ts';
 
 const jobs = [
   { name: 'report', parents: ['load', 'prices', 'gone'] },

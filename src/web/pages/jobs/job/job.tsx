@@ -17,7 +17,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { jobPath, jobState } from '../../../format/job-state.ts';
 import { useKeys } from '../../../layout/keys.ts';
-import { JobActivity } from '../../activity/job-activity.tsx';
+import { JobActivity } from '../../access/activity/job-activity.tsx';
 import { Refusal } from '../list/refusal.tsx';
 import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
 import { Definition } from './facts.tsx';

@@ -10,7 +10,7 @@ import { Notice } from '../../../components/notice.tsx';
 import { useTitle } from '../../../components/use-title.ts';
 import { locale } from '../../../format/formats.ts';
 import { useKeys } from '../../../layout/keys.ts';
-import { ActivityLink } from '../../activity/link.tsx';
+import { ActivityLink } from '../../access/activity/link.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { dialog } from '../../reruns/start.ts';
 import { Empty } from './empty.tsx';

@@ -7,7 +7,7 @@ import { useTeam } from '../../../components/use-team.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
-import { ActivityLink } from '../../activity/link.tsx';
+import { ActivityLink } from '../../access/activity/link.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { CopyLink } from './copy-link.tsx';
 import { Filters } from './filters.tsx';

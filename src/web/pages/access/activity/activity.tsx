@@ -1,11 +1,11 @@
 import { useState } from 'react';
 import { Link, useSearchParams } from 'wouter';
-import { useRefusal } from '../../api/session.ts';
-import { DocLink } from '../../components/doc-link.tsx';
-import { Notice } from '../../components/notice.tsx';
-import { SearchField } from '../../components/search-field.tsx';
-import { useTitle } from '../../components/use-title.ts';
-import { jobPath } from '../../format/job-state.ts';
+import { useRefusal } from '../../../api/session.ts';
+import { DocLink } from '../../../components/doc-link.tsx';
+import { Notice } from '../../../components/notice.tsx';
+import { SearchField } from '../../../components/search-field.tsx';
+import { useTitle } from '../../../components/use-title.ts';
+import { jobPath } from '../../../format/job-state.ts';
 import { EntryRow, useActivity, withKeys } from './entries.tsx';
 import { Restore, useVersions } from './versions.tsx';
 

@@ -1,6 +1,6 @@
-import type { ListedJob } from '../../../../dist/api-types.d.ts';
-import { ApiError, request } from '../../api/client.ts';
-import { parentsOf } from '../../format/after.ts';
+import type { ListedJob } from '../../../../../dist/api-types.d.ts';
+import { ApiError, request } from '../../../api/client.ts';
+import { parentsOf } from '../../../format/after.ts';
 import { type GraphJob, linked } from './links.ts';
 
 /** Maximum number of jobs in the graph. If there were more, users couldn't tell them apart. */

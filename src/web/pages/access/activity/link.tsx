@@ -1,5 +1,5 @@
 import { Link } from 'wouter';
-import { Icon } from '../../components/icon.tsx';
+import { Icon } from '../../../components/icon.tsx';
 
 export const ActivityLink = () => (
   <Link className="button plain" href="/activity">

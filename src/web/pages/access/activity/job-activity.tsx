@@ -1,7 +1,7 @@
 import { Link } from 'wouter';
-import { settingsTitle } from '../../components/diff.tsx';
-import { activityPath } from '../../format/job-state.ts';
-import { timeOfDay } from '../../format/time-of-day.ts';
+import { settingsTitle } from '../../../components/diff.tsx';
+import { activityPath } from '../../../format/job-state.ts';
+import { timeOfDay } from '../../../format/time-of-day.ts';
 import { Title, useActivity, withKeys } from './entries.tsx';
 
 const latestEntries = 4;

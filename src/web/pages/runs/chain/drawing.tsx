@@ -1,6 +1,6 @@
 import { type CSSProperties, type KeyboardEvent, useState } from 'react';
 import { Link } from 'wouter';
-import { jobPath } from '../../format/job-state.ts';
+import { jobPath } from '../../../format/job-state.ts';
 import { type Place, placesOf, reachable } from './layout.ts';
 import type { GraphJob } from './links.ts';
 import type { Graph } from './load-graph.ts';

@@ -1,18 +1,18 @@
 import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
-import type { Job, JobChange, RecentExecution } from '../../../../dist/api-types.d.ts';
-import { request } from '../../api/client.ts';
-import { useLiveQuery } from '../../api/live.ts';
-import { maxRetentionCount } from '../../api/server-limits.ts';
-import { ActionButton } from '../../components/action-button.tsx';
-import { Problem } from '../../components/dialog-parts.tsx';
-import { combined, Diff, reversed, type Setting } from '../../components/diff.tsx';
-import { RunStrip } from '../../components/run-strip.tsx';
-import { useAttempt } from '../../components/use-attempt.ts';
-import { countText } from '../../format/formats.ts';
-import { isUnwell, nextRun, runState } from '../../format/job-state.ts';
-import { stateWords } from '../../format/states.ts';
-import { minuteWords } from '../../format/time-of-day.ts';
-import { isExecution } from '../jobs/job/runs.tsx';
+import type { Job, JobChange, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { request } from '../../../api/client.ts';
+import { useLiveQuery } from '../../../api/live.ts';
+import { maxRetentionCount } from '../../../api/server-limits.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { Problem } from '../../../components/dialog-parts.tsx';
+import { combined, Diff, reversed, type Setting } from '../../../components/diff.tsx';
+import { RunStrip } from '../../../components/run-strip.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
+import { countText } from '../../../format/formats.ts';
+import { isUnwell, nextRun, runState } from '../../../format/job-state.ts';
+import { stateWords } from '../../../format/states.ts';
+import { minuteWords } from '../../../format/time-of-day.ts';
+import { isExecution } from '../../jobs/job/runs.tsx';
 
 /** A definition that a job has had. */
 export interface Version {

@@ -1,4 +1,4 @@
-import type { Operations } from '../../../../dist/api-types.d.ts';
+import type { Operations } from '../../../../../dist/api-types.d.ts';
 
 export type Chain = Operations['GET /v1/runs/{run}/chain']['answer'];
 export type ChainRun = Chain['runs'][number];

@@ -1,5 +1,5 @@
-import { State } from '../../components/state.tsx';
-import { shownRunStates } from '../../format/states.ts';
+import { State } from '../../../components/state.tsx';
+import { shownRunStates } from '../../../format/states.ts';
 import type { ChainRun } from './rows.ts';
 
 /** The state of a job in one run of its chain. `state` is undefined if that run didn't include the job. */

@@ -1,7 +1,7 @@
-import type { ListedJob } from '../../../../dist/api-types.d.ts';
-import { awaitedBy, parentsOf } from '../../format/after.ts';
-import { isUnwell, jobState } from '../../format/job-state.ts';
-import type { StateName } from '../../format/states.ts';
+import type { ListedJob } from '../../../../../dist/api-types.d.ts';
+import { awaitedBy, parentsOf } from '../../../format/after.ts';
+import { isUnwell, jobState } from '../../../format/job-state.ts';
+import type { StateName } from '../../../format/states.ts';
 import { reachable } from './layout.ts';
 
 export interface GraphJob {

@@ -1,13 +1,13 @@
 import { Popover, PopoverDisclosure, PopoverProvider } from '@ariakit/react';
 import { useState } from 'react';
-import type { Job } from '../../../../dist/api-types.d.ts';
-import { messageOf, request } from '../../api/client.ts';
-import { ActionButton } from '../../components/action-button.tsx';
-import { FormLink } from '../../components/form-link.tsx';
-import { Icon } from '../../components/icon.tsx';
-import { withParent } from '../../format/after.ts';
-import { JobNames } from '../jobs/edit/job-names.tsx';
-import { plainSentence } from '../jobs/edit/server-errors.ts';
+import type { Job } from '../../../../../dist/api-types.d.ts';
+import { messageOf, request } from '../../../api/client.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { FormLink } from '../../../components/form-link.tsx';
+import { Icon } from '../../../components/icon.tsx';
+import { withParent } from '../../../format/after.ts';
+import { JobNames } from '../../jobs/edit/job-names.tsx';
+import { plainSentence } from '../../jobs/edit/server-errors.ts';
 
 /** Removes one of the parents of a job. Without parents, the job runs on its own schedule, or manually. */
 export const removeParent = (name: string, parent: string): Promise<void> =>
