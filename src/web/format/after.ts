@@ -25,24 +25,6 @@ export function afterWords(job: Follower): string {
   return on === 'end' ? `After ${names}, on any result` : `After ${names}`;
 }
 
-const ends = {
-  success: ['succeeds', 'succeed'],
-  failure: ['fails', 'fail'],
-  end: ['ends', 'end'],
-} as const;
-
-/**
- * Describes after which results of its parents a job starts, without naming the parents: `Starts after all of these
- * succeed, within 6 h`.
- */
-export function conditionWords(job: Follower): string {
-  const { when, on = 'success', within } = job.after ?? {};
-  const [one, several] = ends[on];
-  if (parentsOf(job).length === 1) return `Starts after this job ${one}`;
-  if (when === 'any') return `Starts after any of these ${one}`;
-  return `Starts after all of these ${several}${within === undefined ? '' : `, within ${within}`}`;
-}
-
 /**
  * If some parents of a job have finished, but not all, returns the names of the parents that the job is still waiting
  * for. Otherwise returns an empty list.

@@ -4,7 +4,7 @@ import { jobPath } from '../../../format/job-state.ts';
 import { type Place, placesOf, reachable } from './layout.ts';
 import type { GraphJob } from './links.ts';
 import type { Graph } from './load-graph.ts';
-import type { ChainRun } from './rows.ts';
+import type { Neighbour } from './rows.ts';
 import { ChainState } from './run-state.tsx';
 
 const rowPx = 44;
@@ -16,7 +16,7 @@ interface Props {
   readonly jobs: Graph['jobs'];
   readonly name: string;
   /** The state of each job in the selected run. */
-  readonly states: Readonly<Record<string, ChainRun['state']>>;
+  readonly states: Neighbour['states'];
 }
 
 /** Draws which jobs run after which. The lines through the job that has the pointer or the focus are highlighted. */
@@ -73,7 +73,7 @@ export function Drawing({ jobs, name: first, states }: Props) {
           <Link
             key={job.name}
             id={`graph-${job.name}`}
-            className={states[job.name] ?? ''}
+            data-state={states[job.name]}
             style={placeStyle(places.get(job.name), width)}
             href={jobPath(job.name)}
             title={job.name}
@@ -83,7 +83,7 @@ export function Drawing({ jobs, name: first, states }: Props) {
             onPointerEnter={() => choose(job.name)}
             onKeyDown={(event) => move(event, job)}
           >
-            <ChainState state={states[job.name]} />
+            <ChainState job={job.name} states={states} />
             <span className="one-line">{job.name}</span>
           </Link>
         ))}

@@ -105,7 +105,7 @@ function Row({
       <div className="nights">
         {neighbours.map(({ run, states, selected }) => (
           <span key={run} aria-current={selected}>
-            <ChainState state={Object.hasOwn(states, job) ? states[job] : undefined} />
+            <ChainState job={job} states={states} />
           </span>
         ))}
       </div>
