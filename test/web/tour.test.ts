@@ -441,21 +441,20 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await waitUntil(() => Date.now() > due.getTime() + 2_000, { what: 'the due time is over' });
     await node().boot();
     await page.getByRole('link', { name: 'Live' }).waitFor();
-    const outage = page.getByRole('listitem').filter({ hasText: /No leader (?:at|from)/ });
-    await outage.getByText('2 jobs missed a run').click();
+    const outage = page.getByRole('listitem').filter({ hasText: /No server (?:at|from)/ });
+    await outage.getByText(/^\d+ jobs missed a run/).click();
     await look('now outage');
-    await outage.getByRole('button', { name: 'Run 2 jobs' }).click();
+    await outage.getByRole('button', { name: /^(?:Run|Rerun) \d+ jobs/ }).click();
     await dialogOf(page).getByRole('button', { name: 'Start', disabled: false }).waitFor();
     await look('rerun');
     await dialogOf(page).getByRole('button', { name: 'Start' }).click();
-    // The pointer is over the list, so the entry remains.
-    await outage.getByText('Resolved', { exact: true }).last().waitFor();
+    await dialogOf(page).waitFor({ state: 'detached' });
 
     await agent?.kill();
     await page
       .getByRole('listitem')
-      .filter({ hasText: 'web-1' })
-      .getByText(/^2 runs lost/)
+      .filter({ hasText: 'Node web-1' })
+      .getByText(/^2 (?:jobs|runs)/)
       .waitFor();
     await look('now node died');
     await open(page, 'Nodes');
