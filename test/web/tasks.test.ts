@@ -163,7 +163,8 @@ describe('tasks of users', needsBrowser, () => {
       expect(refused.headers['carillon-error']).toContain(`the node ${name} starts no new jobs`);
       await page.goto('/ui/problems');
       const problem = page.getByRole('listitem').filter({ hasText: `The node ${name} starts no new jobs` });
-      await problem.getByRole('link', { name: 'View nodes' }).click();
+      // The leader only looks for jobs that can't run every 30 s.
+      await problem.getByRole('link', { name: 'View nodes' }).click({ timeout: 75_000 });
       if (isPhone) await page.goto(`/ui/nodes?node=${name}`);
       await page.getByRole('button', { name: `Start new runs again on ${name}` }).click();
       await page.getByText(/^No new runs since/).waitFor({ state: 'detached' });
