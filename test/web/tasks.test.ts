@@ -163,7 +163,7 @@ describe('tasks of users', needsBrowser, () => {
       expect(refused.headers['carillon-error']).toContain(`the node ${name} starts no new jobs`);
       await page.goto('/ui/problems');
       const problem = page.getByRole('listitem').filter({ hasText: `The node ${name} starts no new jobs` });
-      // The leader only looks for jobs that can't run every 30 s.
+      // On a busy machine, the leader rests for up to 30 s between its searches for jobs that can't run.
       await problem.getByRole('link', { name: 'View nodes' }).click({ timeout: 75_000 });
       if (isPhone) await page.goto(`/ui/nodes?node=${name}`);
       await page.getByRole('button', { name: `Start new runs again on ${name}` }).click();
