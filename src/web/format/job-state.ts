@@ -51,16 +51,23 @@ export function jobState(job: Pick<ListedJob, 'status' | 'disabled' | 'runs'>): 
 export const isUnwell = (state: StateName): boolean => ['failed', 'partly', 'stopped', 'lost'].includes(state);
 
 /**
- * Returns the path of a job's main page. The paths of the job's other pages, such as its history, begin with the same
+ * Returns the path of a job's main page. The paths of the job's other pages, such as its form, begin with the same
  * path.
  */
 export const jobPath = (job: string): string => `/jobs/${encodeURIComponent(job)}`;
+
+/** Returns the path of the list of a job's changes, and of what else users have done with it. */
+export const activityPath = (job: string): string => `/activity?job=${encodeURIComponent(job)}`;
 
 /** Returns the path of a run's page. */
 export const runPath = (job: string, execution: string): string =>
   `${jobPath(job)}/runs/${encodeURIComponent(execution)}`;
 
-/** Returns the path of the page that shows all runs of the chain to which a run belongs. */
+/** Returns the path of the page that shows the chain of a job. `run` selects another run than the latest one. */
+export const jobChainPath = (job: string, run?: string): string =>
+  `${jobPath(job)}/chain${run === undefined ? '' : `?run=${encodeURIComponent(run)}`}`;
+
+/** Returns a path that leads to the same page if only the run is known. */
 export const chainPath = (run: string): string => `/chains/${encodeURIComponent(run)}`;
 
 /** Returns the path of the page that explains why a job ran or didn't run at a certain time. */

@@ -8,7 +8,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { hasDueTimes } from '../../../components/past-times.tsx';
 import { State } from '../../../components/state.tsx';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
-import { jobPath } from '../../../format/job-state.ts';
+import { jobChainPath, jobPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
@@ -65,6 +65,10 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
               </Link>
             </>
           )}
+          {' · '}
+          <Link className="link" href={jobChainPath(name)}>
+            Chain
+          </Link>
         </p>
       </div>
       <span className="push only-wide" />

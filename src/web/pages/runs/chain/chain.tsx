@@ -1,152 +1,128 @@
-import { useRef, useState } from 'react';
-import { Link } from 'wouter';
-import { useLiveQuery } from '../../../api/live.ts';
-import { type NotStarted, startRerun } from '../../../api/reruns.ts';
+import { useQuery } from '@tanstack/react-query';
+import { Link, Redirect, useParams, useSearchParams } from 'wouter';
+import type { ApiError } from '../../../api/client.ts';
+import { useEvents, useLiveQuery, useRenewal } from '../../../api/live.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
+import { Problem } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
-import { State } from '../../../components/state.tsx';
-import { TimeAxis } from '../../../components/time-axis.tsx';
-import { useNow } from '../../../components/use-now.ts';
+import { useAttempt } from '../../../components/use-attempt.ts';
 import { useTitle } from '../../../components/use-title.ts';
-import { duration, roughly } from '../../../format/duration.ts';
-import { locale } from '../../../format/formats.ts';
-import { jobPath, runPath } from '../../../format/job-state.ts';
-import { timeOfDay, whenWords } from '../../../format/time-of-day.ts';
+import { countText } from '../../../format/formats.ts';
+import { jobChainPath, jobPath } from '../../../format/job-state.ts';
+import { minuteWords } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
-import { askToRerun } from '../../reruns/rerun-plan.tsx';
-import { barsOf, type Chain, type ChainRun, canRerun, notableRuns, type Span, stateOf } from './rows.ts';
+import { useProblemsOf } from '../../problems/count.tsx';
+import { problemPath } from '../../problems/words.ts';
+import { rerunOrAsk } from '../../reruns/start.ts';
+import { Drawing } from './drawing.tsx';
+import { AddChild, removeParent } from './edit-links.tsx';
+import { JobRows } from './job-rows.tsx';
+import { type Graph, loadGraph } from './load-graph.ts';
+import { canRerun, type Neighbour } from './rows.ts';
 
-/** All runs that have triggered each other, on one time axis. */
-export default function ChainPage({ params: { run } }: { readonly params: { readonly run: string } }) {
-  const [areAllShown, showAll] = useState(false);
-  const [refused, setRefused] = useState<NotStarted | null>(null);
-  const names = useRef<ReadonlySet<string>>(new Set());
-  const { answer, error, renew } = useLiveQuery(
-    'GET /v1/runs/{run}/chain',
-    { timezone: ownZone },
-    {
-      path: { run },
-      concerns: ({ topic, job = '' }) => topic !== 'job' && names.current.has(job),
-    },
+/** Shows which jobs run after which, how one run of this chain went, and the runs before and after it. */
+export default function ChainPage() {
+  const { name = '', run } = useParams();
+  return run === undefined ? <Chain key={name} name={name} /> : <ChainOfRun run={run} />;
+}
+
+/** Finds the job for an address that only contains a run. */
+function ChainOfRun({ run }: { readonly run: string }) {
+  const { answer, error } = useLiveQuery('GET /v1/runs/{run}/chain', {}, { path: { run }, concerns: () => false });
+  const job = answer?.body.runs[0]?.job;
+  return job === undefined ? error && <Failure error={error} /> : <Redirect to={jobChainPath(job, run)} replace />;
+}
+
+const Failure = ({ error }: { readonly error: ApiError }) => (
+  <Notice isBad isPage title="Couldn't load the chain.">
+    {error.message}
+  </Notice>
+);
+
+function useGraph(name: string) {
+  const queryKey = ['graph', name];
+  const query = useQuery<Graph, ApiError>({ queryKey, queryFn: ({ signal }) => loadGraph(name, signal), gcTime: 0 });
+  const renewal = useRenewal({ queryKey, exact: true });
+  useEvents(({ events, missed }) => {
+    if (missed || events.some(({ job = '' }) => query.data?.jobs.has(job))) renewal.dataChanged(1_000);
+  });
+  return query;
+}
+
+function Chain({ name }: { readonly name: string }) {
+  useTitle(`Chain of ${name}`);
+  const run = useSearchParams()[0].get('run');
+  const { data: graph, error: graphError, refetch } = useGraph(name);
+  const { answer, error: runError } = useLiveQuery(
+    'GET /v1/jobs/{job}/chains',
+    { timezone: ownZone, ...(run === null ? {} : { run }) },
+    // Events that arrive before the jobs are known may concern them too.
+    { path: { job: name }, concerns: ({ job = '' }) => graph?.jobs.has(job) ?? true },
   );
-  const chain = answer?.body;
-  names.current = new Set(chain?.runs.map(({ job }) => job));
-  const title = chain === undefined ? 'Chain' : `Chain of ${chain.runs[0]?.job}`;
-  useTitle(title);
-  const rerun = ({ job, scheduled_at }: ChainRun): void =>
-    askToRerun([{ job, scheduled_at }], () => {
-      void startRerun([{ job, scheduled_at }]).then((problem) => {
-        setRefused(problem);
-        renew();
-      });
-    });
-  if (chain === undefined) {
-    return error === null ? null : (
-      <Notice isBad title={error.status === 404 ? 'Run not found.' : "Couldn't load the chain."}>
-        {error.message}
-      </Notice>
+  const { chain, neighbours = [] } = answer?.body ?? {};
+  const failed = chain?.runs.filter((one) => canRerun(chain.runs, one)) ?? [];
+  const problems = useProblemsOf(failed[0]?.job ?? '');
+  const problem = failed.length === 0 || problems.isPrevious ? undefined : problems.answer?.body.causes[0];
+  const { attempt, error, isBusy } = useAttempt();
+  const failure = graphError ?? runError;
+  if (graph === undefined || answer === undefined) return failure && <Failure error={failure} />;
+  const at = neighbours.findIndex(({ selected }) => selected);
+  const step = (to: Neighbour | undefined, label: string, icon: 'left' | 'right') =>
+    to !== undefined && (
+      <Link className="button square" href={jobChainPath(name, to.run)} aria-label={label} title={label}>
+        <Icon name={icon} />
+      </Link>
     );
-  }
-  const shown = areAllShown ? chain.runs : notableRuns(chain.runs);
-  const hidden = chain.runs.length - shown.length;
   return (
     <>
-      <div className="head">
-        <h1>{title}</h1>
-        <span className="quiet">{whenWords(Date.parse(chain.from))}</span>
-      </div>
-      {refused !== null && (
-        <Notice isBad title={refused.title} action={{ label: 'Close', run: () => setRefused(null) }}>
-          {refused.reason}
-        </Notice>
-      )}
-      <section className="panel chain-run">
-        <p className="answer">{chain.answer}</p>
-        <ol>
-          {shown.map((one) => (
-            <Row key={one.run ?? one.job} chain={chain} run={one} rerun={rerun} />
-          ))}
-        </ol>
-        <div className="chain-axis">
-          <TimeAxis fromMs={Date.parse(chain.from)} toMs={Math.max(Date.parse(chain.to), Date.parse(chain.from) + 1)} />
+      <div className="job-head">
+        <div>
+          <h1>
+            <span className="one-line">
+              Chain of <Link href={jobPath(name)}>{name}</Link>
+            </span>
+          </h1>
+          <p className="quiet">
+            {graph.isCut && 'More than '}
+            {countText(graph.jobs.size, 'job')}
+            {chain && ` · Run of ${minuteWords(chain.from).replace('Today', 'today')}`}
+            {chain?.complete === false && ` · Only ${countText(chain.runs.length, 'run')} are shown`}
+          </p>
         </div>
-        {hidden > 0 && (
-          <button className="button low" type="button" onClick={() => showAll(true)}>
-            Show {hidden.toLocaleString(locale)} more successful runs
-          </button>
-        )}
-        {!chain.complete && (
-          <p className="quiet">The chain has more runs. Only {chain.runs.length.toLocaleString(locale)} are shown.</p>
-        )}
-      </section>
-    </>
-  );
-}
-
-interface RowProps {
-  readonly chain: Chain;
-  readonly run: ChainRun;
-  readonly rerun: (run: ChainRun) => void;
-}
-
-function Row({ chain, run, rerun }: RowProps) {
-  const { job, execution, late_ms: lateMs, reason } = run;
-  const parents = [...new Set(run.after.flatMap((at) => chain.runs[at]?.job ?? []))];
-  return (
-    <li className={run.critical ? 'critical' : undefined}>
-      <div className="name">
-        <State state={stateOf(run)} iconOnly {...(run.state === 'not_started' ? { label: 'Not started' } : {})} />
-        <Link className="one-line" href={execution === undefined ? jobPath(job) : runPath(job, execution)} title={job}>
-          {job}
-        </Link>
-        {parents.length > 0 && (
-          <span className="quiet small one-line" title={parents.join(', ')}>
-            {run.repeats === undefined ? `after ${parents.join(', ')}` : 'rerun'}
-          </span>
-        )}
+        <span className="push only-wide" />
+        {step(neighbours[at - 1], 'Previous run', 'left')}
+        {step(neighbours[at + 1], 'Next run', 'right')}
+        <AddChild name={name} onAdded={() => void refetch()} />
       </div>
-      <Track chain={chain} run={run} />
-      <div className="note">
-        {lateMs === undefined ? (
-          <span className="quiet">{reason ?? timesOf(run)}</span>
-        ) : (
-          <span className="late" title={run.delay}>
-            {roughly(lateMs)} late: {run.delay}
-          </span>
+      <div className="panel chain-answer">
+        <p>{chain?.answer ?? 'No run of this chain is stored.'}</p>
+        {problem !== undefined && (
+          <Link className="button low" href={problemPath(problem.id)}>
+            View problem
+          </Link>
         )}
-        {canRerun(chain.runs, run) && (
-          <ActionButton needs="runner" job={job} className="button low" onClick={() => rerun(run)}>
-            <Icon name="run" />
-            Rerun from here
+        {failed.length > 0 && (
+          <ActionButton
+            needs="runner"
+            job={failed[0]?.job ?? ''}
+            className="button low"
+            disabled={isBusy}
+            onClick={() => attempt(() => rerunOrAsk(failed))}
+          >
+            Rerun
           </ActionButton>
         )}
+        <Problem error={error ?? runError?.message ?? null} />
       </div>
-    </li>
-  );
-}
-
-function timesOf({ started_at: started, ended_at: ended }: ChainRun): string {
-  if (started === undefined) return '';
-  const startMs = Date.parse(started);
-  return `${timeOfDay(startMs)}${ended === undefined ? '' : `, ${duration(Date.parse(ended) - startMs)}`}`;
-}
-
-function Track({ chain, run }: Omit<RowProps, 'rerun'>) {
-  const nowMs = useNow(run.state === 'running' ? 1_000 : 60_000);
-  const bars = barsOf(chain, run, nowMs);
-  const bar = (className: string, span: Span | null) =>
-    span !== null && (
-      <span
-        className={className}
-        style={{ left: `${span.from * 100}%`, width: `${Math.max(0, span.to - span.from) * 100}%` }}
+      <Drawing jobs={graph.jobs} name={name} states={neighbours[at]?.states ?? {}} />
+      <JobRows
+        name={name}
+        jobs={graph.jobs}
+        chain={chain}
+        neighbours={neighbours}
+        unlink={(child) => attempt(() => removeParent(child, name))}
       />
-    );
-  return (
-    <div className="track" aria-hidden="true">
-      {bar('wait', bars.wait)}
-      {bar(`is-${stateOf(run)}`, bars.run)}
-      {bar('excess', bars.excess)}
-    </div>
+    </>
   );
 }

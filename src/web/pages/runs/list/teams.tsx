@@ -1,13 +1,13 @@
 import { locale } from '../../../format/formats.ts';
-import { ViewLink } from './job-sections.tsx';
 import type { RunSummary } from './summary.ts';
 import type { Result } from './view.ts';
+import { ViewLink } from './view-link.tsx';
 
 /** Shows for each team how many runs there were, and how many of its jobs have problems. */
 export function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
   if (teams.length === 0) return null;
   return (
-    <section aria-labelledby="teams">
+    <section className="panel" aria-labelledby="teams">
       <div className="section-head">
         <h2 id="teams">By team</h2>
       </div>
