@@ -145,6 +145,8 @@ export class DispatcherCore {
   readonly #executions: OpenExecutions;
   readonly #rhythm = new LaunchRhythm();
   readonly #ends = new Batcher<FinishItem>(...GATHER_ENDS_MS);
+  /** Whether the last results were refused because the disk was full. */
+  #isLogFull = false;
   readonly #reassignments = new Batcher<ReassignItem>(0);
   readonly #proposals = new PendingProposals();
   readonly #leases: Leases;
@@ -493,6 +495,7 @@ export class DispatcherCore {
       if (end.type === 'launched') out.push({ type: 'runLaunched', request, runStamp: end.runStamp });
       else out.push({ type: 'runRefused', request, reason: isRefused ? end.reason : 'unknown' });
     } else if (pending.type === 'finish') {
+      this.#isLogFull = isRefused && end.reason === 'storage_full';
       // The log refuses these items if an offline server runs an older release that can't decode all of their fields.
       // They are then proposed again without the newer fields.
       const isTooNew = isRefused && end.reason === 'servers_too_old';
@@ -545,7 +548,11 @@ export class DispatcherCore {
   }
 
   #proposeEnds(now: Now, ends: readonly FinishItem[], out: Effect[]): void {
-    for (const items of splitIntoChunks(ends, finishBytes))
+    // On a full disk, there may only be space for one long output. When it is stored, its node can free the space of its
+    // own copy. If all results were always proposed together, none would ever be stored.
+    const proposed = this.#isLogFull && hasLongOutputs(ends) ? ends.slice(0, 1) : ends;
+    if (proposed !== ends) this.#ends.requeue(now.monoMs, ends.slice(1));
+    for (const items of splitIntoChunks(proposed, finishBytes))
       this.#proposals.propose({ type: 'finish', nowNs: now.wallNs, items }, { type: 'finish', items }, out);
   }
 
@@ -704,3 +711,8 @@ export class DispatcherCore {
     for (const [node, ids] of silent) out.push({ type: 'giveUp', node, ids });
   }
 }
+
+const LONG_OUTPUTS_BYTES = 64 << 10;
+
+const hasLongOutputs = (ends: readonly FinishItem[]): boolean =>
+  ends.length > 1 && ends.reduce((bytes, { output }) => bytes + output.length, 0) > LONG_OUTPUTS_BYTES;

@@ -325,6 +325,25 @@ describe('the dispatcher', () => {
     core.check();
   });
 
+  it('proposes long outputs one at a time while the disk is full', () => {
+    const starts = [start(1n), start(2n), start(3n)];
+    core.begin(at(0), term(5), starts, [], out);
+    core.reported(at(0), report({ running: starts.map(({ id }) => id) }), out);
+    for (const { id } of starts) core.finished(at(0), N0, { ...finished(id), output: new Uint8Array(50_000) }, out);
+    const proposedAt = (ms: number, end: Parameters<typeof core.proposalEnded>[2]): number => {
+      out.length = 0;
+      core.tick(at(ms), out);
+      const [proposal] = effects('propose');
+      core.proposalEnded(at(ms), proposal?.proposal ?? 0, end, out);
+      return proposal?.command.type === 'finish' ? proposal.command.items.length : 0;
+    };
+    const full = { type: 'refused', reason: 'storage_full' } as const;
+    const done = { type: 'done' } as const;
+    expect([proposedAt(100, full), proposedAt(700, full), proposedAt(1_300, done), proposedAt(1_900, done)]).toEqual([
+      3, 1, 1, 2,
+    ]);
+  });
+
   it('runs the processors before it proposes the result of an execution', () => {
     const one = start(1n, { processors: { log: { forward: 'true' } } });
     core.begin(at(0), term(5), [one], [], out);
