@@ -23,7 +23,14 @@ export class Helper {
 
   async untilReady(): Promise<void> {
     await waitUntil(() => this.#output.startsWith('ready\n'), { what: 'the clients are ready', deadlineMs: 120_000 });
-    this.#output = '';
+  }
+
+  /** Asks the clients, because an overloaded node may need minutes to accept another connection. */
+  async untilRefused(): Promise<void> {
+    await waitUntil(() => this.#output.includes('refused\n'), {
+      what: 'the node rejects some requests',
+      deadlineMs: 120_000,
+    });
   }
 
   /** Stops the program, and returns the results that it prints. */
@@ -31,7 +38,7 @@ export class Helper {
     const closed = once(this.#child, 'close');
     this.#child.kill('SIGTERM');
     await closed;
-    return JSON.parse(this.#output) as Result;
+    return JSON.parse(this.#output.slice(this.#output.indexOf('{'))) as Result;
   }
 
   dispose(): void {

@@ -53,6 +53,7 @@ class Pool {
       if (text.length < head + 4 + Number(length)) return;
       const status = text.slice(9, 12);
       count(`${this.#label} ${status}`);
+      if (status === '503' && counts[`${this.#label} 503`] === 1) process.stdout.write('refused\n');
       if ((status === '503' || status === '429') && !/\r\nretry-after: \d/i.test(text.slice(0, head))) {
         count('refused without Retry-After');
       }

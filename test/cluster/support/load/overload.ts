@@ -4,7 +4,6 @@ import path from 'node:path';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { Observer } from '../../../support/observer/observer.ts';
 import type { NodeProcess } from '../../../support/processes/node-process.ts';
-import { waitUntil } from '../../../support/wait-until.ts';
 import { memoryMiBOf } from './heavy.ts';
 import { Helper } from './helper.ts';
 import { type ClientPlan, connectClients } from './overload-clients.ts';
@@ -157,7 +156,6 @@ async function measurePhase(
   { what, times, jobNames }: PhasePlan,
 ): Promise<Phase> {
   const jobs = await createDueJobs(node, observer, { perSecond, seconds });
-  const refusedBefore = await refusalsOf(node);
   const { getsPerSecond, createsPerSecond } = rated;
   const load =
     times === 0
@@ -171,19 +169,11 @@ async function measurePhase(
   try {
     await load?.untilReady();
     const lateness = await watchDueJobs(jobs, observer);
-    if (load !== null && untilRefused) {
-      const isRefused = async (): Promise<boolean> => (await refusalsOf(node)) > refusedBefore;
-      await waitUntil(isRefused, { what: 'the node rejects some requests', deadlineMs: 120_000, intervalMs: 100 });
-    }
+    if (untilRefused) await load?.untilRefused();
     const memoryMiB = memoryMiBOf(node.pid);
     const said = load === null ? { seconds, counts: {} } : await load.end<Pick<Phase, 'seconds' | 'counts'>>();
     return { what, times, lateness, ...said, memoryMiB, loadAverage: loadavg()[0] ?? Number.NaN };
   } finally {
     load?.dispose();
   }
-}
-
-async function refusalsOf(node: NodeProcess): Promise<number> {
-  const { text } = await node.request({ method: 'GET', path: '/metrics' });
-  return Number(/^carillon_http_answers_total\{class="5xx"\} (\d+)$/m.exec(text)?.[1] ?? 'NaN');
 }

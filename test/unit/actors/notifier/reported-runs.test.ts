@@ -152,7 +152,7 @@ it('all failed executions are reported to the general webhook if their retries a
   expect(messagesOf(notifier)).toEqual([
     'http://all sync false',
     'http://all sync false',
-    'a@b.c: sync failed on n1: exit status 1',
+    'a@b.c: sync failed on n0: exit status 1',
   ]);
 });
 
@@ -298,7 +298,7 @@ describe('the result of a run decides who is notified', () => {
     end('update', 'success', 'n0');
     expect(mailsOf(notifier)).toEqual([]);
     end('update', 'failed', 'n2');
-    expect(mailsOf(notifier)).toEqual(['update failed on n1: exit status 1']);
+    expect(mailsOf(notifier)).toEqual(['update failed on n2: exit status 1']);
   });
 
   it.each(['failed', 'lost'] as const)(
