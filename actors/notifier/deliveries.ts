@@ -117,6 +117,7 @@ export class Deliveries {
                     ...runNotification('success', run),
                     summary,
                     headline: () => summary,
+                    isTest: true,
                     event: isNamed(read.recipient) ? 'failure' : 'success',
                   },
                   this.#settings,

@@ -8,7 +8,7 @@ import { isPausedByFailures } from '../../src/state/jobs/records.ts';
 import type { StateReads } from '../../src/state/machine/reads.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
-import { jobSlices, openProblems, validAcknowledgement } from '../../src/state/problems/problem-reads.ts';
+import { jobSlices, openProblems, openSince, validAcknowledgement } from '../../src/state/problems/problem-reads.ts';
 import { readRunning, readWaiting } from '../../src/state/runs/active-runs.ts';
 import { type ClusterSituation, readHeldRuns, unstartedRuns } from '../../src/state/runs/held-runs.ts';
 import { type JobOwners, reportRuns } from '../../src/state/runs/report/report.ts';
@@ -55,7 +55,7 @@ function* readProblems(
   nowMs: WallMs,
 ): TimeSliced<readonly OpenProblem[]> {
   const found: OpenProblem[] = [];
-  for (const problem of openProblems(state).toSorted((a, b) => a.openedMs - b.openedMs)) {
+  for (const problem of openProblems(state).toSorted((a, b) => openSince(a) - openSince(b))) {
     const jobs: JobName[] = [];
     for (const slice of jobSlices(state, problem.id)) {
       for (const { job, end } of slice)
@@ -71,7 +71,7 @@ function* readProblems(
     found.push({
       id: problem.id,
       title: titleOfProblem(problem, times),
-      sinceMs: problem.openedMs,
+      sinceMs: openSince(problem),
       jobs,
       paused,
       acknowledgedBy,

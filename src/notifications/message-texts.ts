@@ -54,10 +54,11 @@ export function headlineOf(notification: Notification, { title: jobTitle, times 
  * if the message is about several jobs. Empty if the public URL isn't configured.
  */
 export function linkOf(
-  { job, run, list, problems = [] }: Pick<Notification, 'job' | 'run' | 'list' | 'problems'>,
+  { job, run, list, problems = [], isTest }: Pick<Notification, 'job' | 'run' | 'list' | 'problems' | 'isTest'>,
   publicUrl: string,
 ): string {
   if (publicUrl === '') return '';
+  if (isTest) return `${publicUrl}ui/`;
   const [problem] = problems;
   if (problem !== undefined && problems.length === 1) return `${publicUrl}${pageOfProblem(problem)}`;
   if (list !== undefined) return `${publicUrl}${list.page ?? 'ui/problems'}`;
@@ -98,7 +99,7 @@ export function mailTexts(
     [
       ...(hint === undefined ? [] : [hint]),
       ...(run === null || label.times === null ? [] : [describeRun(run, label.times)]),
-      ...(label.title === job || list !== undefined ? [] : [`Job: ${job}`]),
+      ...(label.title === job || list !== undefined || notification.isTest ? [] : [`Job: ${job}`]),
       ...(isCut && link === '' ? [`To print the whole output: carillon executions logs ${job} ${run?.id}`] : []),
       ...(link === '' ? [] : [isOpenProblem ? `To see the problem, acknowledge it or rerun its jobs: ${link}` : link]),
     ].join('\n'),

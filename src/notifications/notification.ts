@@ -44,6 +44,8 @@ export interface Notification {
   /** The IDs of the problems that the message is about. */
   readonly problems?: readonly string[];
   readonly thread?: MailThread;
+  /** Whether this is a test message, whose job doesn't exist. */
+  readonly isTest?: true;
   /** The jobs that a combined message is about. */
   readonly list?: JobList;
 }

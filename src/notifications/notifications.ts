@@ -204,8 +204,11 @@ export function alarmNotification(
   return overdueNotification(job, sinceMs, limit, explanation);
 }
 
-export function missedNotification({ job, result, count, reason, fromMs, toMs }: Omit<RunNote, 'kind'>): Notification {
-  const { text } = explainSkip(reason);
+/** `text` tells people why. A problem may know more than the note, such as the node that is down. */
+export function missedNotification(
+  { job, result, count, reason, fromMs, toMs }: Omit<RunNote, 'kind'>,
+  text = explainSkip(reason).text,
+): Notification {
   const isOne = count === 1;
   const what = isOne ? 'did not run' : `${result} ${count} runs`;
   const dueAt = (times: LocalTimes): string =>

@@ -85,7 +85,7 @@ describe('tasks of users', needsBrowser, () => {
         const problem = problemOn(page);
         await problem.getByText('Failed 2 times in a row').waitFor();
         await problem.getByText('Nobody has acknowledged this problem.').waitFor();
-        await problem.getByRole('listitem').filter({ hasText: 'oli' }).getByText('Run, failed').waitFor();
+        await problem.getByRole('listitem').filter({ hasText: 'oli' }).getByText('Started manually, failed').waitFor();
         const runbook = problem.getByRole('link', { name: 'Runbook' });
         expect(await runbook.getAttribute('href')).toBe('https://wiki.example.com/invoices');
 

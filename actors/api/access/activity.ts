@@ -16,6 +16,7 @@ import type { AuditRecord } from '../../../src/state/access/records.ts';
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import { type BulkChange, bulkActions, describeBulkChange } from '../../../src/state/jobs/bulk-changes.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
+import { findProblem } from '../../../src/state/problems/problem-reads.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { changeJson as bulkChangeJson, changeSchema, isAccessible } from '../jobs/bulk-changes.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
@@ -41,6 +42,7 @@ const entrySchema = objectOf({
   text: { ...text, description: 'What was done, such as `Job deleted: report`.' },
   job: optional({ ...text, description: 'The current name of the job. Omitted unless it is about a single job.' }),
   execution: optional({ ...text, description: 'ID of the execution that was started or stopped.' }),
+  problem: optional({ ...text, description: 'ID of the problem whose acknowledgement was stored or removed.' }),
   change: optional(jobChangeSchema),
   bulk_change: optional(changeSchema),
   rerun: optional(rerunSummary),
@@ -131,7 +133,7 @@ function textOf({ action, about, jobs }: Pick<AuditRecord, 'action' | 'about' | 
 
 /** Reading this many audit records and their changes takes a few milliseconds. */
 const RECORDS_PER_SLICE = 50;
-/** Maximum difference between the times of a rerun and of its audit record. */
+/** Maximum difference between the times of a rerun or an acknowledgement and of its audit record. */
 const REQUEST_MS = 2_000;
 
 /** Bulk changes and reruns are stored for a shorter time than their audit records, which they replace until then. */
@@ -180,6 +182,8 @@ function recordEntry(question: Question, record: AuditRecord): Entry | null {
   // The audit log contains the name that the job had at the time.
   const job = isJobAction(action) ? currentName(state, jobName(about)) : undefined;
   const entry = { atMs, who: nameOf(who), from: isAdmin ? from : undefined, text: textOf(record), job };
+  if (action === 'trouble_acknowledged' || action === 'acknowledgement_deleted')
+    return isAdmin ? withProblem(question, record, entry) : null;
   // Reading a change takes much longer than reading its record.
   const mayMatch = matches(`${who} ${from} ${entry.text} created changed ${job}`);
   const isChange = job !== undefined && mayMatch && changeActions.has(action) && (isAdmin || isListed(caller, job));
@@ -187,6 +191,16 @@ function recordEntry(question: Question, record: AuditRecord): Entry | null {
   if (job === undefined || change === null) return isAdmin ? entry : null;
   const words = action === 'job_set' ? textOf({ action: `job_${change.type}`, about }) : entry.text;
   return { ...entry, text: words, ...changeFields(question, change) };
+}
+
+/** Adds the problem and the note to the entry about an acknowledgement, as long as the problem is stored. */
+function withProblem({ state }: Question, { action, about, atMs }: AuditRecord, entry: Entry): Entry {
+  const problem = findProblem(state, about);
+  const [event] = (problem?.events ?? [])
+    .filter((one) => one.type === 'acknowledged' && Math.abs(one.atMs - atMs) <= REQUEST_MS)
+    .sort((a, b) => Math.abs(a.atMs - atMs) - Math.abs(b.atMs - atMs));
+  const note = action === 'trouble_acknowledged' && event?.note ? ` (${event.note})` : '';
+  return { ...entry, text: `${entry.text}${note}`, problem: problem?.id };
 }
 
 function changeFields({ secrets }: Question, change: ShownChange): Pick<Entry, 'change' | 'undoable'> {

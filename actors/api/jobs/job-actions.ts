@@ -108,7 +108,7 @@ function runActions(state: StateReads, { name }: JobRecord, times: LocalTimes): 
 function kindOf({ startedBy, scheduledAtMs: dueMs }: StoredRun, times: LocalTimes): string | null {
   switch (startedBy?.how) {
     case 'request':
-      return 'Run';
+      return 'Started manually';
     case 'plan':
       return 'Planned run';
     case 'rerun':

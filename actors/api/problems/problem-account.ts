@@ -1,9 +1,15 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { type JobName, wallMs } from '../../../src/common/units.ts';
+import { type ExecutionId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
-import { findProblem, resolvedProblems, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import {
+  findProblem,
+  lastFailureOf,
+  openDurationMs,
+  resolvedProblems,
+  validAcknowledgement,
+} from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
@@ -15,14 +21,7 @@ import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import { type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
-import {
-  acknowledgementJson,
-  causeJson,
-  isRunning,
-  jobProblemJson,
-  leadingJob,
-  type Situation,
-} from './problem-views.ts';
+import { acknowledgementJson, causeJson, isRunning, jobProblemJson, type Situation } from './problem-views.ts';
 import type { ProblemServices } from './routes.ts';
 
 export const limits = {
@@ -100,10 +99,49 @@ const headJson = ({ problem, jobs }: ProblemWithJobs, times: LocalTimes): ValueO
   kind: kindOf(problem.cause),
   title: titleOfProblem(problem, times),
   opened_at: timeOf(problem.openedMs),
+  reopened_at: problem.relapse && timeOf(problem.relapse.atMs),
+  duration_ms: problem.resolvedMs === null ? undefined : Math.round(openDurationMs(problem, problem.resolvedMs)),
   resolved_at: timeOrNull(problem.resolvedMs),
   job_count: jobs.length,
   job: jobs.length === 1 ? jobs[0]?.job : undefined,
 });
+
+interface Action {
+  readonly atMs: number;
+  readonly by: string;
+  readonly text: string;
+  readonly job?: JobName;
+  readonly execution?: string;
+}
+
+/** Returns the lines that explain the latest failure among these jobs. */
+function latestLog(jobs: readonly OwnedJob[]): ValueOf<typeof accountSchema>['log'] {
+  const [latest] = jobs
+    .flatMap((one) => {
+      const failure = lastFailureOf(one);
+      return failure === undefined || failure.run.execution === '' ? [] : { job: one.job, failure };
+    })
+    .sort((a, b) => b.failure.run.atMs - a.failure.run.atMs);
+  if (latest === undefined) return null;
+  const { run, error, line, context } = latest.failure;
+  const lines = [...new Set([error, line, ...context])].filter((one) => one !== '');
+  return { job: latest.job, execution: run.execution, lines };
+}
+
+/** Nobody knows what a lost run has done, so the account names it even if its job has succeeded since. */
+function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
+  const last = lastFailureOf(affected)?.run;
+  const earlier = affected.runs.filter(({ runStamp }) => runStamp !== last?.runStamp);
+  return [...earlier, ...(last === undefined ? [] : [last])]
+    .filter(({ state, execution }) => state === 'lost' && execution !== '')
+    .map(({ atMs, dueMs, execution }) => ({
+      atMs,
+      by: '',
+      text: `The run of ${times.at(dueMs)} was lost on ${nodeOf(execution as ExecutionId)}`,
+      job: affected.job,
+      execution,
+    }));
+}
 
 function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueOf<typeof accountSchema> | null> {
   const { state, nowMs, prefix, times } = situation;
@@ -117,23 +155,21 @@ function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueO
     nowMs,
   );
   const total = (kind: keyof OwnedJob['totals']): number => jobs.reduce((sum, { totals }) => sum + totals[kind], 0);
-  const lead = leadingJob(
-    jobs.filter(({ latest }) => latest !== null && latest.run.execution !== '' && latest.run.state !== 'late'),
-  );
-  const actions = problem.events
+  const done: Action[] = problem.events
     .filter((event) => event.prefix.startsWith(prefix) || prefix.startsWith(event.prefix))
     .map((event) => ({
       atMs: event.atMs,
       by: event.who === 'local' ? '' : event.who,
       text: describeEvent(event, times),
     }));
-  const done: { readonly atMs: number; readonly by: string; readonly text: string; readonly job?: JobName }[] = actions;
-  const runbooks = new Set<string>();
+  const runbooks = new Map<string, readonly JobName[]>();
   const shown = [];
   for (const one of listed) {
     const { job: name, owner, end, runs } = one;
     const job = state.job(name);
-    if (job?.metadata?.runbook) runbooks.add(job.metadata.runbook);
+    const runbook = job?.metadata?.runbook;
+    if (runbook) runbooks.set(runbook, [...(runbooks.get(runbook) ?? []), name]);
+    done.push(...lostRunsOf(one, times));
     for (const { atMs, by, text, type } of job === undefined ? [] : actionsOnJob(state, job, times)) {
       const isDuring = atMs >= problem.openedMs && atMs <= (problem.resolvedMs ?? Number.POSITIVE_INFINITY);
       if (isDuring && type !== 'acknowledged') done.push({ atMs, by, text, job: name });
@@ -141,6 +177,7 @@ function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueO
     shown.push({
       problem: { ...jobProblemJson(one, situation), running: (end === null && isRunning(one, situation)) || undefined },
       owner,
+      failed_execution: lastFailureOf(one)?.run.execution || undefined,
       end: end && { how: end.how, at: timeOf(end.atMs) },
       runs: runs.map(({ state, dueMs, count, execution }) => ({
         state,
@@ -159,18 +196,10 @@ function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueO
     acknowledged: acknowledgementJson(acknowledged),
     cause,
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
-    log: lead?.latest
-      ? {
-          job: lead.job,
-          execution: lead.latest.run.execution,
-          lines: [...new Set([lead.latest.error, lead.latest.line, ...lead.latest.context])].filter(
-            (line) => line !== '',
-          ),
-        }
-      : null,
+    log: latestLog(open) ?? latestLog(jobs),
     jobs: shown,
     blocked: cause?.blocked ?? [],
-    runbooks: [...runbooks].sort(),
+    runbooks: [...runbooks].map(([runbook, names]) => ({ runbook, jobs: names })),
     actions: done
       .sort((a, b) => a.atMs - b.atMs)
       .slice(-limits.entriesOfProblem)

@@ -168,7 +168,9 @@ const head = {
   id: text,
   kind,
   title: text,
-  opened_at: time,
+  opened_at: { ...time, description: 'When the problem first occurred.' },
+  reopened_at: optional({ ...time, description: 'When the problem last came back after it had been resolved.' }),
+  duration_ms: optional({ ...count, description: 'For how long a resolved problem was open in total.' }),
   resolved_at: { ...nullable(time), description: 'Null while the problem is open.' },
   job_count: { ...count, description: 'Number of jobs that were affected, including those that have recovered.' },
   job: optional({ ...text, description: 'The job, if there is only one.' }),
@@ -190,13 +192,15 @@ export const accountSchema = named(
     },
     log: {
       ...nullable(objectOf({ job: text, execution: text, lines: listOf(text) })),
-      description: 'The lines that explain the latest failure. They remain when its execution is deleted.',
+      description:
+        'The lines that explain the latest failure, if possible of an affected job. They remain when its execution is deleted.',
     },
     jobs: {
       ...listOf(
         objectOf({
           problem,
           owner: text,
+          failed_execution: optional({ ...text, description: 'The last execution that failed or was lost.' }),
           end: {
             ...nullable(objectOf({ how: oneOf(['succeeded', 'cleared', 'disabled', 'deleted']), at: time })),
             description: 'Null while the job is affected.',
@@ -210,9 +214,12 @@ export const accountSchema = named(
       description: 'Some of the jobs. Those that are still affected come first.',
     },
     blocked,
-    runbooks: { ...listOf(text), description: 'The values of `runbook` in the `metadata` of the jobs.' },
+    runbooks: {
+      ...listOf(objectOf({ runbook: text, jobs: listOf(text) })),
+      description: 'The values of `runbook` in the `metadata` of the jobs. Those of affected jobs come first.',
+    },
     actions: {
-      ...listOf(objectOf({ at: time, by: text, text, job: optional(text) })),
+      ...listOf(objectOf({ at: time, by: text, text, job: optional(text), execution: optional(text) })),
       description: 'What has happened and what users have done, oldest first.',
     },
   }),

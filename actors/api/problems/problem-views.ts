@@ -6,6 +6,7 @@ import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
+import { openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, RunEvidence } from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
@@ -166,7 +167,7 @@ export function causeJson(
   const emails = hasEmails ? [...ofOwners.values()].flatMap((job) => state.job(job)?.ownerEmail || []) : undefined;
   const isOutage = kind === 'outage';
   const untilMs = jobs.reduce((last, one) => Math.max(last, leadOf(one).latest?.run.atMs ?? 0), 0);
-  const sinceMs = wallMs(jobs.reduce((first, one) => Math.min(first, one.sinceMs), Number.POSITIVE_INFINITY));
+  const firstMs = wallMs(jobs.reduce((first, one) => Math.min(first, one.sinceMs), Number.POSITIVE_INFINITY));
   const startedLate = isOutage && stateOf(lead) !== 'late' ? jobs.filter((one) => stateOf(one) === 'late').length : 0;
   return {
     id: problem.id,
@@ -175,7 +176,7 @@ export function causeJson(
     is_node_down: problem.downTags !== null || undefined,
     state: stateOf(lead),
     title: titleOfProblem(problem, times),
-    since: timeOf(isOutage || kind === 'node' ? problem.openedMs : sinceMs),
+    since: timeOf(problem.cause.code === 'no_leader' ? firstMs : openSince(problem)),
     until: isOutage ? timeOf(problem.lastMs) : untilMs === 0 ? null : timeOf(wallMs(untilMs)),
     jobs: listed.map(({ job }) => job),
     acknowledged: acknowledgementJson(acknowledged),

@@ -1,8 +1,8 @@
 import { type JobName, type NodeName, wallMs } from '../../../src/common/units.ts';
 import { tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
-import { hasExpired } from '../../../src/state/problems/apply-findings.ts';
-import { causeOf, groupOf } from '../../../src/state/problems/causes.ts';
-import type { JobFinding, NodeFinding, ReportFinding } from '../../../src/state/problems/records.ts';
+import { hasExpired, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
+import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
+import type { JobFinding, NodeFinding, Problem, ReportFinding } from '../../../src/state/problems/records.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
@@ -128,6 +128,12 @@ function changedReports(
   return cause.values.join('\n') === known?.values.join('\n') ? [] : [{ cause, isReported: true }];
 }
 
+/** A job without a node belongs to the problem of its node while that is down, or isn't ready yet. */
+function belongsTo(problem: Problem, { cause, condition }: NonNullable<JobFinding['found']>): boolean {
+  if (kindOf(problem.cause) !== 'node') return groupOf(cause) === groupOf(problem.cause);
+  return cause.code === 'no_node' ? problem.downTags !== null : waitsForNode(condition);
+}
+
 function changedJobs(stored: readonly ProblemWithJobs[], conditions: Conditions): readonly JobFinding[] {
   const unchanged = new Set<JobName>();
   const over: JobFinding[] = [];
@@ -140,8 +146,7 @@ function changedJobs(stored: readonly ProblemWithJobs[], conditions: Conditions)
         found.condition.state === condition.state &&
         found.condition.explanation === condition.explanation &&
         found.condition.execution === condition.execution &&
-        // A job without a node belongs to the problem of its node while that is down.
-        (problem.downTags === null ? groupOf(found.cause) === groupOf(problem.cause) : found.cause.code === 'no_node')
+        belongsTo(problem, found)
       )
         unchanged.add(job);
     }

@@ -2,7 +2,7 @@ import type { JobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { hadId, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
-import { lastsWithoutJobs, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
+import { lastsWithoutJobs, openSince, validAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem } from '../../../src/state/problems/records.ts';
 import { timeOf } from '../server/answers.ts';
 import { problemListLimits } from './limits.ts';
@@ -98,7 +98,7 @@ export function problemsJson(
       kind: kindOf(problem.cause),
       node: nodeOfCause(problem.cause) ?? '',
       title: titleOfProblem(problem, null),
-      since: timeOf(problem.openedMs),
+      since: timeOf(openSince(problem)),
       acknowledged: acknowledgementJson(acknowledged),
     })),
     open: { causes: open.length, jobs: worstOfEach(open).length },

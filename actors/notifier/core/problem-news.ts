@@ -116,7 +116,7 @@ export function decide(
     const isEnding = told !== undefined && ['outage', 'node'].includes(kindOf(problem.cause));
     const current = untold.filter(({ isOpen, alarm, affected }) => {
       const isLate = alarm === null && affected.latest?.run.state === 'late';
-      return isLate ? !isEnding : isOpen || told === undefined;
+      return isLate ? !isEnding : isOpen || told === undefined || affected.misses > 0;
     });
     const silenced = current.map(({ affected }) => validAcknowledgement(problem, [affected.job], nowMs));
     const news = current.filter((_, at) => silenced[at] === undefined);
@@ -131,7 +131,7 @@ export function decide(
     const isOver = untold.every(({ affected, alarm }) => affected.end?.how === 'succeeded' && alarm?.event !== 'slow');
     return afterPause({ type: 'news', items: untold, sequel: sequelOf(untold), isOver });
   }
-  if (awaited.some(({ awaits }) => awaits !== null)) return nothing;
+  if (awaited.some(({ awaits, recovery }) => awaits !== null || recovery !== undefined)) return nothing;
   const recovered = awaited.filter(({ end }) => end?.how === 'succeeded');
   const endMs = wallMs(recovered.reduce((last, { end }) => Math.max(last, end?.atMs ?? 0), 0));
   // A recipient that only wants all-clears gets one for each time that the problem has returned.

@@ -13,8 +13,9 @@ import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { type BlockedJob, findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
+import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, JobAlarm, Problem, RunEvidence } from '../../../src/state/problems/records.ts';
-import { formatDuration } from '../../../src/state/schedules/local-time.ts';
+import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { type JobNews, LISTED_JOBS, listOf, listVerbs, sortedByTitle, verbOf } from './job-lists.ts';
 
 export interface TextSources {
@@ -74,14 +75,8 @@ function notificationOf(
   }
   if (latest.reason !== null) {
     const fromMs = misses === latest.run.count ? dueMs : wallMs(Math.min(sinceMs, dueMs));
-    return missedNotification({
-      job: name,
-      result: 'missed',
-      count: misses,
-      reason: latest.reason,
-      fromMs,
-      toMs: atMs,
-    });
+    const note = { job: name, result: 'missed', count: misses, reason: latest.reason, fromMs, toMs: atMs } as const;
+    return missedNotification(note, kindOf(problem.cause) === 'node' ? titleOfProblem(problem, null) : undefined);
   }
   const run = (isAlone ? sources.run(name, runStamp, execution) : null) ?? runOfEvidence(name, latest);
   const job = sources.job(name);
@@ -131,9 +126,8 @@ export function writeNews(
     items.slice(0, LISTED_JOBS).flatMap(({ affected }) => sources.job(affected.job)?.metadata?.runbook || []),
   );
   const hints = [
-    ...(message.list === undefined || times === null
-      ? []
-      : [`The problem began at ${times.at(problem.openedMs)} (${times.zone.name}).`]),
+    ...(times === null ? [] : describeTimes(problem, items, sequel, times)),
+    ...(isOver ? [] : describeRecovered(items)),
     ...describeBlocked(
       isOver
         ? []
@@ -151,15 +145,40 @@ export function writeNews(
 }
 
 const LISTED_RUNBOOKS = 5;
-const NAMED_BLOCKED_JOBS = 10;
+const NAMED_JOBS = 10;
+
+const listNames = (jobs: readonly JobName[]): string =>
+  `${jobs.slice(0, NAMED_JOBS).join(', ')}${jobs.length > NAMED_JOBS ? ' and others' : ''}`;
+
+/** The message about a single job has the time of its run in the headline. */
+function describeTimes(
+  problem: Problem,
+  items: readonly NewsItem[],
+  sequel: Sequel,
+  times: LocalTimes,
+): readonly string[] {
+  const [first, since] = [times.at(problem.openedMs), times.at(openSince(problem))];
+  const cameBack = `The problem came back at ${since} (${times.zone.name}). It first occurred at ${first}.`;
+  if (items.length === 1) return problem.relapse === undefined ? [] : [cameBack];
+  // The jobs of one recipient can recover and fail again while those of others keep the problem open.
+  const again = times.at(wallMs(items.reduce((ms, { affected }) => Math.min(ms, affected.sinceMs), problem.lastMs)));
+  return [
+    problem.relapse === undefined ? `The problem began at ${first} (${times.zone.name}).` : cameBack,
+    ...(sequel === 'relapse' && again !== since ? [`These jobs have been affected again since ${again}.`] : []),
+  ];
+}
+
+function describeRecovered(items: readonly NewsItem[]): readonly string[] {
+  const jobs = items.flatMap(({ affected: { job, end } }) => (end?.how === 'succeeded' ? job : []));
+  if (jobs.length === 0) return [];
+  return [items.length === 1 ? 'It has succeeded since.' : `These jobs have succeeded since: ${listNames(jobs)}.`];
+}
 
 function describeBlocked(blocked: readonly BlockedJob[]): readonly string[] {
   const [first] = blocked;
   if (first === undefined) return [];
   if (blocked.length === 1) return [`${first.job} will not start until ${first.after} succeeds.`];
-  const names = blocked.slice(0, NAMED_BLOCKED_JOBS).map(({ job }) => job);
-  const others = blocked.length > names.length ? ' and others' : '';
-  return [`These later jobs of the chain will not start: ${names.join(', ')}${others}.`];
+  return [`These later jobs of the chain will not start: ${listNames(blocked.map(({ job }) => job))}.`];
 }
 
 function writeList(sources: TextSources, problem: Problem, items: readonly NewsItem[], sequel: Sequel): Notification {
@@ -214,7 +233,7 @@ export function writeAllClear(
           summary: `succeeded again, but the problem continues: ${cause}`,
         }
       : {
-          title: `Resolved after ${formatDuration(endMs - problem.openedMs)}:`,
+          title: `Resolved after ${formatDuration(openDurationMs(problem, endMs))}:`,
           summary: `${cause} (${countJobs(jobs.length)})`,
         };
   return { ...listOf(sorted, { ...texts, shown: 'title' }), problems: [problem.id] };

@@ -55,5 +55,6 @@ export async function incidentText(client: ApiClient, job: AnyJob, timezone: str
 export function acknowledgementText(acknowledged: JsonObject, time: TimeFormat): string {
   const [until, note] = [textOf(acknowledged, 'until'), textOf(acknowledged, 'note')];
   const end = until === '' ? '' : `, until ${time(until)}`;
-  return `${textOf(acknowledged, 'who')} is working on it since ${time(textOf(acknowledged, 'at'))}${end}${note === '' ? '' : `: ${note}`}`;
+  const who = textOf(acknowledged, 'who');
+  return `${who === 'local' ? 'Somebody' : who} is working on it since ${time(textOf(acknowledged, 'at'))}${end}${note === '' ? '' : `: ${note}`}`;
 }

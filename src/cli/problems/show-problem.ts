@@ -23,19 +23,7 @@ export async function showProblem(id: string, { api, json }: ApiOptions, host: C
 const paragraph = (lines: readonly string[]): string => lines.map((line) => `${visible(line)}\n`).join('');
 
 function accountText(problem: Account, host: CliHost): string {
-  const {
-    id,
-    title,
-    timezone,
-    opened_at: opened,
-    resolved_at: resolved,
-    acknowledged,
-    runs,
-    log,
-    jobs,
-    blocked,
-    actions,
-  } = problem;
+  const { id, title, timezone, resolved_at: resolved, acknowledged, runs, log, jobs, blocked, actions } = problem;
   const time = timesIn(timezone);
   const table = (titles: readonly string[], rows: readonly (readonly string[])[]): string =>
     rows.length === 0
@@ -52,12 +40,12 @@ function accountText(problem: Account, host: CliHost): string {
   const parts = [
     paragraph([
       title,
-      resolved === null
-        ? `Open since ${time(opened)}`
-        : `Resolved: it lasted from ${time(opened)} to ${time(resolved)}`,
+      statusOf(problem, time),
       `Jobs: ${problem.job_count}. Runs: ${runs.failed} failed, ${runs.missed} missed, ${runs.late} late`,
       ...(resolved === null ? [work] : []),
-      ...problem.runbooks.map((runbook) => `Runbook: ${runbook}`),
+      ...problem.runbooks.map(
+        ({ runbook, jobs: names }, _, all) => `Runbook${all.length === 1 ? '' : ` of ${names.join(', ')}`}: ${runbook}`,
+      ),
     ]),
     log === null
       ? ''
@@ -84,6 +72,16 @@ function accountText(problem: Account, host: CliHost): string {
     ),
   ];
   return parts.filter((part) => part !== '').join('\n');
+}
+
+function statusOf(
+  { opened_at: opened, reopened_at: reopened, resolved_at: resolved }: Account,
+  time: TimeFormat,
+): string {
+  const since = time(reopened ?? opened);
+  const [again, first] = reopened === undefined ? ['', ''] : [' again', `. It first occurred at ${time(opened)}`];
+  if (resolved === null) return `Open${again} since ${since}${first}`;
+  return `Resolved: it ${reopened === undefined ? 'lasted' : 'was open again'} from ${since} to ${time(resolved)}${first}`;
 }
 
 function stateOf({ problem: { state, running, alarm }, end }: Account['jobs'][number], time: TimeFormat): string {

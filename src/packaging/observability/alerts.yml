@@ -24,7 +24,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} jobs are due but don't start"
+          summary: "{{ $value }} runs are due but don't start"
           description: "carillon problems list shows why."
       - alert: CarillonNotificationsFail
         expr: increase(carillon_notifications_total{result="failed"}[10m]) > 0

@@ -1,11 +1,12 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { awaitedNodeReason } from '../runs/held-runs.ts';
 import { causeOf, kindOf } from './causes.ts';
 import { problemLimits } from './limits.ts';
 import { clearedAt } from './problem-ledger.ts';
 import { jobsOf } from './problem-reads.ts';
-import type { JobAlarm, JobFinding, NodeFinding, Problem, ReportFinding } from './records.ts';
-import { findDownNode } from './run-troubles.ts';
+import type { JobAlarm, JobCondition, JobFinding, NodeFinding, Problem, ReportFinding } from './records.ts';
+import { findDownNode, findReturnedNode } from './run-troubles.ts';
 
 /** Maximum number of alarms of a job in one problem. Each slow run has its own. */
 const ALARMS_PER_JOB = 10;
@@ -23,17 +24,26 @@ export function applyReportFinding({ problems }: Ledger, { cause, isReported }: 
     problems.put({ ...problem, isReported, lastMs: nowMs }, nowMs);
 }
 
+/** Whether a run waits for a node. The node may be alive, because it needs some time to get ready after its return. */
+export const waitsForNode = ({ explanation }: JobCondition): boolean => explanation === awaitedNodeReason;
+
 /** Replaces the condition of a job. */
 export function applyJobFinding(ledger: Ledger, { job: name, found }: JobFinding, nowMs: WallMs): void {
   const { problems } = ledger;
   const job = ledger.job(name);
   // The job may have been deleted or renamed since the leader has examined it.
   if (job === undefined && found !== null && found.cause.code !== 'runs_nowhere') return;
-  const findNode = (): Problem | undefined =>
-    job && found?.cause.code === 'no_node' ? findDownNode(problems, job) : undefined;
-  // Runs can be missed before the leader has recorded that their node is down.
+  const findNode = (): Problem | undefined => {
+    if (job === undefined || found === null) return undefined;
+    if (found.cause.code === 'no_node') return findDownNode(problems, job);
+    if (!waitsForNode(found.condition)) return undefined;
+    return findDownNode(problems, job) ?? findReturnedNode(problems, name, found.condition.sinceMs);
+  };
+  // Runs can be missed, or wait, before the leader has recorded that their node is down.
   for (const known of problems.ofJob(name)) {
-    const node = known.problem.cause.code === 'no_node' ? findNode() : undefined;
+    const { code } = known.problem.cause;
+    const hasWaited = code === 'not_started' && known.affected.condition?.state === 'late';
+    const node = code === 'no_node' || hasWaited ? findNode() : undefined;
     if (node !== undefined) problems.move(known, node, nowMs);
   }
   const former = problems.ofJob(name).find(({ affected }) => affected.condition !== null);
@@ -42,7 +52,9 @@ export function applyJobFinding(ledger: Ledger, { job: name, found }: JobFinding
     problems.relieve(former.problem.id, { ...former.affected, condition: null }, clearedAt(nowMs));
   if (found === null || problem === null) return;
   const { condition } = found;
-  const occurrence = { job: name, sinceMs: condition.sinceMs, atMs: nowMs, formerState: condition.state };
+  const isAftermath = kindOf(problem.cause) === 'node' && problem.downTags === null;
+  const atMs = isAftermath ? problem.lastMs : nowMs;
+  const occurrence = { job: name, sinceMs: condition.sinceMs, atMs, formerState: condition.state, isAftermath };
   problems.affect(problem, occurrence, (before) => ({ ...before, condition }));
 }
 
@@ -85,7 +97,7 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
     (event === 'slow' ? undefined : explaining?.problem) ??
     problems.withCause(causeOf(event, event === 'slow' ? [name] : [name, limit]), raisedMs);
   const occurrence = { job: name, sinceMs: event === 'slow' ? sinceMs : raisedMs, atMs: raisedMs };
-  problems.affect(problem, occurrence, (before, revision) => {
+  problems.affect(problem, occurrence, ({ recovery: _, ...before }, revision) => {
     const others = before.alarms.filter((one) => one.alarm.event !== event || one.alarm.execution !== execution);
     return { ...before, alarms: [...others, { alarm, revision, isOver: false }].slice(-ALARMS_PER_JOB) };
   });

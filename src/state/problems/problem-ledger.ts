@@ -6,13 +6,14 @@ import {
   isAffected,
   type JobInProblem,
   jobsOf,
+  lastFailureOf,
   lastsWithoutJobs,
   type ProblemReads,
   partKey,
   problemKeys,
   problemsOfJob,
 } from './problem-reads.ts';
-import type { Acknowledgement, AffectedJob, Problem, ProblemCause, ProblemEvent } from './records.ts';
+import type { Acknowledgement, AffectedJob, AffectedRun, Problem, ProblemCause, ProblemEvent } from './records.ts';
 
 export const limits = {
   /** If the cause of a problem returns within this time after its end, the same problem is opened again. */
@@ -86,6 +87,35 @@ interface Occurrence {
   readonly atMs: WallMs;
   /** Only for trouble that may be older than this state. An acknowledgement with this state can still apply to it. */
   readonly formerState?: string | undefined;
+  /** Whether this is a delayed effect of what has already happened, such as a run that has waited for a dead node. */
+  readonly isAftermath?: boolean;
+}
+
+/** Keeps the last failure of a job, also when its latest trouble is of another kind. */
+function keepFailure(after: AffectedJob, stored: AffectedJob | undefined): AffectedJob {
+  const failure = lastFailureOf(after) ?? (stored && lastFailureOf(stored));
+  const { earlierFailure: _, ...rest } = after;
+  return failure === undefined || failure === after.latest ? rest : { ...rest, earlierFailure: failure };
+}
+
+/** Returns the part with which a job that has left a problem is affected again. */
+function rejoined(stored: AffectedJob, { job, sinceMs, isAftermath }: Occurrence): AffectedJob {
+  const { end, totals, runs } = stored;
+  if (isAftermath === true && end?.how === 'succeeded' && sinceMs < end.atMs)
+    return { ...stored, end: null, recovery: end };
+  return { ...unaffected(job, sinceMs), totals, runs };
+}
+
+/** Opens a resolved problem again. An aftermath shows that it wasn't over yet, so it is no relapse. */
+function reopened(problem: Problem, resolvedMs: WallMs, sinceMs: WallMs, isAftermath: boolean): Problem {
+  // Further runs of an outage can be recorded after the first ones have succeeded.
+  if (isAftermath || kindOf(problem.cause) === 'outage') {
+    const last = problem.events.findLastIndex(({ type }) => type === 'resolved');
+    return { ...problem, resolvedMs: null, events: problem.events.filter((_, at) => at !== last) };
+  }
+  const atMs = wallMs(Math.max(sinceMs, resolvedMs));
+  const relapse = { atMs, resolvedForMs: (problem.relapse?.resolvedForMs ?? 0) + atMs - resolvedMs };
+  return withEvent({ ...problem, resolvedMs: null, relapse }, { type: 'relapsed', atMs });
 }
 
 const failureStates: readonly unknown[] = ['failed', 'partially_failed', 'lost'];
@@ -154,12 +184,12 @@ export class ProblemLedger {
     const { job, sinceMs, atMs } = occurrence;
     const stored = this.#jobs.get(partKey(given.id, job));
     const isJoining = stored === undefined || stored.end !== null;
-    const fresh = unaffected(job, sinceMs);
-    const before = isJoining ? { ...fresh, totals: stored?.totals ?? fresh.totals, runs: stored?.runs ?? [] } : stored;
+    const before = stored === undefined ? unaffected(job, sinceMs) : isJoining ? rejoined(stored, occurrence) : stored;
     const revision = given.revision + 1;
-    this.#jobs.put(partKey(given.id, job), add(before, revision));
+    this.#jobs.put(partKey(given.id, job), keepFailure(add(before, revision), stored));
+    const { resolvedMs } = given;
     const problem: Problem = {
-      ...given,
+      ...(resolvedMs === null ? given : reopened(given, resolvedMs, sinceMs, occurrence.isAftermath === true)),
       revision,
       openedMs: wallMs(Math.min(given.openedMs, sinceMs)),
       lastMs: wallMs(Math.max(given.lastMs, atMs)),
@@ -168,6 +198,23 @@ export class ProblemLedger {
     };
     if (isJoining) this.#ofJobs.put(job, [...(this.#ofJobs.get(job) ?? []), given.id]);
     this.put(isJoining ? this.#withNewJob(problem, occurrence, stored !== undefined) : problem, atMs);
+  }
+
+  /**
+   * Counts a late start without affecting its job again, if the job has succeeded since the run was due. Returns whether
+   * that is the case.
+   */
+  countIfRecovered({ id }: Problem, job: JobName, run: AffectedRun): boolean {
+    const stored = this.#jobs.get(partKey(id, job));
+    const end = stored?.end ?? stored?.recovery;
+    if (stored === undefined || end?.how !== 'succeeded' || end.atMs <= run.dueMs) return false;
+    this.#jobs.put(partKey(id, job), {
+      ...stored,
+      totals: { ...stored.totals, late: stored.totals.late + 1 },
+      runs: [...stored.runs, run].slice(-limits.runsPerAffectedJob),
+    });
+    this.#changed.add(id);
+    return true;
   }
 
   /** Ends the acknowledgements that didn't include this job. One with a time limit includes the jobs that return. */
@@ -205,15 +252,16 @@ export class ProblemLedger {
   /** Stores a job with less trouble than before. If none is left, `end` says why. */
   relieve(id: string, affected: AffectedJob, end: JobEnd): void {
     const key = partKey(id, affected.job);
+    const { recovery: earlier, ...rest } = affected;
     if (isAffected(affected)) {
-      this.#jobs.put(key, affected);
+      this.#jobs.put(key, end.how === 'succeeded' && affected.awaits === null ? { ...rest, recovery: end } : affected);
       this.#changed.add(id);
       return;
     }
     const problem = this.#get(id);
     const isDropped = end.how === 'deleted' && problem.jobs > limits.jobsBeforeDeletedAreDropped;
     if (isDropped) this.#jobs.delete(key);
-    else this.#jobs.put(key, { ...affected, end });
+    else this.#jobs.put(key, { ...rest, end: end.how === 'cleared' ? (earlier ?? end) : end });
     this.#unlink(affected.job, id);
     this.put({ ...problem, jobs: problem.jobs - Number(isDropped), openJobs: problem.openJobs - 1 }, end.atMs);
   }
@@ -230,8 +278,11 @@ export class ProblemLedger {
     const { job, sinceMs, latest, totals } = affected;
     this.affect(to, { job, sinceMs, atMs: to.lastMs }, (before, revision) => {
       const keepsLatest = before.latest !== null && (latest === null || latest.run.state === 'late');
+      const { recovery: _, ...rest } = before;
+      const earlierFailure = lastFailureOf(affected);
       return {
-        ...before,
+        ...rest,
+        ...(earlierFailure && { earlierFailure }),
         sinceMs: wallMs(Math.min(before.sinceMs, sinceMs)),
         awaits: (affected.awaits ?? before.awaits) && 'success',
         condition: affected.condition ?? before.condition,
@@ -260,10 +311,16 @@ export class ProblemLedger {
       this.#index.visit(prefix, (_, id) => ids.push(id) > 0);
     for (const id of ids) {
       const affected = this.#jobs.get(partKey(id, job));
-      if (affected?.latest == null) continue;
-      const { latest } = affected;
-      const forgotten = { ...latest, run: { ...latest.run, execution: '' }, error: '', line: '', context: [] };
-      this.#jobs.put(partKey(id, job), { ...affected, latest: forgotten });
+      if (affected === undefined || (affected.latest ?? affected.earlierFailure) === undefined) continue;
+      const { earlierFailure: _, latest, ...rest } = affected;
+      const forgotten = latest && {
+        ...latest,
+        run: { ...latest.run, execution: '' },
+        error: '',
+        line: '',
+        context: [],
+      };
+      this.#jobs.put(partKey(id, job), { ...rest, latest: forgotten });
       const problem = this.#get(id);
       const isOwnLine = problem.cause.code === 'error' && problem.jobs === 1;
       this.put(isOwnLine ? { ...problem, cause: causeOf('unknown_error') } : problem, problem.lastMs);
@@ -292,13 +349,8 @@ export class ProblemLedger {
     const before = this.#problems.get(given.id);
     const isOpen = given.openJobs > 0 || lastsWithoutJobs(given);
     let problem = given;
-    if (isOpen && given.resolvedMs !== null) {
-      // Further runs of an outage can be recorded after the first ones have succeeded.
-      const events = given.events.filter(({ type }) => type !== 'resolved');
-      problem = { ...given, resolvedMs: null };
-      problem =
-        kindOf(given.cause) === 'outage' ? { ...problem, events } : withEvent(problem, { type: 'relapsed', atMs });
-    } else if (!isOpen && given.resolvedMs === null) {
+    if (isOpen && given.resolvedMs !== null) problem = reopened(given, given.resolvedMs, atMs, false);
+    else if (!isOpen && given.resolvedMs === null) {
       const resolvedMs = wallMs(Math.max(atMs, given.lastMs));
       problem = withEvent({ ...given, resolvedMs, acknowledgements: [] }, { type: 'resolved', atMs: resolvedMs });
     }

@@ -1,7 +1,7 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { groupOf } from './causes.ts';
-import type { Acknowledgement, AffectedJob, JobAlarm, Problem, ProblemCause } from './records.ts';
+import type { Acknowledgement, AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from './records.ts';
 
 export type ProblemReads = Pick<TableReader, 'get' | 'scan'>;
 
@@ -67,6 +67,17 @@ export function* jobSlices(reads: ProblemReads, id: string): Generator<readonly 
 
 /** Whether the problem is open even if it affects no job. */
 export const lastsWithoutJobs = ({ downTags, isReported }: Problem): boolean => downTags !== null || isReported;
+
+/** When the problem began or, after a relapse, came back. */
+export const openSince = ({ openedMs, relapse }: Problem): WallMs => relapse?.atMs ?? openedMs;
+
+/** For how long the problem was open until this time, without the periods in which it was resolved. */
+export const openDurationMs = ({ openedMs, relapse }: Problem, endMs: WallMs): number =>
+  Math.max(0, endMs - openedMs - (relapse?.resolvedForMs ?? 0));
+
+/** Returns the last run of a job in a problem that failed or was lost. */
+export const lastFailureOf = ({ latest, earlierFailure }: AffectedJob): RunEvidence | undefined =>
+  latest === null || latest.run.state === 'missed' || latest.run.state === 'late' ? earlierFailure : latest;
 
 /** A job together with one of its problems. */
 export interface JobInProblem {

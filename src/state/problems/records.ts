@@ -129,6 +129,8 @@ export const problem = record({
   events: listOf(problemEvent),
   /** The problem that has taken over the jobs of this one, because it turned out to be their cause. */
   mergedInto: nullable(text()),
+  /** When the problem last came back, and for how long it was resolved in total before that. */
+  relapse: later(record({ atMs: amount<WallMs>(), resolvedForMs: amount() })),
 });
 export type Problem = Static<typeof problem>;
 
@@ -196,6 +198,13 @@ export const jobAlarm = record({
 });
 export type JobAlarm = Static<typeof jobAlarm>;
 
+/** `cleared`: the trouble is over, although the job hasn't succeeded. */
+const jobEnd = record({
+  how: oneOf('succeeded', 'cleared', 'disabled', 'deleted'),
+  atMs: amount<WallMs>(),
+  runStamp: long<Stamp>(),
+});
+
 /** The part that one job has in a problem. */
 export const affectedJob = record({
   job: text<JobName>(),
@@ -205,14 +214,8 @@ export const affectedJob = record({
   awaits: nullable(oneOf('success', 'punctual_run')),
   condition: nullable(jobCondition),
   alarms: listOf(record({ alarm: jobAlarm, revision: count(), isOver: flag })),
-  /** Null while the job is affected. `cleared`: the trouble is over, although the job hasn't succeeded. */
-  end: nullable(
-    record({
-      how: oneOf('succeeded', 'cleared', 'disabled', 'deleted'),
-      atMs: amount<WallMs>(),
-      runStamp: long<Stamp>(),
-    }),
-  ),
+  /** Null while the job is affected. */
+  end: nullable(jobEnd),
   /** Number of runs in the whole problem. `failed` includes runs that were lost, or failed on some nodes. */
   totals: record({ failed: amount(), missed: amount(), late: amount() }),
   /** Number of failed and missed runs since `sinceMs`. */
@@ -229,6 +232,10 @@ export const affectedJob = record({
    */
   firstRevision: nullable(count()),
   revision: count(),
+  /** The last run that failed or was lost, if other trouble has replaced it in `latest`. */
+  earlierFailure: later(runEvidence),
+  /** The success that becomes the `end` as soon as the leader has noticed that the condition is over. */
+  recovery: later(jobEnd),
 });
 export type AffectedJob = Static<typeof affectedJob>;
 

@@ -2,6 +2,7 @@ import {
   executionId,
   type JobName,
   nodeName,
+  type Stamp,
   stamp,
   type WallMs,
   wallMs,
@@ -27,8 +28,16 @@ import {
   shorten,
 } from './causes.ts';
 import { limits, type ProblemLedger } from './problem-ledger.ts';
-import { jobsOf, listProblems, openProblems, problemKeys } from './problem-reads.ts';
-import type { AffectedRun, Problem, ProblemCause, RunEvidence } from './records.ts';
+import {
+  jobsOf,
+  listProblems,
+  openProblems,
+  openSince,
+  partKey,
+  problemKeys,
+  resolvedProblems,
+} from './problem-reads.ts';
+import type { AffectedJob, AffectedRun, Problem, ProblemCause, RunEvidence } from './records.ts';
 import { LINE_BYTES, readFailure } from './stored-failure.ts';
 
 /** After an outage, the new leader needs up to this time to find out which runs were interrupted. */
@@ -44,6 +53,8 @@ export interface Trouble {
   readonly cause: ProblemCause;
   readonly evidence: RunEvidence;
   readonly sinceMs: WallMs;
+  /** Whether this is the end of a run that the leader has assigned late, so that it was examined at its start too. */
+  readonly wasExamined?: boolean;
 }
 
 export const noEvidence = {
@@ -127,6 +138,7 @@ export function troubleOfLateStart(job: JobRecord, run: Run, first: ExecutionRec
     cause: isOwn ? causeOf('earlier_runs', [job.name]) : causes[waitedFor],
     evidence: { ...noEvidence, run: late, node: first.node, attempt: 1, startedMs: atMs },
     sinceMs: dueMs,
+    wasExamined: run.result !== null && run.waitedFor !== undefined,
   };
 }
 
@@ -135,6 +147,27 @@ export function findDownNode(problems: ProblemLedger, job: JobRecord): Problem |
   const wanted = parseTags(neededTags(job));
   const down = wanted.cardinality > 0 ? listProblems(problems.reads, problemKeys.down()) : [];
   return down.find(({ downTags }) => downTags !== null && matchesTags(wanted, downTags));
+}
+
+/** Whether the node of this problem is down, or wasn't ready yet at this due time. */
+const wasDownAt = ({ downTags, lastMs }: Problem, dueMs: WallMs): boolean =>
+  downTags !== null || dueMs <= lastMs + changeLimits.lateNotificationThresholdMs;
+
+/** Returns the problem of a node that the job has needed, and that has returned too late for this due time. */
+export function findReturnedNode({ reads }: ProblemLedger, job: JobName, dueMs: WallMs): Problem | undefined {
+  const fromMs = wallMs(Math.max(0, dueMs - changeLimits.lateNotificationThresholdMs));
+  return [...openProblems(reads), ...resolvedProblems(reads, fromMs)].find(
+    (problem) =>
+      kindOf(problem.cause) === 'node' &&
+      wasDownAt(problem, dueMs) &&
+      reads.get('affectedJobs', partKey(problem.id, job)) !== undefined,
+  );
+}
+
+/** Returns the problem of the node on which a run has started late, if the node was down while the run waited. */
+function findDelayingNode(problems: ProblemLedger, { node, run }: RunEvidence): Problem | undefined {
+  const problem = problems.latest(causeOf('node_down', [node]));
+  return problem !== undefined && run.atMs >= openSince(problem) && wasDownAt(problem, run.dueMs) ? problem : undefined;
 }
 
 /** Returns the one problem to which a run belongs. `nowMs` is null if the run is from a backup or an earlier release. */
@@ -169,8 +202,9 @@ function chooseProblem(problems: ProblemLedger, job: JobRecord, trouble: Trouble
   const lacksNode = cause.code === 'no_node' || cause.code === 'awaited_node';
   const node = lacksNode ? (findDownNode(problems, job) ?? own('node')) : undefined;
   if (node !== undefined) return node;
-  const isAfterOutage = (lacksNode || cause.code === 'busy_node') && wasDueInOutage && evidence.run.state === 'late';
-  return isAfterOutage ? outage : problems.withCause(cause, nowMs ?? atMs);
+  const hasWaitedForNode = (lacksNode || cause.code === 'busy_node') && evidence.run.state === 'late';
+  const earlier = hasWaitedForNode ? (wasDueInOutage ? outage : findDelayingNode(problems, evidence)) : undefined;
+  return earlier ?? problems.withCause(cause, nowMs ?? atMs);
 }
 
 /**
@@ -190,6 +224,14 @@ export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: 
     problems.reads.get('problems', id) === undefined;
   const problem = keepsId ? { ...chosen, id } : chosen;
   const kind = kindOf(problem.cause);
+  const isAftermath = run.state === 'late' && (kind === 'outage' || kind === 'node');
+  if (run.state === 'late') {
+    const known = problems.reads.get('affectedJobs', partKey(problem.id, job.name));
+    // After a long outage, a job catches up on more runs than its part lists.
+    const isUnlisted = trouble.wasExamined === true && known?.runs.length === limits.runsPerAffectedJob;
+    if (isUnlisted || (known !== undefined && listsLateStart(known, run.runStamp))) return problem.id;
+    if (isAftermath && problems.countIfRecovered(problem, job.name, run)) return problem.id;
+  }
   const total = run.state === 'missed' || run.state === 'late' ? run.state : 'failed';
   const failures = problems.ofJob(job.name).reduce((sum, { affected }) => sum + affected.failures, 1);
   const hasPaused = total === 'failed' && isPausedByFailures(job) && job.failuresInRow === job.pauseAfterFailures;
@@ -200,29 +242,37 @@ export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: 
   const beganMs = run.state === 'lost' && nowMs !== null ? run.atMs : sinceMs;
   const times =
     kind !== 'outage'
-      ? { sinceMs: beganMs, atMs: run.atMs }
+      ? { sinceMs: beganMs, atMs: isAftermath ? problem.lastMs : run.atMs }
       : isOutage
         ? { sinceMs, atMs: wallMs(Math.max(run.atMs, nowMs ?? 0)) }
         : { sinceMs: problem.openedMs, atMs: problem.lastMs };
   const formerState = nowMs === null ? run.state : undefined;
-  problems.affect(problem, { job: job.name, ...times, formerState }, (before, next) => {
-    const revision = nowMs === null ? 0 : next;
-    const isSideEffect = total === 'late' && before.failures + before.misses > 0;
-    const endsWithSuccess = total !== 'late' || kind === 'outage' || kind === 'node';
-    const isFirst = hasPaused || (before.firstRevision === null && isWorthTelling);
-    // When a job is enabled again, its problem may still have the runs from before it was disabled.
-    const last = before.runs.at(-1);
-    const isCounted = nowMs === null && last !== undefined && run.atMs <= last.atMs && run.runStamp <= last.runStamp;
-    return {
-      ...before,
-      awaits: endsWithSuccess ? 'success' : (before.awaits ?? 'punctual_run'),
-      totals: { ...before.totals, [total]: before.totals[total] + (isCounted ? 0 : run.count) },
-      failures: before.failures + Number(total === 'failed'),
-      misses: before.misses + (total === 'missed' ? run.count : 0),
-      runs: isCounted ? before.runs : [...before.runs, run].slice(-limits.runsPerAffectedJob),
-      ...(isSideEffect ? {} : { latest: evidence, revision, firstRevision: isFirst ? revision : before.firstRevision }),
-    };
-  });
+  problems.affect(
+    problem,
+    { job: job.name, ...times, formerState, isAftermath },
+    ({ recovery: _, ...before }, next) => {
+      const revision = nowMs === null ? 0 : next;
+      const isSideEffect = total === 'late' && before.failures + before.misses > 0;
+      const endsWithSuccess = total !== 'late' || kind === 'outage' || kind === 'node';
+      const isFirst = hasPaused || (before.firstRevision === null && isWorthTelling);
+      // When a job is enabled again, its problem may still have the runs from before it was disabled.
+      const last = before.runs.at(-1);
+      const isCounted = nowMs === null && last !== undefined && run.atMs <= last.atMs && run.runStamp <= last.runStamp;
+      return {
+        ...before,
+        // The runs of an outage aren't recorded in the order of their due times.
+        sinceMs: isOutage ? wallMs(Math.min(before.sinceMs, sinceMs)) : before.sinceMs,
+        awaits: endsWithSuccess ? 'success' : (before.awaits ?? 'punctual_run'),
+        totals: { ...before.totals, [total]: before.totals[total] + (isCounted ? 0 : run.count) },
+        failures: before.failures + Number(total === 'failed'),
+        misses: before.misses + (total === 'missed' ? run.count : 0),
+        runs: isCounted ? before.runs : [...before.runs, run].slice(-limits.runsPerAffectedJob),
+        ...(isSideEffect
+          ? {}
+          : { latest: evidence, revision, firstRevision: isFirst ? revision : before.firstRevision }),
+      };
+    },
+  );
   if (isOutage && problem.jobs === 0 && nowMs !== null) takeOverInterrupted(problems, problem.id, nowMs);
   return problem.id;
 }
@@ -242,8 +292,9 @@ function takeOverInterrupted(problems: ProblemLedger, id: string, nowMs: WallMs)
   }
 }
 
+const listsLateStart = ({ runs }: AffectedJob, runStamp: Stamp): boolean =>
+  runs.some((run) => run.runStamp === runStamp && run.state === 'late');
+
 /** Whether the late start of this run already belongs to a problem. */
 export const hasLateStart = (problems: ProblemLedger, job: JobName, { runStamp }: Run): boolean =>
-  problems
-    .ofJob(job)
-    .some(({ affected }) => affected.runs.some((run) => run.runStamp === runStamp && run.state === 'late'));
+  problems.ofJob(job).some(({ affected }) => listsLateStart(affected, runStamp));

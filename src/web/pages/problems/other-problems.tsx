@@ -61,10 +61,10 @@ export function Resolved({ owner }: { readonly owner: string }) {
   const { answer } = useResolvedProblems(owner);
   const lines = (answer?.body ?? [])
     .slice(0, LISTED_RESOLVED)
-    .map(({ id, title, opened_at: from, resolved_at: to, job, job_count: count }) => ({
+    .map(({ id, title, opened_at: first, reopened_at: again, resolved_at: to, job, job_count: count }) => ({
       id,
       title,
-      detail: `${job ?? countText(count, 'job')}, from ${timeOfDay(from)} to ${timeOfDay(to ?? from)}`,
+      detail: `${job ?? countText(count, 'job')}, ${again === undefined ? '' : `first ${timeOfDay(first)}, again `}from ${timeOfDay(again ?? first)} to ${timeOfDay(to ?? first)}`,
     }));
   return <Lines title="Recently resolved" state="succeeded" lines={lines} />;
 }

@@ -5,7 +5,6 @@ import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { State } from '../../components/state.tsx';
 import { useTitle } from '../../components/use-title.ts';
-import { roughly } from '../../format/duration.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { chainPath, jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { problemStates } from '../../format/problem.ts';
@@ -15,7 +14,7 @@ import { isWebPage } from '../../format/web-page.ts';
 import { Acknowledge, AcknowledgeButton, ReopenButton } from './acknowledge.tsx';
 import { useProblem, useRenewProblems } from './count.tsx';
 import { Solution } from './solution.tsx';
-import { detailOf, workOf } from './words.ts';
+import { detailOf, relapseOf, runbookLabel, statusOf, workOf } from './words.ts';
 
 /** Shows what happened, to which jobs, and what was done. After the end of the problem, this is its account. */
 export default function ProblemPage() {
@@ -48,7 +47,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
   const renew = useRenewProblems();
   const [isAcknowledging, setAcknowledging] = useState(false);
   const [refusal, setRefusal] = useState('');
-  const runbooks = problem.runbooks.filter(isWebPage);
+  const runbooks = problem.runbooks.filter(({ runbook }) => isWebPage(runbook));
   return (
     <>
       <div className="head wraps problem-head">
@@ -59,6 +58,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
           <State state={resolvedAt === null ? problemStates[cause?.state ?? 'lost'] : 'succeeded'} iconOnly />
           <div>
             <h2>{statusOf(problem)}</h2>
+            {problem.reopened_at !== undefined && <p>{relapseOf(problem)}</p>}
             <p>{effectOf(problem)}</p>
             {resolvedAt === null && <p>{workOf(acknowledged)}</p>}
             {refusal !== '' && (
@@ -66,18 +66,22 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
                 {refusal}
               </p>
             )}
+            {runbooks.length > 1 && (
+              <div className="runbooks">
+                {runbooks.map(({ runbook, jobs: names }) => (
+                  <Runbook key={runbook} url={runbook} label={runbookLabel(names)} />
+                ))}
+              </div>
+            )}
           </div>
           <div className="do">
             {resolvedAt === null && acknowledged === null && (
               <AcknowledgeButton about={title} onClick={() => setAcknowledging(true)} />
             )}
             {acknowledged !== null && <ReopenButton cause={problem} renew={renew} />}
-            {runbooks.map((url, at) => (
-              <a key={url} className="button low" href={url} target="_blank" rel="noreferrer">
-                <Icon name="link" />
-                {runbooks.length === 1 ? 'Runbook' : `Runbook ${at + 1}`}
-              </a>
-            ))}
+            {runbooks.length === 1 && runbooks[0] !== undefined && (
+              <Runbook url={runbooks[0].runbook} label="Runbook" />
+            )}
             {cause !== null && <Solution cause={cause} owner="" renew={renew} onRefusal={setRefusal} />}
             {cause === null && node !== undefined && (
               <Link className="button low" href={`/nodes?node=${encodeURIComponent(node)}`}>
@@ -131,11 +135,17 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             <p>
               <span className="quiet">{timeOfDay(problem.opened_at)}</span> The problem began
             </p>
-            {actions.map(({ at, by, text, job }) => (
-              <p key={`${at} ${job} ${text}`}>
+            {actions.map(({ at, by, text, job, execution }) => (
+              <p key={`${at} ${job} ${text} ${execution}`}>
                 <span className="quiet">{timeOfDay(at)}</span> {job !== undefined && <JobLink job={job} />}
                 {job !== undefined && ': '}
-                {text}
+                {job === undefined || execution === undefined ? (
+                  text
+                ) : (
+                  <Link className="link" href={runPath(job, execution)}>
+                    {text}
+                  </Link>
+                )}
                 {by !== '' && <span className="quiet"> ({by})</span>}
               </p>
             ))}
@@ -165,6 +175,13 @@ const Section = ({
   </section>
 );
 
+const Runbook = ({ url, label }: { readonly url: string; readonly label: string }) => (
+  <a className="button low" href={url} target="_blank" rel="noreferrer">
+    <Icon name="link" />
+    <span className="one-line">{label}</span>
+  </a>
+);
+
 const JobLink = ({ job }: { readonly job: string }) => (
   <Link className="link" href={jobPath(job)}>
     {job}
@@ -173,9 +190,10 @@ const JobLink = ({ job }: { readonly job: string }) => (
 
 const endLabels = { succeeded: 'Succeeded', cleared: 'Resolved', disabled: 'Disabled', deleted: 'Deleted' } as const;
 
-function AffectedJob({ problem, owner, end }: ProblemAccount['jobs'][number]) {
-  const { job, state, at, execution, running = false } = problem;
-  const isWhy = execution === undefined || state === 'late';
+function AffectedJob({ problem, owner, end, failed_execution: failed }: ProblemAccount['jobs'][number]) {
+  const { job, state, at, running = false } = problem;
+  const execution = failed ?? (state === 'late' ? undefined : problem.execution);
+  const isWhy = execution === undefined;
   const time = end?.at ?? at;
   return (
     <li>
@@ -196,11 +214,6 @@ function AffectedJob({ problem, owner, end }: ProblemAccount['jobs'][number]) {
       </Link>
     </li>
   );
-}
-
-function statusOf({ opened_at: openedAt, resolved_at: resolvedAt }: ProblemAccount): string {
-  if (resolvedAt === null) return `Open since ${timeOfDay(openedAt)}`;
-  return `Resolved after ${roughly(Date.parse(resolvedAt) - Date.parse(openedAt))}`;
 }
 
 function effectOf({

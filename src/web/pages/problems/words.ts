@@ -1,4 +1,4 @@
-import type { Problems } from '../../../../dist/api-types.d.ts';
+import type { ProblemAccount, Problems } from '../../../../dist/api-types.d.ts';
 import { duration, roughly } from '../../format/duration.ts';
 import { locale } from '../../format/formats.ts';
 import { exitText, type Problem, timeLimitOf } from '../../format/problem.ts';
@@ -188,10 +188,31 @@ export function detailOf({ state, error = '', attempt = 1, failures = 1, ...othe
   }
 }
 
+type Times = Pick<ProblemAccount, 'opened_at' | 'reopened_at' | 'duration_ms'>;
+
+export function statusOf({ opened_at: opened, reopened_at: reopened, duration_ms: durationMs }: Times): string {
+  if (durationMs !== undefined) return `Resolved after ${roughly(durationMs)}`;
+  return reopened === undefined ? `Open since ${timeOfDay(opened)}` : `Open again since ${timeOfDay(reopened)}`;
+}
+
+/** Adds to the status of a problem that has come back. */
+export function relapseOf({ opened_at: opened, reopened_at: reopened, duration_ms: durationMs }: Times): string {
+  const first = `It first occurred ${atClock(opened)}`;
+  if (durationMs === undefined || reopened === undefined) return `${first}.`;
+  return `${first}, and last came back ${atClock(reopened)}. The time in which it was resolved is not counted.`;
+}
+
+const namedRunbookJobs = 2;
+
+export function runbookLabel(jobs: readonly string[]): string {
+  const more = jobs.length > namedRunbookJobs ? ` and ${number(jobs.length - namedRunbookJobs)} more` : '';
+  return `Runbook of ${jobs.slice(0, namedRunbookJobs).join(', ')}${more}`;
+}
+
 /** Says who is working on a problem. */
 export function workOf(acknowledged: Cause['acknowledged']): string {
   if (acknowledged === null) return 'Nobody has acknowledged this problem.';
   const { who, at, until, note } = acknowledged;
   const end = until === null ? '' : `, until ${timeOfDay(until)}`;
-  return `${who} is working on it since ${timeOfDay(at)}${end}${note === '' ? '' : `: ${note}`}`;
+  return `${who === 'local' ? 'Somebody' : who} is working on it since ${timeOfDay(at)}${end}${note === '' ? '' : `: ${note}`}`;
 }

@@ -8,6 +8,7 @@ import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
 import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import type { NotifyPolicy } from '../../../../src/state/notifications/notify-policy.ts';
+import { causeOf } from '../../../../src/state/problems/causes.ts';
 import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -267,6 +268,82 @@ it('a node that is down is one message about its interrupted and missed runs', a
   });
   state.launch(missed, 1, []);
   expect(await pass(120)).toEqual(['2 jobs were interrupted or did not run: Node n0 is down']);
+});
+
+const findings = { type: 'recordFindings', nodes: [], reports: [], jobs: [], expired: [] } as const;
+const asksNotRun: NotifyPolicy = { on: ['failure', 'recovery', 'not_run'], to: ['mail:ann@b.c'] };
+
+describe('runs that were missed in an outage', () => {
+  /** The job misses a run, and starts two others late. */
+  function catchUp(name: string): void {
+    const dueMs = wallMs(state.nowMs - 80_000);
+    const item = { name: jobName(name), scheduleRevision: state.job(name).scheduleRevision, next: null };
+    const items = [{ ...item, fromMs: dueMs, toMs: dueMs, count: 1, reason: '' }];
+    state.apply({ type: 'missed', items, nowMs: state.nowMs });
+    for (const lateMs of [50_000, 30_000]) state.launch(name, -lateMs, ['n0'], -lateMs);
+  }
+
+  function succeedOneByOne(name: string): void {
+    for (const record of state.running(name)) state.finish(record, 'success');
+  }
+
+  it('are reported once, even if the job has caught up before the message is due', async () => {
+    const [job = ''] = create(1, { notify: asksNotRun });
+    await pass(90);
+    catchUp(job);
+    succeedOneByOne(job);
+    expect(await pass(400)).toEqual([expect.stringMatching(/^job0 did not run: .*; it has succeeded since$/)]);
+  });
+
+  it('are reported for a further job that has recovered during the pause between two messages', async () => {
+    create(2, { notify: asksNotRun });
+    await pass(90);
+    catchUp('job0');
+    await pass(5);
+    catchUp('job1');
+    succeedOneByOne('job1');
+    expect(await pass(60)).toEqual([expect.stringMatching(/^job1 did not run: /)]);
+    expect(mails[1]?.text).toContain('It has succeeded since.');
+  });
+
+  it('are reported for all jobs, and the message says which of them have recovered', async () => {
+    const jobs = create(2, { notify: asksNotRun });
+    await pass(90);
+    for (const job of jobs) catchUp(job);
+    succeedOneByOne('job0');
+    expect(await pass(5)).toEqual([expect.stringMatching(/^2 jobs did not run: No server from /)]);
+    expect(mails[0]?.text).toContain('These jobs have succeeded since: job0.');
+    succeedOneByOne('job1');
+    expect(await pass(400)).toEqual([expect.stringMatching(/^Resolved after .* \(2 jobs\)$/)]);
+  });
+});
+
+it('a missed run names its dead node, and gets an all-clear if the job succeeds before the leader sees the return', async () => {
+  const [name = ''] = create(1, { tags: { gpu: 'yes' }, notify: asksNotRun });
+  const [job, node] = [jobName(name), nodeName('n0')];
+  const unset = { explanation: '', node, execution: '', owner: '' };
+  const condition = { ...unset, state: 'never_runs', sinceMs: state.nowMs } as const;
+  const jobs = [{ job, found: { cause: causeOf('no_node', ['gpu=yes']), condition } }];
+  state.apply({ ...findings, nowMs: state.nowMs, nodes: [{ node, tags: { gpu: 'yes' } }], jobs });
+  state.launch(name, 1, []);
+  expect(await pass(105)).toEqual(['job0 did not run: Node n0 is down']);
+  end([name], 'success');
+  expect(await pass(5)).toEqual([]);
+  state.apply({ ...findings, nowMs: state.nowMs, nodes: [{ node, tags: null }], jobs: [{ job, found: null }] });
+  expect(await pass(400)).toEqual(['job0 succeeded again on n0']);
+});
+
+it('messages after a relapse say when it began, and only count the time in which the problem was open', async () => {
+  const jobs = create(2);
+  end(jobs, 'failed');
+  await pass(60);
+  end(jobs, 'success');
+  await pass(240);
+  end(jobs, 'failed');
+  await pass(60);
+  expect(mails.at(-1)?.text).toContain('The problem came back at 10:26 (UTC). It first occurred at 10:21.\n');
+  end(jobs, 'success');
+  expect(await pass(400)).toEqual([`Resolved after 2 min: ${REFUSED} (2 jobs)`]);
 });
 
 describe('an overdue job', () => {

@@ -12,6 +12,7 @@ import { countText } from '../../../format/formats.ts';
 import { activityPath, runPath } from '../../../format/job-state.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
+import { problemPath } from '../../problems/words.ts';
 import { RerunProgress, StopRerun } from '../../reruns/progress.tsx';
 import { Since, type Version } from './versions.tsx';
 
@@ -100,7 +101,14 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
   );
 }
 
-export function Title({ entry: { job, execution }, title }: { readonly entry: Entry; readonly title: string }) {
+export function Title({
+  entry: { job, execution, problem },
+  title,
+}: {
+  readonly entry: Entry;
+  readonly title: string;
+}) {
+  if (problem !== undefined) return <Link href={problemPath(problem)}>{title}</Link>;
   if (job === undefined) return title;
   return <Link href={execution === undefined ? activityPath(job) : runPath(job, execution)}>{title}</Link>;
 }

@@ -37,8 +37,8 @@ it('the actions of a job list who has started, stopped, changed and paused it, a
     'dora: Acknowledged the problem: new disk',
     'ben: Changed retries',
     'cleo: Stopped the run of 02:10',
-    'ben: Run, stopped',
-    'ann: Run, failed',
+    'ben: Started manually, stopped',
+    'ann: Started manually, failed',
     'ann: Created the job',
   ]);
   expect(get('/v1/jobs/report/actions?since=2027-03-26T02:15:00Z')).toHaveLength(2);

@@ -4,7 +4,7 @@ import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/u
 import { uploadErrorTag } from '../../../../../src/state/nodes/targets.ts';
 import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
 import { jobState } from '../../../../../src/web/format/job-state.ts';
-import { effectOf } from '../../../../../src/web/pages/problems/words.ts';
+import { effectOf, relapseOf, runbookLabel, statusOf } from '../../../../../src/web/pages/problems/words.ts';
 import { missedWords } from '../../../../../src/web/pages/runs/list/missed-words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
@@ -70,7 +70,7 @@ it('the page of a problem has its jobs, log, blocked jobs, runbook and actions, 
       { job: 'load', after: 'extract' },
       { job: 'report', after: 'load' },
     ],
-    runbooks: ['https://wiki/db'],
+    runbooks: [{ runbook: 'https://wiki/db', jobs: ['extract'] }],
   });
   const [{ run: stop }] = get('/v1/problems').causes[0].blocked;
   expect(get(`/v1/runs/${stop}/chain`).runs.map(({ job }: { job: string }) => job)).toEqual([
@@ -338,4 +338,147 @@ it('a job that waits for a retry is shown as waiting, and is no problem yet', ()
   api.state.launch('a', 0);
   for (const record of api.state.running('a')) api.state.finish(record, 'failed');
   expect([jobState(get('/v1/jobs?runs=1')[0]), get('/v1/problems').causes]).toEqual(['waiting', []]);
+});
+
+const succeedOneByOne = (name: string): void => {
+  for (const record of api.state.running(name)) api.state.finish(record, 'success');
+};
+
+it.each([3, 30])('an outage counts each of %i late runs once, and its job is affected since its missed run', (late) => {
+  api.state.setJob('a');
+  const dueMs = wallMs(api.state.nowMs + 1_000);
+  pass(80_000);
+  const item = { name: jobName('a'), scheduleRevision: api.state.job('a').scheduleRevision, next: null };
+  const items = [{ ...item, fromMs: dueMs, toMs: dueMs, count: 1, reason: '' }];
+  api.state.apply({ type: 'missed', items, nowMs: api.state.nowMs });
+  for (let at = 0; at < late; at += 1) api.state.launch('a', at * 1_000 - 50_000, ['n0'], at * 1_000 - 50_000);
+  const id = onlyId();
+  succeedOneByOne('a');
+  expect(get(`/v1/problems/${id}`)).toMatchObject({
+    runs: { missed: 1, late },
+    jobs: [{ problem: { state: 'missed', since: '2026-11-21T07:05:01Z' }, end: { how: 'succeeded' } }],
+  });
+});
+
+const allProblems = (): readonly string[] =>
+  api.state.reader.list('problems').flatMap(({ id, mergedInto }) => (mergedInto === null ? id : []));
+
+/** Launches a run that waits until a node is there. */
+function launchWithoutNode(name: string): void {
+  const { nowMs } = api.state;
+  const item = { name: jobName(name), scheduleRevision: api.state.job(name).scheduleRevision, next: null };
+  const items = [{ ...item, scheduledAtMs: nowMs, targets: [], awaitsNode: true } as const];
+  api.state.apply({ type: 'launch', nowNs: wallNsOf(nowMs), items });
+}
+
+it.each(['before its failure is known', 'while it gets ready', 'until just after its return'])(
+  'runs that wait for a dead node %s belong to its problem',
+  (when) => {
+    api.state.setJob('a', { tags: { gpu: 'yes' }, schedule: '@every 1h' });
+    api.members = [testMember, gpuNode];
+    pass(1_000);
+    launchWithoutNode('a');
+    pass(15_000);
+    if (when === 'before its failure is known') api.watchProblems();
+    api.members = [testMember, { ...gpuNode, status: 'failed' }];
+    const id = onlyId();
+    launchWithoutNode('a');
+    pass(30_000);
+    api.members = [testMember, gpuNode];
+    if (when === 'while it gets ready') {
+      expect(onlyId()).toBe(id);
+      const index = api.state.reader.appliedIndex();
+      api.watchProblems();
+      expect(api.state.reader.appliedIndex()).toBe(index);
+    } else {
+      const over = { nodes: [{ node: gpuNode.name, tags: null }], jobs: [{ job: jobName('a'), found: null }] };
+      api.state.apply({ type: 'recordFindings', nowMs: api.state.nowMs, reports: [], expired: [], ...over });
+    }
+    pass(2_000);
+    api.state.assignAll(['gpu1']);
+    succeedOneByOne('a');
+    const account = get(`/v1/problems/${id}`);
+    expect(account).toMatchObject({
+      runs: { late: 2 },
+      jobs: [{ end: { how: 'succeeded' } }],
+      actions: [{ text: 'The problem was resolved' }],
+    });
+    expect([allProblems(), account.reopened_at]).toEqual([[id], undefined]);
+  },
+);
+
+it('after a relapse, the list and the page have the same time, and the duration omits the time in between', () => {
+  api.state.setJob('a');
+  run('a', 'failed');
+  run('a', 'success');
+  pass(290_000);
+  run('a', 'failed');
+  const id = onlyId();
+  const open = get(`/v1/problems/${id}`);
+  expect(open).toMatchObject({ opened_at: '2026-11-21T07:05:10Z', reopened_at: '2026-11-21T07:10:20Z' });
+  expect(get('/v1/problems').causes).toMatchObject([{ since: open.reopened_at }]);
+  expect(`${statusOf(open)}. ${relapseOf(open)}`).toMatch(/^Open again since .*\d\. It first occurred .*\d\.$/);
+  run('a', 'success');
+  expect(statusOf(get(`/v1/problems/${id}`))).toBe('Resolved after 20 s');
+});
+
+it('a node that fails again is down since its second failure', () => {
+  for (const status of ['failed', 'alive', 'failed'] as const) {
+    pass(60_000);
+    api.members = [testMember, { ...gpuNode, status }];
+    api.watchProblems();
+  }
+  expect(get('/v1/problems').nodes).toMatchObject([{ since: '2026-11-21T07:08:00Z' }]);
+});
+
+it('the problem of a node keeps its lost run, whatever happens to the job afterwards', () => {
+  api.state.setJob('a', { tags: { gpu: 'yes' }, schedule: '@manually' });
+  pass(1_000);
+  api.state.run('a', ['gpu1']);
+  const [execution] = api.state.running('a').map(({ stamp, node }) => `${stamp}-${node}`);
+  api.members = [testMember, { ...gpuNode, status: 'failed' }];
+  for (const record of api.state.running('a')) api.state.finish(record, 'lost', 'execution lost: no contact');
+  const id = onlyId();
+  for (let missed = 0; missed < limits.runsPerAffectedJob; missed += 1) {
+    pass(1_000);
+    api.state.launch('a', 0, []);
+  }
+  api.members = [testMember, gpuNode];
+  run('a', 'success');
+  expect(get(`/v1/problems/${id}`)).toMatchObject({
+    runs: { failed: 1, missed: limits.runsPerAffectedJob },
+    log: { job: 'a', execution, lines: ['execution lost: no contact'] },
+    jobs: [{ failed_execution: execution }],
+    actions: [
+      { text: 'Started manually, lost' },
+      { job: 'a', text: 'The run of 07:05 was lost on gpu1', execution },
+      { text: 'The problem was resolved' },
+    ],
+  });
+  api.send('DELETE', '/v1/jobs/a/executions');
+  expect(get(`/v1/problems/${id}`).log).toBeNull();
+});
+
+it('the error and the first runbook are those of a job that is still affected', () => {
+  for (const name of ['a', 'b', 'c', 'd']) {
+    api.state.setJob(name, { metadata: { runbook: name === 'b' ? 'https://wiki/z' : 'https://wiki/db' } });
+    run(name, 'failed');
+  }
+  for (const name of ['a', 'c', 'd']) run(name, 'success');
+  const { log, runbooks } = get(`/v1/problems/${onlyId()}`);
+  expect(log.job).toBe('b');
+  expect(runbooks.map(({ jobs }: { jobs: string[] }) => runbookLabel(jobs))).toEqual([
+    'Runbook of b',
+    'Runbook of d, c and 1 more',
+  ]);
+});
+
+it('the activity has the note of an acknowledgement, and its problem', () => {
+  api.state.setJob('a');
+  run('a', 'failed');
+  const id = onlyId();
+  const headers = personWithRoles(api, ['admin', '']);
+  api.send('PUT', `/v1/problems/${id}/acknowledgement`, { headers, body: JSON.stringify({ note: 'restarts' }) });
+  const [entry] = JSON.parse(textOf(api.send('GET', '/v1/activity?search=acknowledged', { headers }))).entries;
+  expect(entry).toMatchObject({ text: 'Problem acknowledged: a (restarts)', problem: id });
 });

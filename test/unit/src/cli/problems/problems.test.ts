@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { nodeName } from '../../../../../src/common/units.ts';
+import { nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { testMember } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 
@@ -49,6 +49,26 @@ it('carillon problems show prints the jobs, the error, the blocked jobs and what
   ])
     expect(out).toMatch(line);
   expect((await api.cli(['problems', 'show', 'other'])).error).toContain('The problem does not exist');
+});
+
+it('carillon problems show has the time of a relapse, the jobs of each runbook, and no name without a token', async () => {
+  const { state } = api.harness;
+  const end = (name: string, outcome: 'failed' | 'success'): void => {
+    state.nowMs = wallMs(state.nowMs + 60_000);
+    state.run(name);
+    for (const record of state.running(name)) state.finish(record, outcome, 'exit status 1\ndb-4 is full\n');
+  };
+  for (const name of ['a', 'b']) {
+    state.setJob(name, { metadata: { runbook: `https://wiki/${name}` } });
+    end(name, 'failed');
+    if (name === 'a') end(name, 'success');
+  }
+  const [id = '', since] = (await api.cli(['problems', 'list'])).out.split('\n')[1]?.split(/ +/) ?? [];
+  await api.cli(['problems', 'acknowledge', id]);
+  const { out } = await api.cli(['problems', 'show', id]);
+  expect(out).toContain(`\nOpen again since ${since}. It first occurred at `);
+  expect(out).toContain('\nSomebody is working on it since ');
+  expect(out).toContain('\nRunbook of b: https://wiki/b\nRunbook of a: https://wiki/a\n');
 });
 
 it('carillon problems lists and acknowledges a node that is down', async () => {
