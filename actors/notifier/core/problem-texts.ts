@@ -161,7 +161,9 @@ function describeTimes(
   const cameBack = `The problem came back at ${since} (${times.zone.name}). It first occurred at ${first}.`;
   if (items.length === 1) return problem.relapse === undefined ? [] : [cameBack];
   // The jobs of one recipient can recover and fail again while those of others keep the problem open.
-  const again = times.at(wallMs(items.reduce((ms, { affected }) => Math.min(ms, affected.sinceMs), problem.lastMs)));
+  const again = times.at(
+    wallMs(items.reduce<number>((ms, { affected }) => Math.min(ms, affected.sinceMs), problem.lastMs)),
+  );
   return [
     problem.relapse === undefined ? `The problem began at ${first} (${times.zone.name}).` : cameBack,
     ...(sequel === 'relapse' && again !== since ? [`These jobs have been affected again since ${again}.`] : []),

@@ -477,8 +477,7 @@ it('the activity has the note of an acknowledgement, and its problem', () => {
   api.state.setJob('a');
   run('a', 'failed');
   const id = onlyId();
-  const headers = personWithRoles(api, ['admin', '']);
-  api.send('PUT', `/v1/problems/${id}/acknowledgement`, { headers, body: JSON.stringify({ note: 'restarts' }) });
-  const [entry] = JSON.parse(textOf(api.send('GET', '/v1/activity?search=acknowledged', { headers }))).entries;
-  expect(entry).toMatchObject({ text: 'Problem acknowledged: a (restarts)', problem: id });
+  api.signature = { by: { who: 'ann', from: '10.1.2.3', atMs: api.state.nowMs } };
+  acknowledge(id, { note: 'restarts' });
+  expect(get('/v1/activity').entries).toMatchObject([{ text: 'Problem acknowledged: a (restarts)', problem: id }]);
 });
