@@ -85,7 +85,8 @@ describe('tasks of users', needsBrowser, () => {
         const problem = problemOn(page);
         await problem.getByText('Failed 2 times in a row').waitFor();
         await problem.getByText('Nobody has acknowledged this problem.').waitFor();
-        await problem.getByRole('listitem').filter({ hasText: 'oli' }).getByText('Started manually, failed').waitFor();
+        const activity = page.getByRole('region', { name: 'Activity' });
+        await activity.getByRole('listitem').filter({ hasText: 'oli' }).getByText('Started manually, failed').waitFor();
         const runbook = problem.getByRole('link', { name: 'Runbook' });
         expect(await runbook.getAttribute('href')).toBe('https://wiki.example.com/invoices');
 
@@ -96,7 +97,7 @@ describe('tasks of users', needsBrowser, () => {
         await dialog.getByLabel('Your name').fill('Mira');
         await dialog.getByRole('button', { name: 'Acknowledge' }).click();
         await problem.getByText(/^Mira is working on it since \d\d:\d\d, until .*08:00: restarting db-4$/).waitFor();
-        await problem
+        await activity
           .getByRole('listitem')
           .filter({ hasText: /Acknowledged the problem until .*08:00/ })
           .waitFor();

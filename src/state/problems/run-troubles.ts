@@ -250,7 +250,9 @@ export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: 
   problems.affect(
     problem,
     { job: job.name, ...times, formerState, isAftermath },
-    ({ recovery: _, ...before }, next) => {
+    ({ recovery, ...part }, next) => {
+      // If the job has succeeded in between, its earlier runs are no longer a reason for the problem.
+      const before = recovery === undefined ? part : { ...part, failures: 0, misses: 0 };
       const revision = nowMs === null ? 0 : next;
       const isSideEffect = total === 'late' && before.failures + before.misses > 0;
       const endsWithSuccess = total !== 'late' || kind === 'outage' || kind === 'node';
