@@ -247,34 +247,28 @@ export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: 
         ? { sinceMs, atMs: wallMs(Math.max(run.atMs, nowMs ?? 0)) }
         : { sinceMs: problem.openedMs, atMs: problem.lastMs };
   const formerState = nowMs === null ? run.state : undefined;
-  problems.affect(
-    problem,
-    { job: job.name, ...times, formerState, isAftermath },
-    ({ recovery, ...part }, next) => {
-      // If the job has succeeded in between, its earlier runs are no longer a reason for the problem.
-      const before = recovery === undefined ? part : { ...part, failures: 0, misses: 0 };
-      const revision = nowMs === null ? 0 : next;
-      const isSideEffect = total === 'late' && before.failures + before.misses > 0;
-      const endsWithSuccess = total !== 'late' || kind === 'outage' || kind === 'node';
-      const isFirst = hasPaused || (before.firstRevision === null && isWorthTelling);
-      // When a job is enabled again, its problem may still have the runs from before it was disabled.
-      const last = before.runs.at(-1);
-      const isCounted = nowMs === null && last !== undefined && run.atMs <= last.atMs && run.runStamp <= last.runStamp;
-      return {
-        ...before,
-        // The runs of an outage aren't recorded in the order of their due times.
-        sinceMs: isOutage ? wallMs(Math.min(before.sinceMs, sinceMs)) : before.sinceMs,
-        awaits: endsWithSuccess ? 'success' : (before.awaits ?? 'punctual_run'),
-        totals: { ...before.totals, [total]: before.totals[total] + (isCounted ? 0 : run.count) },
-        failures: before.failures + Number(total === 'failed'),
-        misses: before.misses + (total === 'missed' ? run.count : 0),
-        runs: isCounted ? before.runs : [...before.runs, run].slice(-limits.runsPerAffectedJob),
-        ...(isSideEffect
-          ? {}
-          : { latest: evidence, revision, firstRevision: isFirst ? revision : before.firstRevision }),
-      };
-    },
-  );
+  problems.affect(problem, { job: job.name, ...times, formerState, isAftermath }, ({ recovery, ...part }, next) => {
+    // If the job has succeeded in between, its earlier runs are no longer a reason for the problem.
+    const before = recovery === undefined ? part : { ...part, failures: 0, misses: 0 };
+    const revision = nowMs === null ? 0 : next;
+    const isSideEffect = total === 'late' && before.failures + before.misses > 0;
+    const endsWithSuccess = total !== 'late' || kind === 'outage' || kind === 'node';
+    const isFirst = hasPaused || (before.firstRevision === null && isWorthTelling);
+    // When a job is enabled again, its problem may still have the runs from before it was disabled.
+    const last = before.runs.at(-1);
+    const isCounted = nowMs === null && last !== undefined && run.atMs <= last.atMs && run.runStamp <= last.runStamp;
+    return {
+      ...before,
+      // The runs of an outage aren't recorded in the order of their due times.
+      sinceMs: isOutage ? wallMs(Math.min(before.sinceMs, sinceMs)) : before.sinceMs,
+      awaits: endsWithSuccess ? 'success' : (before.awaits ?? 'punctual_run'),
+      totals: { ...before.totals, [total]: before.totals[total] + (isCounted ? 0 : run.count) },
+      failures: before.failures + Number(total === 'failed'),
+      misses: before.misses + (total === 'missed' ? run.count : 0),
+      runs: isCounted ? before.runs : [...before.runs, run].slice(-limits.runsPerAffectedJob),
+      ...(isSideEffect ? {} : { latest: evidence, revision, firstRevision: isFirst ? revision : before.firstRevision }),
+    };
+  });
   if (isOutage && problem.jobs === 0 && nowMs !== null) takeOverInterrupted(problems, problem.id, nowMs);
   return problem.id;
 }
