@@ -9,6 +9,11 @@ it('carillon run prints a long output completely, or says how much is missing', 
     const { code, out, error } = await run(node, node.dataDir, ['run', 'big']);
     const missing = Number(/([\d,]+) bytes of the output are missing/.exec(error)?.[1]?.replaceAll(',', '') ?? 0);
     const whole = Array.from({ length: 60_000 }, (_, at) => `${at + 1}\n`).join('');
-    expect([code, out.length + missing, out.slice(-12)]).toEqual([0, whole.length, whole.slice(-12)]);
+    // If the client is too slow, a note takes the place of the skipped bytes. It may add a line break before itself.
+    const parts = out.split(/^\[carillon: \d+ bytes were skipped\]\n/m);
+    const addedBytes = parts.join('').length + missing - whole.length;
+    expect([code, out.slice(-12)]).toEqual([0, whole.slice(-12)]);
+    expect(addedBytes).toBeGreaterThanOrEqual(0);
+    expect(addedBytes).toBeLessThan(parts.length);
   });
 });
