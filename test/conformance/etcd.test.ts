@@ -163,7 +163,7 @@ describe.each(benches.filter(({ isThere }) => isThere))('etcd: $name', ({ makeBe
         seen.push(change.type === 'put' ? `${change.record.key}=${text(change.record.value)}` : `no ${change.key}`);
       }
     });
-    const until = (last: string) => bench.until(`${last} in ${seen}`, () => seen.at(-1) === last);
+    const until = (change: string) => bench.until(change, () => seen.includes(change));
     return { seen, revisions, until, close: () => watching.close() };
   }
 
@@ -302,6 +302,7 @@ describe.each(benches.filter(({ isThere }) => isThere))('etcd: $name', ({ makeBe
     bench.goOn();
     await write(put('c', '1'));
     await changes.until('c=1');
+    // etcd may still execute the write that has timed out, even after the later one.
     expect(changes.seen.filter((change) => change !== 'b=1')).toEqual(['a=1', 'c=1']);
   });
 
@@ -406,16 +407,17 @@ describe('the etcd client', needs('etcd'), () => {
     // Small values, because large ones need contiguous free pages. If there are none, the file grows even though it has
     // enough free space.
     const value = new Uint8Array(128 << 10);
+    const write = (change: EtcdChange) =>
+      new Promise((answer) => client.transact({ compare: [], changes: [change] }, answer));
     const inUse = async (): Promise<number> => {
+      // etcd only frees the pages of a compaction during a later write.
+      await write(put('other', ''));
       const answer = await fetch(`${server.endpoint}/metrics`);
       return Number(/^etcd_mvcc_db_total_size_in_use_in_bytes (\S+)$/m.exec(await answer.text())?.[1]);
     };
     for (let written = 0; written < 2 * quotaBytes; written += value.length) {
       await waitUntil(async () => (await inUse()) < quotaBytes / 4, { what: 'etcd compacts', deadlineMs: 30_000 });
-      const outcome = await new Promise((answer) => {
-        client.transact({ compare: [], changes: [{ type: 'put', key: 'entry', value }] }, answer);
-      });
-      expect(outcome).toMatchObject({ type: 'done' });
+      expect(await write({ type: 'put', key: 'entry', value })).toMatchObject({ type: 'done' });
     }
     const space = await new Promise((answer) => client.measureSpace(answer));
     expect(space).toEqual({ usedBytes: expect.any(Number), inUseBytes: expect.any(Number), quotaBytes });
