@@ -164,8 +164,7 @@ describe('tasks of users', needsBrowser, () => {
       expect(refused.headers['carillon-error']).toContain(`the node ${name} starts no new jobs`);
       await page.goto('/ui/problems');
       const problem = page.getByRole('listitem').filter({ hasText: `The node ${name} starts no new jobs` });
-      // On a busy machine, the leader rests for up to 30 s between its searches for jobs that can't run.
-      await problem.getByRole('link', { name: 'View nodes' }).click({ timeout: 75_000 });
+      await problem.getByRole('link', { name: 'View nodes' }).click();
       if (isPhone) await page.goto(`/ui/nodes?node=${name}`);
       await page.getByRole('button', { name: `Start new runs again on ${name}` }).click();
       await page.getByText(/^No new runs since/).waitFor({ state: 'detached' });

@@ -56,9 +56,11 @@ export function hasNode(tags: StringMap | null, live: LiveTags): boolean {
   return nodes.some((own) => matchesTags(wanted, own));
 }
 
+export const cordonEffect = (node: string): string => `the node ${node} starts no new jobs`;
+
 /** Explains why no executions start on a node. */
 export const cordonText = ({ node, by, sinceMs }: Cordon): string =>
-  `the node ${node} starts no new jobs, because ${by} cordoned it on ${secondOf(sinceMs)}. To undo this: carillon uncordon ${node}`;
+  `${cordonEffect(node)}, because ${by} cordoned it on ${secondOf(sinceMs)}. To undo this: carillon uncordon ${node}`;
 
 /** The part of a job that determines on which nodes it can run. */
 export type PlacedJob = Parameters<typeof neededTags>[0];

@@ -11,8 +11,9 @@ import {
 } from '../../common/units.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
+import { cordonEffect } from '../nodes/live-tags.ts';
 import { matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
-import { describeReason, reasonText } from '../runs/explanations/reason-texts.ts';
+import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
@@ -106,7 +107,7 @@ export function troubleOfMiss(job: JobRecord, { reason, fromMs, toMs, count }: R
   const trouble = (cause: ProblemCause): Trouble => ({ cause, evidence, sinceMs: fromMs });
   if (reason.code === 'not_in_time') return trouble(causeOf('no_server', ['missed'], ''));
   if (reason.code === 'no_targets') return trouble(causeOfMissingNode(job));
-  if (reason.code === 'node_cordoned') return trouble(causeOfMissingNode(job, describeReason(reason)));
+  if (reason.code === 'node_cordoned') return trouble(causeOfMissingNode(job, ...reason.values.map(cordonEffect)));
   return trouble(reason.code === 'quarantined' ? causeOf('quarantine') : causeOfObstacle(reason));
 }
 
