@@ -9,6 +9,7 @@ import { logSuite } from './log.ts';
 import { mailboxSuite } from './mailbox.ts';
 import { memorySuite } from './memory.ts';
 import { nextSuite } from './next.ts';
+import { outageSuite } from './outage.ts';
 import { restartSuite } from './restart.ts';
 import { restoreSuite } from './restore.ts';
 import { threadsSuite } from './threads.ts';
@@ -25,6 +26,7 @@ export const suites: readonly Suite[] = [
   threadsSuite,
   listsSuite,
   launchesSuite,
+  outageSuite,
   latenessSuite,
   restartSuite,
   restoreSuite,

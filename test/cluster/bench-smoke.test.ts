@@ -70,6 +70,7 @@ const names = [
   'threads',
   'lists',
   'launches',
+  'outage',
   'lateness',
   'restart',
   'restore',
@@ -78,7 +79,7 @@ const names = [
   'etcd',
 ];
 /** Suites that all start several nodes in a similar way. They only run with `BENCH=all`, because they take long. */
-const similar = ['threads', 'lists', 'launches', 'lateness', 'restart', 'restore', 'memory', 'cluster', 'etcd'];
+const similar = names.slice(names.indexOf('threads'));
 const hasAll = process.env.BENCH === 'all';
 const suites = hasAll ? names : names.filter((name) => !similar.includes(name));
 
