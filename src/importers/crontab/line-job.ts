@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { JsonObject } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { hasUnknownSunday, sixFieldsOfBusybox } from '../../schedule/busybox.ts';
@@ -8,10 +9,11 @@ import { nodeTag } from '../../state/nodes/targets.ts';
 import { readRecipient } from '../../state/notifications/recipients.ts';
 import { findPasswordsInVariable, maskPasswords } from '../../state/secrets/masked-command.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { anacronTimingOf, waitForAllowedHours } from './anacron-times.ts';
 import { type CronKind, type Limit, limitCommands, servicePath } from './cron-environment.ts';
 import { cronJobName, legal } from './cron-job-names.ts';
 import { serviceUmask } from './cron-umask.ts';
-import { carriageReturn, opensSession, periods, splitAtPercent } from './crontab.ts';
+import { carriageReturn, opensSession, splitAtPercent } from './crontab.ts';
 import { bytesOf, hasForeignBytes, readable, shellWord } from './foreign-bytes.ts';
 import { defaultOwner, type OwnerRule, ownerByRules } from './job-owners.ts';
 import { withLock } from './machine-lock.ts';
@@ -150,7 +152,8 @@ const isAnacron = (line: TrackedValue): boolean => line.at('anacron').isSet;
 const textsIn = (list: TrackedValue): readonly string[] => list.items().map((item) => item.text());
 
 /** Returns the job's keys `schedule`, `timezone` and `catchup`. */
-function timingOf(line: TrackedValue, { number }: LinePlace, { cron, source }: CrontabOrigin): JsonObject {
+function timingOf(line: TrackedValue, { number }: LinePlace, origin: CrontabOrigin): JsonObject {
+  const { cron, source } = origin;
   const fields = textsIn(line.at('schedule'));
   const zone = line.at('CRON_TZ').text();
   if (zone !== '' && cron.kind !== 'cronie')
@@ -160,8 +163,7 @@ function timingOf(line: TrackedValue, { number }: LinePlace, { cron, source }: C
     );
   const timezone = zoneOf(zone, cron);
   if (cron.kind !== 'cronie') line.at('RANDOM_DELAY').harmless('only cronie reads it');
-  else line.at('RANDOM_DELAY').report('RANDOM_DELAY is not imported: the jobs always start with the shortest delay');
-  if (isAnacron(line)) return { ...anacronTimingOf(line, fields), timezone };
+  if (isAnacron(line)) return { ...anacronTimingOf(line, fields, randomDelayMinutes(line, origin)), timezone };
   line.harmlessKeys({ 'only anacron reads it': ['START_HOURS_RANGE', 'PREFERRED_HOUR', 'NO_MAIL_OUTPUT'] });
   const translated = translateSchedule(fields, cron.kind);
   if (!translated.ok) throw new Refusal(translated.reason);
@@ -173,31 +175,15 @@ function timingOf(line: TrackedValue, { number }: LinePlace, { cron, source }: C
   return { schedule: zonedSchedule(translated.schedule), timezone };
 }
 
-/** The job starts at the earliest time at which anacron may start it, and catches up if the machine was off. */
-function anacronTimingOf(line: TrackedValue, [minute, usualHour, ...date]: readonly string[]): JsonObject {
-  const period = line.at('anacron', 'period').text();
-  const days = periods.get(period) ?? Number(period);
-  if (days > 7 && !periods.has(period))
-    throw new Refusal(
-      `anacron runs this every ${days} days: write ${days === 365 ? '@yearly' : '@monthly'} instead, or create a job with the schedule "@every ${days * 24}h"`,
-    );
-  const range = line.at('START_HOURS_RANGE');
-  const [, from = usualHour, until] = /^(\d+)-(\d+)$/.exec(range.text()) ?? [];
-  if (range.isSet && until === undefined) throw range.invalid('a range of hours, such as 3-22');
-  const firstHour = line.at('PREFERRED_HOUR').count() ?? Number(from);
-  const hour = firstHour + Math.floor((line.at('anacron', 'delayMinutes').count() ?? 0) / 60);
-  if (hour > 23) throw new Refusal('anacron starts this on the next day: use a shorter delay');
-  if (!range.isSet && !line.at('PREFERRED_HOUR').isSet)
-    line.note(
-      `Anacron has no fixed times, so its jobs start at ${from}:00, plus their delay. For another hour, set PREFERRED_HOUR in the file`,
-    );
-  const endsToday = until !== undefined && days === 1;
-  if (range.isSet && !endsToday)
-    line.note(
-      'If a weekly or monthly job of anacron is missed, it is started later, even outside of START_HOURS_RANGE',
-    );
-  const windowHours = endsToday ? Math.max(1, Number(until) - firstHour) : Math.min(days, 30) * 24;
-  return { schedule: [0, minute, hour, ...date].join(' '), catchup: { policy: 'once', window: `${windowHours}h` } };
+/**
+ * With `RANDOM_DELAY`, hosts don't all start a line at the same time. Cronie chooses a fraction of it when it starts.
+ * Here, the fraction is derived from the host's name, so that each import has the same result.
+ */
+function randomDelayMinutes(line: TrackedValue, { cron, host }: CrontabOrigin): number {
+  if (cron.kind !== 'cronie') return 0;
+  const maxMinutes = line.at('RANDOM_DELAY').count() ?? 0;
+  if (maxMinutes > 24 * 60) throw line.at('RANDOM_DELAY').invalid('at most 1440 minutes');
+  return Math.floor((maxMinutes * createHash('sha256').update(host).digest().readUInt16BE()) / 2 ** 16);
 }
 
 /** Cron sends the output of a line to addresses and local users. BusyBox only sends emails if MAILTO is set. */
@@ -316,8 +302,11 @@ function configOf(
     .filter(([, value]) => needsShell(value))
     .map(([name, value]) => (isCsh ? `setenv ${name} ${shellWord(value)}; ` : `export ${name}=${shellWord(value)}; `));
   const env = [...all].filter(([, value]) => !needsShell(value)).map((pair) => pair.join('='));
+  const delaySeconds = randomDelayMinutes(line, origin) * 60;
   // If the home directory is unknown here, the shell finds it, because `su` sets HOME on the node.
-  const start = isAnacron(line) ? anacronCondition(command, cron) : home === null ? 'cd; ' : '';
+  const start = isAnacron(line)
+    ? `${anacronCondition(command, cron)}${waitForAllowedHours(line, cron.timezone)}`
+    : `${delaySeconds === 0 ? '' : `sleep ${delaySeconds}; `}${home === null ? 'cd; ' : ''}`;
   const text = command.trimEnd();
   const umask = session.umask === serviceUmask ? '' : `umask ${session.umask.toString(8).padStart(3, '0')}; `;
   const preparation = `${limitCommands(session.limits)}${umask}${exports.join('')}${start}`;

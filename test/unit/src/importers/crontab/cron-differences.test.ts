@@ -1,7 +1,9 @@
+import { spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { needsOf } from '../../../../../src/importers/crontab/job-needs.ts';
 import { withoutLock } from '../../../../../src/importers/crontab/machine-lock.ts';
 import { findServerZone } from '../../../../../src/schedule/time-zones.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
@@ -564,10 +566,21 @@ describe('options and settings in a crontab', () => {
   });
 
   it('those that change nothing about the runs are listed or reported', async () => {
-    const { jobs, out, error } = await importOf('MAILFROM=a@example.com\nRANDOM_DELAY=5\n-* * * * * report\n', cronie);
+    const { jobs, out, error } = await importOf('MAILFROM=a@example.com\n-* * * * * report\n', cronie);
     expect(jobs).toHaveLength(1);
     expect(out).toContain('# Left out: prefix (a hyphen before the schedule');
-    expect(error).toMatch(/RANDOM_DELAY is not imported.*\nMAILFROM is not imported/);
+    expect(error).toContain('MAILFROM is not imported');
+  });
+
+  it("with cronie's RANDOM_DELAY, each host has its own fixed delay", async () => {
+    const crontab = 'RANDOM_DELAY=45\n0 3 * * * report\n1 5 daily report\n';
+    const startsOn = async (host: string, kind = 'cronie') => {
+      const { jobs } = await importOf(crontab, { flags: ['--cron', kind, '--host', host] });
+      return jobs.map(({ schedule, executor_config }) => `${schedule}: ${executor_config.command}`);
+    };
+    expect(await startsOn('web1')).toEqual(['0 0 3 * * *: sleep 1020; report', '0 22 3 * * *: report']);
+    expect(await startsOn('web2')).toEqual(['0 0 3 * * *: sleep 180; report', '0 8 3 * * *: report']);
+    expect(await startsOn('web1', 'debian')).toEqual(['0 0 3 * * *: report', '0 5 3 * * *: report']);
   });
 
   it.each([
@@ -576,19 +589,54 @@ describe('options and settings in a crontab', () => {
     ['MLS_LEVEL=s1\n* * * * * report', 'no counterpart for MLS_LEVEL'],
     ['30 5 monthly report', 'every 30 days: write @monthly'],
     ['START_HOURS_RANGE=night\n1 5 daily report', 'must be a range of hours'],
+    ['START_HOURS_RANGE=22-3\n1 5 daily report', 'must be a range of hours'],
+    ['START_HOURS_RANGE=3-22\nPREFERRED_HOUR=23\n1 5 daily report', 'must be an hour from 3 to 21'],
   ])('refuses %j', async (crontab, reason) => {
     expect(await importOf(`${crontab}\n`)).toMatchObject({ jobs: [], error: expect.stringContaining(reason) });
   });
 
   it.each([
     ['1 5 daily report', '0 5 3 * * *', '24h'],
-    ['START_HOURS_RANGE=6-8\n1 75 daily report', '0 15 7 * * *', '2h'],
-    ['PREFERRED_HOUR=12\n7 5 weekly report', '0 5 12 * * 0', '168h'],
+    ['START_HOURS_RANGE=6-8\n1 75 daily report', '0 15 7 * * *', '45m'],
+    ['START_HOURS_RANGE=6-8\n1 130 daily report', '0 10 7 * * *', '50m'],
+    ['START_HOURS_RANGE=3-22\n7 25 weekly report', '0 25 3 * * 0', '162h35m'],
+    ['PREFERRED_HOUR=12\n7 5 weekly report', '0 5 12 * * 0', '144h55m'],
   ])('anacron runs %j at %s, or up to %s later', async (crontab, schedule, window) => {
     expect((await importOf(`${crontab}\n`)).jobs).toMatchObject([{ schedule, catchup: { window } }]);
   });
 
   it('anacron sends no emails with NO_MAIL_OUTPUT', async () => {
     expect((await importOf('NO_MAIL_OUTPUT=1\n1 5 daily report\n')).jobs[0]).not.toHaveProperty('notify');
+  });
+});
+
+describe('a missed job of anacron', () => {
+  /** Runs the job at this hour, with a clock that each `sleep` advances by an hour. Returns when its command starts. */
+  async function startHourOf(settings: string, period: string, hour: number): Promise<string> {
+    const { jobs } = await importOf(`${settings}\n${period} 5 report date +%H\n`);
+    const clock = `now=${hour}; date() { printf %02d "$now"; }; sleep() { now=$(((now + 1) % 24)); }; `;
+    const script = `${clock}${jobs[0]?.executor_config.command}`;
+    const { stdout, stderr } = spawnSync('/bin/sh', ['-c', script], { encoding: 'utf8', timeout: 30_000 });
+    return stdout + stderr;
+  }
+
+  it.each([
+    ['START_HOURS_RANGE=3-22', '7', 2, '03'],
+    ['START_HOURS_RANGE=3-22', '7', 3, '03'],
+    ['START_HOURS_RANGE=3-22', '7', 8, '08'],
+    ['START_HOURS_RANGE=3-22', '7', 21, '21'],
+    ['START_HOURS_RANGE=3-22', '@monthly', 22, '03'],
+    ['PREFERRED_HOUR=9', '7', 10, '09'],
+    ['TZ=Asia/Tokyo\nSTART_HOURS_RANGE=9-24', '@yearly', 0, '09'],
+    ['MAILTO=root', '7', 23, '23'],
+  ])('with %j and the period %s, a catch-up at hour %i starts at hour %s', async (settings, period, hour, start) => {
+    expect(await startHourOf(settings, period, hour)).toBe(start);
+  });
+
+  it('needs no note, and the check before a switch still finds its program', async () => {
+    const { jobs, error } = await importOf('START_HOURS_RANGE=3-22\n1 5 daily /srv/a\n7 25 weekly /srv/b\n');
+    expect(error).not.toContain('START_HOURS_RANGE');
+    expect(jobs[0]?.executor_config.command).toBe('/srv/a');
+    expect(needsOf({ ...jobs[1] }).map(({ what }) => what)).toContain('the program /srv/b');
   });
 });
