@@ -80,7 +80,7 @@ function convert(
   const after = afterOf(event, data);
   if (after !== null && schedule !== '@manually')
     throw new Refusal('it runs both on a schedule and after other events, but a job does only one: copy the event');
-  if (schedule !== '@manually' && !event.at('timezone').isSet && usualZone === undefined)
+  if (schedule !== '@manually' && !event.at('timezone').isSet && (period.timezone ?? usualZone) === undefined)
     event.note(sharedTexts.timezone);
   const inherited = (key: string): string => {
     const [own = '', general = ''] = [event, category].map((one) =>

@@ -1,9 +1,13 @@
+import { SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import type { JsonObject } from '../../encoding/json-object.ts';
 import { writeValues } from '../../schedule/wrapped-ranges.ts';
 import { sharedTexts, withoutEmpty } from '../foreign-jobs.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
 
-/** Returns the job's keys `schedule`, `starts_at` and `expires_at`. All but `timing` only exist in cronicle-edge. */
+/**
+ * Returns the job's keys `schedule`, `starts_at` and `expires_at`, and `timezone` if the event's own doesn't apply. All
+ * settings but `timing` only exist in cronicle-edge.
+ */
 export function readTiming(event: TrackedValue): JsonObject {
   event.at('ticks').refuse('it has extra ticks: remove them, and add their times to the schedule of the job');
   if (
@@ -24,6 +28,8 @@ export function readTiming(event: TrackedValue): JsonObject {
     atMs === 0 ? '' : (new Date(atMs).toJSON()?.replace('.000', '') ?? 'invalid');
   return withoutEmpty({
     schedule: timing.isMap ? cronOf(timing) : isInterval ? everyOf(event, interval, intervalStart) : '@manually',
+    // Cronicle counts an interval in Unix time, so daylight saving time must not move it.
+    timezone: isInterval && intervalStart > 0 ? 'UTC' : null,
     starts_at: timeOf(Math.max(startMs, isInterval ? intervalStart * 1_000 : 0)),
     expires_at: timeOf(endMs),
   });
@@ -35,8 +41,19 @@ export const countOf = (value: TrackedValue): number => (value.text() === 'false
 function everyOf(event: TrackedValue, seconds: number, startSeconds: number): string {
   if (seconds % 60 !== 0 || startSeconds % 60 !== 0)
     throw new Refusal('Cronicle only checks its interval once a minute: use whole minutes');
-  event.note('its interval is counted from the time at which the job is created, so it runs at other minutes');
-  return seconds % 3_600 === 0 ? `@every ${seconds / 3_600}h` : `@every ${seconds / 60}m`;
+  const every = seconds % 3_600 === 0 ? `@every ${seconds / 3_600}h` : `@every ${seconds / 60}m`;
+  if (startSeconds === 0) {
+    event.note('its interval has no start, so it is counted from the time at which the job is created');
+    return every;
+  }
+  const first = new Date((startSeconds % seconds) * 1_000);
+  if (seconds === SECONDS_PER_DAY) return `0 ${first.getUTCMinutes()} ${first.getUTCHours()} * * *`;
+  if (seconds === 7 * SECONDS_PER_DAY)
+    return `0 ${first.getUTCMinutes()} ${first.getUTCHours()} * * ${weekdayNames[first.getUTCDay()]}`;
+  if (SECONDS_PER_DAY % seconds === 0) return `${every} from ${first.toISOString().slice(11, 16)}`;
+  throw new Refusal(
+    `its interval is counted from interval_start, but Carillon would count ${every} from the time at which the job is created: use an interval that divides a day, or remove interval_start from the file`,
+  );
 }
 
 /** Returns the numbers in a list of the timing. Null if all values are allowed. */

@@ -211,6 +211,7 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     [{ ticks: '12:30' }, 'extra ticks'],
     [{ timing: false, repeat: 30 }, 'starts again'],
     [{ timing: false, interval: 90 }, 'whole minutes'],
+    [{ timing: false, interval: 420, interval_start: 60 }, 'use an interval that divides a day'],
     [{ start_time: 2000, end_time: 1000 }, 'is suspended'],
     [{ timing: false, chain: 'e1' }, 'itself as parent'],
     [{ chain: 'e1' }, 'both on a schedule and after other events'],
@@ -275,6 +276,19 @@ describe('carillon jobs import, with an export of Cronicle', () => {
         executor_config: { env: 'ARG1=eu,ARG2=7' },
       },
     ]);
+  });
+
+  it.each([
+    [900, '@every 15m from 00:07', ['01T14:37', '01T14:52', '01T15:07']],
+    [288 * 60, '@every 288m from 00:13', ['01T14:37', '01T19:25', '02T00:13']],
+    [86_400, '0 37 14 * * *', ['01T14:37', '02T14:37', '03T14:37']],
+    [7 * 86_400, '0 37 14 * * MON', ['01T14:37', '08T14:37', '15T14:37']],
+  ])('an interval of %i seconds keeps the times of its start: %s', async (interval, schedule, times) => {
+    const start = Date.UTC(2030, 6, 1, 14, 37) / 1_000;
+    const { jobs, error } = await imported(exported(event({ timing: false, interval, interval_start: start })));
+    expect(jobs).toMatchObject([{ schedule, timezone: 'UTC' }]);
+    expect(error).toContain(`Next: ${times.map((time) => `2030-07-${time}:00Z`).join(', ')}\n`);
+    expect(error).not.toContain('is counted from');
   });
 
   it('converts a chain to "after" in the next job', async () => {
