@@ -38,7 +38,9 @@ function recipientsOf(entry: TrackedValue): readonly string[] {
     return wordsIn(email.at('recipients').text());
   });
   const urls = [entry, ...entry.at('webhook').items()].flatMap((webhook) => {
-    for (const key of ['format', 'httpMethod']) webhook.at(key).report(sharedTexts.webhook);
+    webhook.at('format').report(sharedTexts.webhook);
+    if (webhook.at('httpMethod').text().toLowerCase() === 'get')
+      throw new Refusal('its webhook is called with GET, but Carillon sends POST, which may be rejected: select POST');
     return webhook
       .at('urls')
       .text()

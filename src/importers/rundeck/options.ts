@@ -65,11 +65,7 @@ function readOption(name: string, option: TrackedValue, zones: Zones): JobOption
   const usual = defaultOf(option).text() || (hasAll ? values.join(delimiter) : '');
   const isEnforced = option.either('enforced', 'enforcedvalues').flag();
   const hasChoices = isEnforced && !isMultiple && values.length > 0;
-  const unchecked =
-    'Carillon accepts any text for options with a regex, with several values, or with values from a URL';
-  if (isEnforced && isMultiple) option.note(unchecked);
-  for (const key of ['regex', 'valuesUrl', 'configRemoteUrl', 'optionValuesPluginType'])
-    option.at(key).report(unchecked);
+  refuseChecks(name, option, isEnforced, isMultiple);
   const suggestions = hasChoices || values.length === 0 ? '' : `For example: ${values.join(', ')}`;
   const declaration = withoutEmpty({
     name: param,
@@ -79,6 +75,23 @@ function readOption(name: string, option: TrackedValue, zones: Zones): JobOption
     required: isRequired || null,
   });
   return { name, param, knownValues: [usual, ...values], isRequired, declaration, secret: null };
+}
+
+/** A parameter can only be limited to a fixed list, so a job would accept values for which Rundeck starts no run. */
+function refuseChecks(name: string, option: TrackedValue, isEnforced: boolean, isMultiple: boolean): void {
+  const sources = ['valuesUrl', 'configRemoteUrl', 'optionValuesPluginType'];
+  if (isEnforced && (isMultiple || sources.some((key) => option.at(key).isSet)))
+    throw new Refusal(
+      `the option ${name} is limited to several values of a list, or to values from a URL or plugin, but Carillon would accept any text: remove the restriction, and check the value in the step`,
+    );
+  option.harmlessKeys({ 'it only affects the form in Rundeck': sources });
+  if (isEnforced) option.at('regex').harmless('Rundeck ignores it if the values are enforced');
+  else
+    option
+      .at('regex')
+      .refuse(
+        `the option ${name} must match a regex, but Carillon would accept any text: remove the regex, and check the value in the step`,
+      );
 }
 
 /** Rundeck exports the default as `value`, but also accepts its internal name. */

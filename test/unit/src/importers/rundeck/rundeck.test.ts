@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { HttpApi } from '../../../../support/api/http-api.ts';
-import { imported } from '../../../../support/cli/imports.ts';
+import { cli } from '../../../../support/cli/cli.ts';
+import { imported, jobsIn } from '../../../../support/cli/imports.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 describe('carillon jobs import, with job definitions of Rundeck', () => {
@@ -282,6 +283,22 @@ describe('options of Rundeck', () => {
     expect(await importJob([step])).toMatchObject(refusal(reason));
   });
 
+  it.each([
+    [{ regex: '[a-z]+' }, 'must match a regex'],
+    [{ enforced: true, values: ['a', 'b'], multivalued: true, delimiter: ',' }, 'would accept any text'],
+    [{ enforced: true, valuesUrl: 'https://example.com/' }, 'would accept any text'],
+  ])('refuses an option that is restricted with %j', async (option, reason) => {
+    expect(await importJob([{ exec: 'ls' }], { options: [{ name: 'db', ...option }] })).toMatchObject(refusal(reason));
+  });
+
+  it.each([
+    [{ enforced: true, values: ['a', 'b'], regex: 'c' }, { choices: ['a', 'b'] }],
+    [{ valuesUrl: 'https://example.com/' }, {}],
+  ])('converts an option with %j, which accepts the same values', async (option, param) => {
+    const { jobs } = await importJob([{ exec: 'ls' }], { options: [{ name: 'db', ...option }] });
+    expect(jobs[0].params).toEqual([{ name: 'db', ...param }]);
+  });
+
   it('refuses a default that relies on being read as code', async () => {
     const options = [{ name: 'db', value: '"my shop"' }];
     expect(await importJob([{ script: 'dump @option.db@' }], { options })).toMatchObject(refusal('reads it as code'));
@@ -317,13 +334,16 @@ describe('options of Rundeck', () => {
 describe('nodes of Rundeck', () => {
   const onNodes = (nodefilters: object, more = {}) => importJob([{ exec: 'ls' }], { nodefilters, ...more });
 
-  it('runs on one node after the other by default, and reports an exclusion', async () => {
-    const { jobs, error } = await onNodes({ filter: 'tags: web', filterExclude: 'name: web2' });
-    expect(jobs).toMatchObject([
-      { rollout: { at_once: 1, stop_after: 1 }, tags: { group: expect.stringMatching(/^web-/) } },
-    ]);
-    expect(error).toContain('Start the nodes that match "tags: web", but not "name: web2", with this tag');
-  });
+  it.each([{}, { threadcount: '1', keepgoing: false }])(
+    'with %j, runs on one node after the other, and reports an exclusion',
+    async (dispatch) => {
+      const { jobs, error } = await onNodes({ dispatch, filter: 'tags: web', filterExclude: 'name: web2' });
+      expect(jobs).toMatchObject([
+        { rollout: { at_once: 1, stop_after: 1 }, tags: { group: expect.stringMatching(/^web-/) } },
+      ]);
+      expect(error).toContain('Start the nodes that match "tags: web", but not "name: web2", with this tag');
+    },
+  );
 
   it('a job of the Rundeck server runs on a single node, as the user in --user', async () => {
     const text = JSON.stringify([definition([{ exec: 'echo "Grüß dich!"' }])]);
@@ -349,6 +369,7 @@ describe('nodes of Rundeck', () => {
     [{ filter: '.*' }, { orchestrator: { type: 'subset' } }, 'an orchestrator'],
     [{ filter: '.*' }, { nodesSelectedByDefault: false }, 'users choose its nodes'],
     [{}, { notification: { onfailure: { plugin: { type: 'Slack' } } } }, 'notifies through a plugin'],
+    [{}, { notification: { onfailure: { urls: 'https://example.com/', httpMethod: 'get' } } }, 'called with GET'],
     [{ filter: '.*' }, { retry: 2 }, 'apply to all nodes together'],
     [{ filter: '.*' }, { timeout: '5m' }, 'apply to all nodes together'],
     [{ filter: '.*', dispatch: { rankOrder: 'descending' } }, {}, 'order of their rank'],
@@ -368,6 +389,14 @@ describe('interpreters of Rundeck', () => {
   ])('%s is a prefix for the path of the script', async (scriptInterpreter, script) => {
     const { jobs } = await importJob([{ script, scriptInterpreter, args: '"a b"' }]);
     expect(run(jobs[0])).toMatchObject({ stdout: 'a b\n', status: 0 });
+  });
+
+  it('sudo gets its options, the path of the script and the arguments', async () => {
+    folder.write('bin/sudo', '#!/bin/sh\necho "$1 $2"; shift 2; exec "$@"\n');
+    chmodSync(`${folder.path}/bin/sudo`, 0o755);
+    const step = { script: '#!/bin/sh\necho "$1"', scriptInterpreter: 'sudo -u backup', args: 'a' };
+    const { jobs } = await importJob([step], { options: [] });
+    expect(run(jobs[0], { PATH: `${folder.path}/bin:${process.env.PATH}` }).stdout).toBe('-u backup\na\n');
   });
 
   it('with argsquoted, the path and the arguments are one word', async () => {
@@ -449,6 +478,15 @@ describe('jobs of Rundeck with the same name', () => {
     expect(jobs.map(({ name, metadata }) => [name, metadata.imported_id])).toEqual([
       ['a', 'a'],
       ['a-2', 'a-2'],
+    ]);
+  });
+
+  it('are both imported if they are in two files of a folder', async () => {
+    for (const exec of ['ls', 'pwd']) folder.write(`export/${exec}.json`, [definition([{ exec }], { options: [] })]);
+    const { out } = await cli(['jobs', 'import', 'export'], { workingDirectory: folder.path });
+    expect(jobsIn(out)).toMatchObject([
+      { name: 'a', executor_config: { command: 'ls' } },
+      { name: 'a-2', executor_config: { command: 'pwd' } },
     ]);
   });
 
