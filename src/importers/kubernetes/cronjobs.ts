@@ -96,7 +96,11 @@ function leaveOutOthers(cronJob: TrackedValue, job: TrackedValue): void {
   });
   metadata.at('annotations', 'kubectl.kubernetes.io/last-applied-configuration').harmless('it repeats the manifest');
   metadata.at('deletionTimestamp').refuse('it is being deleted, so Kubernetes no longer starts it');
-  metadata.at('ownerReferences').report('another object owns the CronJob, and may resume it after the switch');
+  metadata
+    .at('ownerReferences')
+    .refuse(
+      'another object owns it, and may resume it after the switch, so that it runs twice: stop that object from managing it, and remove ownerReferences',
+    );
   const jobMetadata = cronJob.at('spec', 'jobTemplate', 'metadata');
   jobMetadata.harmlessKeys({ 'Kubernetes ignores it': ['name', 'namespace', 'creationTimestamp'] });
   jobMetadata

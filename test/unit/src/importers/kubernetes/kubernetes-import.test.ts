@@ -183,6 +183,11 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
     expect(jobs[0].executor_config.template).toContain('terminationGracePeriodSeconds: 30');
   });
 
+  it('keeps the grace period of the pod', async () => {
+    const { jobs } = await imported(simple('a').replace('restartPolicy', 'terminationGracePeriodSeconds: 120, $&'));
+    expect(jobs[0].executor_config.template).toContain('terminationGracePeriodSeconds: 120');
+  });
+
   it('exits with 1 if some CronJobs are not imported, and prints the others', async () => {
     const { exitCode, jobs, error } = await imported(`${simple('a')}---${simple('b', '', 'completions: 2')}`);
     expect([exitCode, jobs.length]).toEqual([1, 1]);
@@ -202,6 +207,7 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
     ['a misspelled kind', simple('a').replace('CronJob', 'Cronjob'), /kind must be CronJob/],
     ['a deadline of 0', simple('a', 'startingDeadlineSeconds: 0'), /Kubernetes never starts it/],
     ['a pending deletion', simple('a, deletionTimestamp: "2026-01-01T00:00:00Z"'), /it is being deleted/],
+    ['an owner', simple('a, ownerReferences: [{ kind: Backup, name: b }]'), /another object owns it/],
     ['no pods', simple('a', '', 'parallelism: 0'), /it starts no pods/],
     ['a key at the wrong level', simple('a', 'backoffLimit: 0'), /no counterpart for spec.backoffLimit/],
     ['a misspelled policy', simple('a', 'concurrencyPolicy: Forbidden'), /must be Allow, Forbid or Replace/],
@@ -233,7 +239,7 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
       folder.write('chart/b.yml', simple('{{ .Release.Name }}'));
       folder.write('c.json', '');
       const result = await cli(['jobs', 'import', '.'], { workingDirectory: folder.path });
-      expect(jobsIn(result.out).map(({ name }) => name)).toEqual(['a']);
+      expect([result.exitCode, jobsIn(result.out).map(({ name }) => name)]).toEqual([1, ['a']]);
       expect(result.error).toMatch(/NOT IMPORTED, chart\/b\.yml \(is a template of a Helm chart/);
       expect(result.out).toMatch(/^# NOT IMPORTED, chart\/b\.yml$/m);
     } finally {
