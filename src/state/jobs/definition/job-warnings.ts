@@ -226,10 +226,9 @@ const ownChannel = (channel: string): string =>
 
 function executorWarnings(job: CheckedJob): readonly string[] {
   const { executor, executorConfig } = job;
-  if (executor === '')
-    return ['the job has no executor, so every run will fail. To run a command, set "executor": "shell"'];
   const config = executorConfig ?? {};
   const keys = Object.keys(config).filter((key) => key !== placeholderModeKey);
+  if (executor === '') return [noExecutor(keys)];
   const known = configKeys.get(executor) ?? keys;
   const unknown = keys.filter((key) => !known.includes(resolveConfigKey(executor, key)));
   const isGiven = (needed: string): boolean =>
@@ -245,6 +244,13 @@ function executorWarnings(job: CheckedJob): readonly string[] {
     ...(executor === 'http' ? requestWarnings(config) : []),
     ...(hasTimeoutInSeconds(executor) ? timeoutWarnings(executor, config) : []),
   ];
+}
+
+/** Suggests the first executor that knows all settings of the job. */
+function noExecutor(keys: readonly string[]): string {
+  const [meant = 'shell'] = [...configKeys].find(([, known]) => keys.every((key) => known.includes(key))) ?? [];
+  const purpose = meant === 'shell' ? 'To run a command' : 'To use its executor_config';
+  return `the job has no executor, so every run will fail. ${purpose}, set "executor": "${meant}"`;
 }
 
 function suggestKey(key: string, known: readonly string[]): string {

@@ -82,7 +82,10 @@ function* defaultWarnings({ params }: CheckedJob): Generator<string> {
 function* otherPlaceWarnings({ processors, notify }: CheckedJob): Generator<string> {
   const places = { ...processors, notify: { to: (notify?.to ?? []).join(' ') } };
   for (const [place, settings] of Object.entries(places)) {
-    for (const { kind, text } of findPlaceholders(settings)) {
+    const foreign = Object.entries(settings)
+      .flatMap(([key, value]) => findForeignForms(key, value))
+      .map(({ meant, text }) => ({ ...meant, text }));
+    for (const { kind, text } of [...findPlaceholders(settings), ...foreign]) {
       const where =
         kind === 'secret'
           ? 'secrets can only be used in executor_config and env_secrets'
@@ -94,7 +97,17 @@ function* otherPlaceWarnings({ processors, notify }: CheckedJob): Generator<stri
 
 /** Placeholders as in GitHub Actions or Jinja, or with a plural: `${{ secrets.token }}`, `{{ var.x }}` and `${vars.x}`. */
 const foreignForm =
-  /\$?\{\{ *(param|secret|value|var)s?\.(?:(?<=var\.)value\.)?([\w-]+) *\}\}|\$\{ *(param|secret|value|var)s?\.([\w-]+) *\}/g;
+  /\$?\{\{ *(param|run|secret|value|var)s?\.(?:(?<=var\.)value\.)?([\w-]+) *\}\}|\$\{ *(param|secret|value|var)s?\.([\w-]+) *\}/g;
+
+/** Returns the placeholders of other tools in a setting, each with the one of Carillon that was probably meant. */
+const findForeignForms = (key: string, value: string): readonly { text: string; meant: Placeholder }[] =>
+  [...value.matchAll(foreignForm)].flatMap(([text, ...groups]) => {
+    const [kind, name] = groups.filter((group) => group !== undefined);
+    const [meant] = findPlaceholders({ [key]: `\${${kind}.${name}}` });
+    // Other tools also have values such as `{{ run.id }}`, which have no counterpart.
+    const isValid = meant !== undefined && (meant.kind !== 'run' || runPlaceholderError(meant) === null);
+    return isValid && meant.text !== text ? [{ text, meant }] : [];
+  });
 
 /** Warns about the placeholders of other tools. */
 function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob): Generator<string> {
@@ -107,11 +120,8 @@ function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob):
         ? `${date.macro} is not replaced: did you mean ${date.meant}?`
         : `${date.macro} is not replaced: add ${paramEntry('day', date.meant)} to params, and use $PARAM_DAY in the command`;
     }
-    for (const [text, ...groups] of value.matchAll(foreignForm)) {
-      const [kind, name] = groups.filter((group) => group !== undefined);
-      const [meant] = findPlaceholders({ [key]: `\${${kind}.${name}}` });
-      if (meant === undefined || meant.text === text) continue;
-      const works = isRead && !(key === 'env' && kind === 'secret');
+    for (const { text, meant } of findForeignForms(key, value)) {
+      const works = isRead && !(key === 'env' && meant.kind === 'secret');
       yield `${text} is not replaced: ${works ? `did you mean ${meant.text}?` : adviceFor(meant, executor)}`;
     }
   }

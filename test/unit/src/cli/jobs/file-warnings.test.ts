@@ -65,9 +65,12 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [long('http', { ...call, method: 'GET' }), set],
   [{ url: 'a.example' }, () => call],
   [{ url: call.url, body: 'a' }, set],
+  [{ executor_config: { ...call, expectCode: '2xx' } }, set],
+  [{ executor_config: { image: 'alpine' } }, set],
   [{ ...call, script: 'date' }, (warning) => ({ [part(warning, /"(\w+)" is ignored/)]: undefined })],
   [{ ...date, body: 'a' }, (warning) => ({ [part(warning, /"(\w+)" is ignored/)]: undefined })],
   [{ command: 'echo {{ var.x }}' }, paramAndVariable],
+  [{ ...date, env: { A: '{{ var.x }}' } }, (warning) => ({ env: { A: meant(warning) } })],
   [{ ...call, headers: 'Accept: text/plain' }, (warning) => ({ headers: JSON.parse(meant(warning)) })],
   [{ ...call, expectCode: 'ok' }, (warning) => ({ expectCode: part(warning, /such as (\S+)/) })],
   [{ ...call, timeout: '1500ms' }, (warning) => ({ timeout: Number(part(warning, /such as (\d+)/)) })],
@@ -89,12 +92,13 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
     '${vars.region}',
     '${{ secrets.db }}',
     '{{ var.x }}',
+    '{{ run.date-1d }}',
     '{{var.value.x}}',
     '${ var.x }',
   ].map((body) => [{ ...call, body }, (warning: string) => ({ body: meant(warning) })] as const),
   [{ ...date, params: { day: '${run.date:dd.MM.yy}' } }, (warning) => ({ params: { day: meant(warning) } })],
   [{ ...date, params: { day: '${value.day}' } }, () => ({ params: { day: '${run.date}' } })],
-  ...['${secret.db}', '${var.a}'].map(
+  ...['${secret.db}', '${var.a}', '{{ var.a }}'].map(
     (url) =>
       [{ ...date, processors: { webhook: { url } } }, () => ({ processors: { webhook: { url: call.url } } })] as const,
   ),
@@ -158,9 +162,10 @@ it('each warning in the sources has a case', () => {
     ...fileCases.flatMap(([keys]) => warningsOf(keys)),
     ...clusterCases.flatMap(([keys, cluster]) => warningsOf({ ...date, ...keys }, cluster)),
   ].join('\n');
-  const sources = ['job', 'placeholder', 'schedule'].map((name) =>
-    readFileSync(new URL(`../../../../../src/state/jobs/definition/${name}-warnings.ts`, import.meta.url), 'utf8'),
-  );
+  const sources = [
+    ...['job', 'placeholder', 'schedule'].map((name) => `state/jobs/definition/${name}-warnings.ts`),
+    'cli/jobs/apply/short-keys.ts',
+  ].map((file) => readFileSync(new URL(`../../../../../src/${file}`, import.meta.url), 'utf8'));
   // Outside of comments, five words in a row only occur in messages.
   const phrases =
     sources
