@@ -27,8 +27,25 @@ const setUp = [
   ['POST', 'jobs/reads/planned-runs', { at: '2040-01-02T00:00:00Z' }],
   ['POST', 'schedule-pauses', { selector: { names: ['paused'] }, until: '2040-01-01T00:00:00Z', reason: 'upgrade' }],
   ['POST', 'jobs', { name: 'paused', schedule: '@every 1s', ...shell('true') }],
+  ['POST', 'jobs', { name: 'old', schedule: '@manually', ...shell('true') }],
+  ['POST', 'jobs/old/rename', { name: 'renamed' }],
+  ['POST', 'jobs', { name: 'fails', schedule: '@manually', ...shell('false') }],
+  ['POST', 'jobs/fails/runs', {}],
+  ['POST', 'members/n0/cordon', {}],
+  ['PUT', 'login/groups', [{ group: 'ops', role: 'runner', jobs: '' }]],
 ] as const;
-const lists = ['secrets', 'vars', 'pools', 'calendars', 'webhooks', 'planned-runs', 'settings', 'tokens'];
+const lists = [
+  'secrets',
+  'vars',
+  'pools',
+  'calendars',
+  'webhooks',
+  'planned-runs',
+  'settings',
+  'tokens',
+  'former-names',
+  'login/groups',
+];
 
 it('everything is back after the disk is lost and the page about backups is followed', {
   timeout: 180_000,
@@ -43,6 +60,11 @@ it('everything is back after the disk is lost and the page about backups is foll
         const { status, text } = await node.request({ method, path: `/v1/${name}`, body: JSON.stringify(body) });
         expect(status, `${name}: ${text}`).toBeLessThan(300);
       }
+      const problem = async () =>
+        JSON.parse((await node.request({ method: 'GET', path: '/v1/problems?job=fails' })).text).causes[0];
+      await expect.poll(problem, { timeout: 30_000 }).toBeDefined();
+      const acknowledgement = `/v1/causes/${(await problem()).id}/acknowledgement`;
+      expect((await node.request({ method: 'PUT', path: acknowledgement, body: '{"note":"known"}' })).status).toBe(200);
       const before = await Promise.all(lists.map(get));
       const reader = new DocumentRunner(node, folder);
       const [work, data] = [path.join(folder.path, 'work'), path.join(node.dataDir, 'data')];
@@ -63,6 +85,9 @@ it('everything is back after the disk is lost and the page about backups is foll
       // The server announces its new key to the cluster a moment later.
       await expect.poll(() => Promise.all(lists.map(get)), { timeout: 30_000 }).toEqual(before);
       expect(await get('summaries')).toMatchObject([{ name: 'night' }]);
+      await expect.poll(problem, { timeout: 30_000 }).toMatchObject({ acknowledged: { note: 'known' } });
+      expect(await get('members')).toMatchObject([{ cordon: { node: 'n0' } }]);
+      await node.request({ method: 'DELETE', path: '/v1/members/n0/cordon' });
       expect(await run(node, work, ['run', 'reads'])).toMatchObject({ code: 0, out: '13 characters\n' });
       await expect
         .poll(() => get('launches?job=paused'))

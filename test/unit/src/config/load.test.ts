@@ -473,3 +473,20 @@ describe('storing the log in etcd', () => {
     await expect(load({ ...inEtcd, ...flags }, { files })).rejects.toThrow(problem);
   });
 });
+
+describe("Dkron's settings for repeated starts", () => {
+  const settings = {
+    'agent-run-max-retries': '5',
+    'agent-run-retry-initial-interval': '2s',
+    'agent-run-retry-max-interval': '1m',
+  };
+
+  it('are accepted as flags', async () => {
+    expect(await problems(settings)).toEqual([]);
+  });
+
+  it('are accepted in the configuration file, and in the environment', async () => {
+    const files = { '/work/config/dkron.yml': JSON.stringify(settings) };
+    expect(await problems({}, { files, environment: { DKRON_AGENT_RUN_MAX_RETRIES: '7' } })).toEqual([]);
+  });
+});

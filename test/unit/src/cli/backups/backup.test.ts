@@ -283,6 +283,14 @@ describe('carillon backup and restore', () => {
     });
   });
 
+  it('carillon restore accepts a list from Dkron with @after, even if the grace period of a job has passed', async () => {
+    folder.write('jobs.json', [
+      { name: 'future', schedule: '@after 2099-01-01T00:00:00Z <PT2H' },
+      { name: 'past', schedule: '@after 2001-01-01T00:00:00Z <PT2H' },
+    ]);
+    expect([(await restore('jobs.json')).exitCode, target.names()]).toEqual([0, ['future', 'past']]);
+  });
+
   it('carillon restore lists the jobs with an unknown executor or processor', async () => {
     const jobs = [
       { name: 'k1', schedule: '@daily', executor: 'docker', processors: { pigeon: {}, log: {} } },

@@ -48,6 +48,17 @@ function endWith(stream: AnswerStream, text: string): void {
   stream.end();
 }
 
+it('carillon executions list says why an execution waits', async () => {
+  const body = JSON.stringify([{ id: '1-n0', job_name: 'a', state: 'running', waiting_for: 'Unschedulable' }]);
+  const served = api.harness.api.handle;
+  api.harness.api.handle = (exchange) =>
+    exchange.request.target.includes('/executions')
+      ? exchange.answer({ status: 200, headers: [], body })
+      : served(exchange);
+  expect((await api.cli(['executions', 'list'])).out).toContain('waiting: Unschedulable');
+  expect((await api.cli(['executions', 'list', 'a'])).out).toContain('waiting: Unschedulable');
+});
+
 describe('carillon executions search', () => {
   it('executions search finds a text in the outputs of all jobs', async () => {
     api.create({ name: 'b', executor_config: { command: 'echo two' } });
