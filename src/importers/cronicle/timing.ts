@@ -43,7 +43,7 @@ function everyOf(event: TrackedValue, seconds: number, startSeconds: number): st
     throw new Refusal('Cronicle only checks its interval once a minute: use whole minutes');
   const every = seconds % 3_600 === 0 ? `@every ${seconds / 3_600}h` : `@every ${seconds / 60}m`;
   if (startSeconds === 0) {
-    event.note('its interval has no start, so it is counted from the time at which the job is created');
+    event.note('its interval is counted from the time at which the job is created, so it runs at other minutes');
     return every;
   }
   const first = new Date((startSeconds % seconds) * 1_000);
