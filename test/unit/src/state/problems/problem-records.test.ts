@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { epoch, jobName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
+import { epoch, jobName, stamp, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { titleOfCause } from '../../../../../src/notifications/problem-titles.ts';
 import { singleKey } from '../../../../../src/state/machine/keys.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
@@ -9,8 +9,10 @@ import { causeOfMissingNode } from '../../../../../src/state/problems/causes.ts'
 import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
 import { jobsOf, openProblems, problemsOfJob } from '../../../../../src/state/problems/problem-reads.ts';
 import { troubleOfMiss } from '../../../../../src/state/problems/run-troubles.ts';
+import { runOfAbsence, skippedAt } from '../../../../../src/state/runs/absences.ts';
 import { noRetry } from '../../../../../src/state/runs/launch-rules.ts';
 import { because } from '../../../../../src/state/runs/reasons.ts';
+import { noteOf } from '../../../../../src/state/runs/records.ts';
 import { converted } from '../../../../simulation/support/decisions.ts';
 import { readRecordings } from '../../../../simulation/support/previous-release.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
@@ -73,12 +75,12 @@ it('an outage of 10,000 jobs is one problem, costs each failure at most two writ
   expect([openProblems(state.reader), state.reader.list('jobProblems')]).toEqual([[], []]);
 });
 
-it('the problem of a cordoned node has the same title, whether the leader or a run by hand notices it first', () => {
+it('the problem of a cordoned node has the same title, whether the leader or a manual run notices it first', () => {
   const [name = ''] = create(1);
   const job = state.job(name);
   const explanation = cordonText({ node: NODE, by: 'ann', sinceMs: state.nowMs });
   const reason = { ...because('node_cordoned', NODE), request: 'manual' } as const;
-  const { cause } = troubleOfMiss(job, { reason, fromMs: state.nowMs, toMs: state.nowMs, count: 1 });
+  const { cause } = troubleOfMiss(job, noteOf(runOfAbsence(skippedAt(job.name, state.nowMs, reason), stamp(1n))));
   expect([cause, causeOfMissingNode(job, explanation)].map(titleOfCause)).toEqual(
     Array(2).fill('The node n0 starts no new jobs'),
   );
