@@ -24,7 +24,7 @@ import type { Services } from '../server/services.ts';
 
 const outputLine = objectOf({ line: count, text });
 
-export const comparisonSchema = named(
+const comparisonSchema = named(
   'Comparison',
   objectOf({
     good: recentExecution,
@@ -73,8 +73,7 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
     const [before, after] = [good, run].map((one) => versionAt(changes, one));
     const settings = before == null || after == null ? [] : settingsJson(before, after, (job) => secrets.hide(job));
     const shown = recentExecutions(services);
-    const lines = [linesOf(state.output(good), good), linesOf(state.output(run), run)] as const;
-    const output = shownLines(lines[0], lines[1], query.times === true);
+    const output = shownLines(linesOf(state, good), linesOf(state, run), query.times === true);
     return { good: shown(good), run: shown(run), settings, changed_by: between(changes, good, run), output };
   },
 });
@@ -110,9 +109,9 @@ interface Lines {
 }
 
 /** The output of the job itself, without the first line, in which Carillon gives the reason for a failure. */
-function linesOf(output: Uint8Array, { outcome, droppedBytes }: ExecutionRecord): Lines {
-  const lines = new TextDecoder().decode(output).replace(/\n$/, '').split('\n');
-  const own = outcome === 'success' || droppedBytes > 0 ? lines : lines.slice(1);
+function linesOf(state: StateReads, execution: ExecutionRecord): Lines {
+  const lines = new TextDecoder().decode(state.output(execution)).replace(/\n$/, '').split('\n');
+  const own = execution.outcome === 'success' || execution.droppedBytes > 0 ? lines : lines.slice(1);
   const texts = own.slice(-comparedLines);
   return { texts, before: own.length - texts.length };
 }

@@ -3,9 +3,11 @@ import type { Context } from '../../../src/runtime/types.ts';
 import type { StateReads } from '../../../src/state/machine/reads.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { marksOf, type OutputMark, TimedLines, unpackMarks } from '../../../src/state/outputs/outputs.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { DispatcherCommand, OutputEvent } from '../../dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
 import type { ApiCommand } from '../protocol.ts';
+import { ExecutionWatchers } from '../runs/execution-watchers.ts';
 import type { Clock } from '../server/clock.ts';
 import type { EventHub } from '../server/events/event-hub.ts';
 import type { AnswerStream } from '../server/http.ts';
@@ -108,13 +110,7 @@ const NEWLINE = 0x0a;
 const PIECE_BYTES = 64 << 10;
 
 /** A piece of the output of an execution. */
-export interface FollowedPart {
-  readonly part: 'live' | 'soFar' | 'last';
-  readonly offset: number;
-  readonly chunk: Uint8Array;
-  readonly closing: Uint8Array;
-  readonly times?: Uint8Array;
-}
+export type FollowedPart = Pick<OutputEvent, 'part' | 'offset' | 'chunk' | 'closing' | 'times'>;
 
 /** The stored output of an execution that has ended. */
 export interface StoredOutput {
@@ -299,103 +295,53 @@ function placeIn(stored: StoredOutput, at: number): Place {
 
 type ReadStored = (job: JobName, id: ExecutionId) => StoredOutput | null;
 
-interface Followed {
-  readonly job: JobName;
-  readonly followers: Set<OutputFollower>;
-}
-
 /** The clients that receive the output of executions while these are running. */
-export class OutputFollowers {
-  readonly #followed = new Map<ExecutionId, Followed>();
+export class OutputFollowers extends ExecutionWatchers<OutputFollower> {
   readonly #wanted: (id: ExecutionId, isWanted: boolean) => void;
   readonly #read: ReadStored;
-  #size = 0;
 
   /**
    * `wanted` is called with true each time a client begins to read the output of an execution, and with false when the
    * last client of that execution has stopped.
    */
   constructor(wanted: (id: ExecutionId, isWanted: boolean) => void, read: ReadStored) {
+    super();
     this.#wanted = wanted;
     this.#read = read;
   }
 
-  get size(): number {
-    return this.#size;
-  }
-
   get isFull(): boolean {
-    return this.#size >= limits.outputFollowers;
-  }
-
-  /** The executions whose live output at least one client is reading. */
-  get ids(): Iterable<ExecutionId> {
-    return this.#followed.keys();
-  }
-
-  has(id: ExecutionId): boolean {
-    return this.#followed.has(id);
+    return this.size >= limits.outputFollowers;
   }
 
   /**
    * Adds a client. Returns a function that removes the client again. It does no harm to call that function repeatedly.
    */
   begin(job: JobName, id: ExecutionId, options: FollowOptions, stream: AnswerStream): () => void {
-    const follower = new OutputFollower(stream, options);
-    const known = this.#followed.get(id);
-    const followers = known?.followers ?? new Set();
-    followers.add(follower);
-    this.#size += 1;
-    this.#followed.set(id, { job, followers });
+    const remove = this.add(job, id, new OutputFollower(stream, options));
     // Called even if other clients already read this output, because only the response to a new subscription contains
     // the output so far.
     this.#wanted(id, true);
-    return () => this.#forget(id, follower);
+    return remove;
   }
 
   arrived(id: ExecutionId, part: FollowedPart): void {
-    for (const follower of this.#followed.get(id)?.followers ?? []) follower.arrived(part);
-  }
-
-  executionEnded(id: ExecutionId): void {
-    const followed = this.#followed.get(id);
-    for (const follower of [...(followed?.followers ?? [])]) {
-      this.#forget(id, follower);
-      follower.ended(() => (followed === undefined ? null : this.#read(followed.job, id)));
-    }
-  }
-
-  jobDeleted(job: JobName): void {
-    for (const [id, followed] of [...this.#followed]) if (followed.job === job) this.executionEnded(id);
-  }
-
-  jobRenamed(from: JobName, to: JobName): void {
-    for (const [id, followed] of this.#followed)
-      if (followed.job === from) this.#followed.set(id, { ...followed, job: to });
-  }
-
-  /**
-   * Called when this actor may have missed the end of executions. Checks for each execution whether it is still
-   * running.
-   */
-  recheck(runs: (job: JobName, id: ExecutionId) => boolean): void {
-    for (const [id, { job }] of [...this.#followed]) if (!runs(job, id)) this.executionEnded(id);
+    for (const follower of this.watchersOf(id)) follower.arrived(part);
   }
 
   /** Called when the leader may have lost the subscriptions. Subscribes again to the output of each execution. */
   resubscribe(): void {
-    for (const [id, { followers }] of this.#followed) {
-      for (const follower of followers) follower.interrupted();
+    for (const id of this.ids) {
+      for (const follower of this.watchersOf(id)) follower.interrupted();
       this.#wanted(id, true);
     }
   }
 
-  #forget(id: ExecutionId, follower: OutputFollower): void {
-    const followed = this.#followed.get(id);
-    if (followed?.followers.delete(follower) !== true) return;
-    this.#size -= 1;
-    if (followed.followers.size > 0) return;
-    this.#followed.delete(id);
+  protected override notify(follower: OutputFollower, job: JobName, id: ExecutionId): void {
+    follower.ended(() => this.#read(job, id));
+  }
+
+  protected override unwatched(id: ExecutionId): void {
     this.#wanted(id, false);
   }
 }
@@ -403,8 +349,13 @@ export class OutputFollowers {
 /** The output of an execution that has ended. Null if it is no longer stored. */
 export function storedOutput(state: StateReads, job: JobName, id: ExecutionId): StoredOutput | null {
   const execution = state.execution(job, id);
-  if (execution === undefined || execution.outcome === 'running') return null;
+  return execution === undefined ? null : storedOutputOf(state, execution);
+}
+
+/** Null if the execution is running. */
+export function storedOutputOf(state: StateReads, execution: ExecutionRecord): StoredOutput | null {
   const { droppedBytes, outcome, finishedAtNs } = execution;
+  if (outcome === 'running') return null;
   const endedAtMs = wallMsOf(finishedAtNs);
   const marks = marksOf(execution);
   return { output: state.output(execution), droppedBytes, hasErrorLine: outcome !== 'success', marks, endedAtMs };

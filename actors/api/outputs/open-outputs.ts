@@ -5,7 +5,7 @@ import { type OutputEnd, OutputLines } from '../../../src/state/outputs/output-l
 import { encodeText, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Clock } from '../server/clock.ts';
-import { errorBytesOf, storedOutput } from './followers.ts';
+import { errorBytesOf, storedOutputOf } from './followers.ts';
 import type { OutputSnapshots } from './output-snapshots.ts';
 
 const limits = {
@@ -46,21 +46,18 @@ interface Opened {
   readonly readAtMs: WallMs;
 }
 
-interface Reader {
-  readonly isEnough: (lines: OutputLines) => boolean;
-  /** Receives the lines of the output, or null if the execution is running and its node doesn't respond. */
-  readonly done: (lines: OutputLines | null) => void;
-}
+/** Receives the lines of the output, or null if the execution is running and its node doesn't respond. */
+type Done = (lines: OutputLines | null) => void;
 
 /**
  * Returns the stored output, without the line in which Carillon gives the reason for a failure. Null if the execution
  * is running.
  */
 export function storedEnd(state: StateReads, job: JobName, id: ExecutionId): OutputEnd | null {
-  const stored = storedOutput(state, job, id);
+  const execution = state.execution(job, id);
+  const stored = execution === undefined ? null : storedOutputOf(state, execution);
   if (stored === null) return null;
   const { droppedBytes, output, marks } = stored;
-  const execution = state.execution(job, id);
   const droppedLines = execution?.droppedLines ?? null;
   const bytes = output.subarray(errorBytesOf(stored));
   // If the start of the response body was dropped, the headers of the HTTP request and its response are left out too.
@@ -73,7 +70,7 @@ export class OpenOutputs {
   readonly #sources: Sources;
   /** The cached outputs. The most recently used one is last. */
   readonly #opened = new Map<ExecutionId, Opened>();
-  readonly #waiting = new Map<ExecutionId, Reader[]>();
+  readonly #waiting = new Map<ExecutionId, Done[]>();
   #cancelClosing = (): void => undefined;
 
   constructor(sources: Sources) {
@@ -84,7 +81,7 @@ export class OpenOutputs {
    * Passes the lines of an output to `done`. The lines that are already in memory are used if `isEnough` returns true
    * for them, even if a running execution has written more in the meantime.
    */
-  open(execution: ExecutionRecord, isEnough: Reader['isEnough'], done: Reader['done']): void {
+  open(execution: ExecutionRecord, isEnough: (lines: OutputLines) => boolean, done: Done): void {
     const id = executionId(execution.stamp, execution.node);
     const known = this.#opened.get(id);
     const isStored = execution.outcome !== 'running';
@@ -94,7 +91,7 @@ export class OpenOutputs {
       return;
     }
     const waiting = this.#waiting.get(id);
-    this.#waiting.set(id, [...(waiting ?? []), { isEnough, done }]);
+    this.#waiting.set(id, [...(waiting ?? []), done]);
     if (waiting !== undefined) return;
     const { nowMs, after } = this.#sources;
     const pauseMs = Math.max(SNAPSHOT_PAUSE_MS, (known?.lines.output.bytes.length ?? 0) / SNAPSHOT_BYTES_PER_MS);
@@ -130,7 +127,7 @@ export class OpenOutputs {
   #answer(id: ExecutionId, lines: OutputLines | null): void {
     const waiting = this.#waiting.get(id) ?? [];
     this.#waiting.delete(id);
-    for (const { done } of waiting) done(lines);
+    for (const done of waiting) done(lines);
   }
 
   #keep(id: ExecutionId, opened: Opened): void {

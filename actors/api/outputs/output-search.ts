@@ -22,7 +22,7 @@ import { refuse, reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { foundOutputs, searchedText } from './output-schemas.ts';
-import { type FoundOutputs, type OutputQuery, searchOutputs } from './search.ts';
+import { type FoundOutputs, searchOutputs } from './search.ts';
 
 export const limits = {
   /** Maximum duration of one search in the outputs of all runs. After that, the client can continue the search. */
@@ -49,12 +49,7 @@ const parameters = {
   },
 };
 
-interface SearchQuery extends Omit<OutputQuery, 'jobs' | 'isOver' | 'isCancelled'> {
-  /** Only jobs of this owner. Empty for all. */
-  readonly owner: string;
-}
-
-function searchQuery(query: QueryValues<typeof parameters>, nowMs: WallMs): SearchQuery {
+function searchQuery(query: QueryValues<typeof parameters>, nowMs: WallMs) {
   const { text, match_case: matchCase = false, owner = '', limit: most } = query;
   if (text === undefined) return reject('text', '`text` is required');
   // By default, includes launches that are due within the next second, because they may have been committed already.
@@ -94,7 +89,7 @@ const findInOutputs = route('GET /v1/executions/matches', {
     };
     return ({ answer }) =>
       jobIndex((jobs) => {
-        const own = isListed(caller, '') && asked.owner === '' ? null : ownJobs(jobs, asked, caller);
+        const own = isListed(caller, '') && asked.owner === '' ? null : ownJobs(jobs, asked.owner, asked.since, caller);
         runInSlices(searchOutputs(state, { ...asked, jobs: own, isOver, isCancelled }), after, (outputs) => {
           running.searches -= 1;
           if (!isAborted) answer(outputsJson(outputs, (name) => jobs.find(name)?.owner ?? ''));
@@ -104,7 +99,7 @@ const findInOutputs = route('GET /v1/executions/matches', {
 });
 
 /** Returns the jobs of the caller and the requested team that have run since the start of the period. */
-const ownJobs = (jobs: JobIndex, { owner, since }: SearchQuery, caller: Caller | null): readonly JobName[] =>
+const ownJobs = (jobs: JobIndex, owner: string, since: Stamp, caller: Caller | null): readonly JobName[] =>
   jobs
     .latestEnded('last_run', Number.MAX_SAFE_INTEGER, (name) => isListed(caller, name))
     .filter(({ name, at }) => at >= instantOfNs(wallNs(since))[0] && (owner === '' || jobs.find(name)?.owner === owner))

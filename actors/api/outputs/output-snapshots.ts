@@ -43,10 +43,8 @@ export class OutputSnapshots {
     return this.#waiting.has(id);
   }
 
-  arrived({ id, part, offset, chunk, times, linesBefore }: Omit<OutputPart, 'type'>): void {
-    if (part === 'live' || !this.#waiting.has(id)) return;
-    const more = { ...(times === undefined ? {} : { times }), ...(linesBefore === undefined ? {} : { linesBefore }) };
-    this.#end(id, part === 'last' ? null : { offset, chunk, ...more });
+  arrived(output: Omit<OutputPart, 'type'>): void {
+    if (output.part !== 'live') this.#end(output.id, output.part === 'last' ? null : output);
   }
 
   #end(id: ExecutionId, output: OutputSoFar | null): void {

@@ -27,7 +27,7 @@ export interface OutputQuery {
 }
 
 /** An output that contains the text. */
-export interface FoundOutput {
+interface FoundOutput {
   readonly execution: ExecutionRecord;
   /** Number of lines that match. */
   readonly lines: number;
@@ -121,7 +121,7 @@ export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSlice
         yield;
         [executions, bytes] = [0, 0];
       }
-      if (execution.outcome === 'running' || execution.wiped || !hasOutput(execution)) continue;
+      if (execution.outcome === 'running' || !hasOutput(execution)) continue;
       searched += 1;
       bytes += execution.outputBytes;
       const match = yield* searchOutput(state, execution, pattern);

@@ -1,5 +1,6 @@
 import type { ExecutionId, JobName, Stamp } from '../../../src/common/units.ts';
 import type { Clock } from '../server/clock.ts';
+import { ExecutionWatchers } from './execution-watchers.ts';
 
 /** A request that waits for the end of a run. */
 interface RunWaiter {
@@ -105,60 +106,17 @@ export class RunWaiters {
   }
 }
 
-interface ExecutionWait {
-  job: JobName;
-  readonly listeners: Set<() => void>;
-}
-
 /** Requests that wait for the end of a running execution. */
-export class ExecutionWaiters {
-  readonly #waits = new Map<ExecutionId, ExecutionWait>();
-  #size = 0;
-
-  get size(): number {
-    return this.#size;
-  }
-
+export class ExecutionWaiters extends ExecutionWatchers<{ readonly ended: () => void }> {
   /**
    * Calls `ended` once, when the execution has ended or its job was deleted. Returns a function that cancels waiting,
    * which can be called repeatedly.
    */
   begin(job: JobName, id: ExecutionId, ended: () => void): () => void {
-    const wait = this.#waits.get(id) ?? { job, listeners: new Set() };
-    const listener = (): void => ended();
-    wait.listeners.add(listener);
-    this.#waits.set(id, wait);
-    this.#size += 1;
-    return () => this.#forget(id, listener);
+    return this.add(job, id, { ended });
   }
 
-  executionEnded(id: ExecutionId): void {
-    for (const listener of [...(this.#waits.get(id)?.listeners ?? [])]) {
-      this.#forget(id, listener);
-      listener();
-    }
-  }
-
-  jobDeleted(name: JobName): void {
-    for (const [id, { job }] of [...this.#waits]) if (job === name) this.executionEnded(id);
-  }
-
-  jobRenamed(from: JobName, to: JobName): void {
-    for (const wait of this.#waits.values()) if (wait.job === from) wait.job = to;
-  }
-
-  /**
-   * Called when this actor may have missed the end of executions. Checks for each execution whether it is still
-   * running.
-   */
-  recheck(runs: (job: JobName, id: ExecutionId) => boolean): void {
-    for (const [id, { job }] of [...this.#waits]) if (!runs(job, id)) this.executionEnded(id);
-  }
-
-  #forget(id: ExecutionId, listener: () => void): void {
-    const wait = this.#waits.get(id);
-    if (wait?.listeners.delete(listener) !== true) return;
-    this.#size -= 1;
-    if (wait.listeners.size === 0) this.#waits.delete(id);
+  protected override notify({ ended }: { readonly ended: () => void }): void {
+    ended();
   }
 }
