@@ -37,7 +37,7 @@ import { localTime } from '../server/query.ts';
 import { reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
-import { Repetitions, repeatedBy } from './repetitions.ts';
+import { repeatedBy, repetitionsOf } from './repetitions.ts';
 
 export const limits = {
   /** Maximum number of due times in one backfill. */
@@ -94,7 +94,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
     const dueTimes = dueTimesOf(services, job, rangeIn(query, services, job));
     const results = statesOf(services, job, dueTimes);
     const backfill = readBackfill(services.state, job.name);
-    const repetitions = new Repetitions(services, job.name);
+    const repetitionOf = repetitionsOf(services, job.name);
     const waiting = new Map(services.state.waitingWork(job.name).map((work) => [work.scheduledAtMs, work]));
     return {
       due_times: dueTimes.map(({ instant, offsetSeconds }) => {
@@ -103,8 +103,8 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
         return {
           time: formatInstant(instant, offsetSeconds),
           state: results.get(dueMs) ?? 'unknown',
-          next_attempt: work === undefined ? undefined : (shownAttempt(services, work) ?? undefined),
-          repeated_by: repetitions.of(dueMs),
+          next_attempt: work && shownAttempt(services, work),
+          repeated_by: repetitionOf(dueMs, null),
         };
       }),
       under_way: backfill ? { total: backfill.total, left: backfill.left.length, running: backfill.running } : null,
@@ -141,27 +141,25 @@ function rangeIn(
 }
 
 /** Returns the due times that no server or no node could start, according to the schedule that was in force then. */
-function missedTimes(
-  { state, rules }: Pick<Services, 'state' | 'rules'>,
-  job: JobRecord,
-  period: Range,
-): readonly WallMs[] {
+function missedTimes({ state, rules }: Reads, job: JobRecord, period: Range): readonly WallMs[] {
   const request = { ...period, causes: ['missed'], selector: everyJob, skipsRecovered: false } as const;
   const runs = findPastRuns({ state, rules, onUnknownTimes: () => undefined }, job, request);
   return runs.map(({ scheduledAtMs }) => scheduledAtMs);
 }
 
+const previewFrom = ({ rules }: Reads, job: JobRecord, fromMs: WallMs, count: number) =>
+  rules.preview(job, job.anchorMs, { after: instantOfMs(wallMs(fromMs - 1)), count, expiresAt: job.expiresAt });
+
 /** Computes the due times with the job's current schedule, and adds those that it missed while it had a different one. */
-function dueTimesOf({ state, rules }: Reads, job: JobRecord, { fromMs, toMs }: Range): readonly ZonedInstant[] {
+function dueTimesOf(services: Reads, job: JobRecord, { fromMs, toMs }: Range): readonly ZonedInstant[] {
   if (job.parentJob !== '' || fromMs > toMs) return [];
   const most = limits.backfillDueTimes;
-  const range = { after: instantOfMs(wallMs(fromMs - 1)), count: most + 1, expiresAt: job.expiresAt };
-  const preview = rules.preview(job, job.anchorMs, range);
+  const preview = previewFrom(services, job, fromMs, most + 1);
   if (!preview.ok) return reject('', preview.error);
   const dueTimes = preview.dueTimes.filter(({ instant }) => wallMsOfInstant(instant) <= toMs);
   const known = new Set(dueTimes.map(({ instant }) => wallMsOfInstant(instant)));
-  const zone = zoneOfJob(rules, job);
-  for (const atMs of missedTimes({ state, rules }, job, { fromMs, toMs })) {
+  const zone = zoneOfJob(services.rules, job);
+  for (const atMs of missedTimes(services, job, { fromMs, toMs })) {
     if (!known.has(atMs)) dueTimes.push({ instant: instantOfMs(atMs), offsetSeconds: zone.offsetMs(atMs) / 1_000 });
   }
   if (dueTimes.length > most)
@@ -174,8 +172,7 @@ function findWrongTime(services: Reads, job: JobRecord, times: readonly WallMs[]
   if (job.parentJob !== '') return times[0];
   const nowMs = services.nowMs();
   const isScheduled = (atMs: WallMs): boolean => {
-    const range = { after: instantOfMs(wallMs(atMs - 1)), count: 1, expiresAt: job.expiresAt };
-    const preview = services.rules.preview(job, job.anchorMs, range);
+    const preview = previewFrom(services, job, atMs, 1);
     return preview.ok && preview.dueTimes.some(({ instant }) => wallMsOfInstant(instant) === atMs);
   };
   const others = times.filter((atMs) => atMs > nowMs || !isScheduled(atMs));

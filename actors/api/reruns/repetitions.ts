@@ -40,18 +40,11 @@ export function shownRepetition(sources: TriggerSources, repetition: StoredRun |
   };
 }
 
-/** Finds the runs that have repeated earlier runs of a job. */
-export class Repetitions {
-  readonly #sources: TriggerSources;
-  readonly #runs: readonly StoredRun[];
-
-  constructor(sources: TriggerSources, job: JobName) {
-    this.#sources = sources;
-    this.#runs = sources.state.runs(job);
-  }
-
-  /** Returns the latest run that has repeated the one for this due time. With `after`, it must have started after that run. */
-  of(dueMs: WallMs, after: Stamp | null = null) {
-    return shownRepetition(this.#sources, findRepetition(this.#runs, dueMs, after));
-  }
+/**
+ * Returns a function that describes the latest run that has repeated the job's run for a due time. With `after`, it must
+ * have started after that run.
+ */
+export function repetitionsOf(sources: TriggerSources, job: JobName) {
+  const runs = sources.state.runs(job);
+  return (dueMs: WallMs, after: Stamp | null) => shownRepetition(sources, findRepetition(runs, dueMs, after));
 }

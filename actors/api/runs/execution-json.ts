@@ -12,7 +12,7 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { definitionAt } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { isLateExecution, latenessNs, type StateReads } from '../../../src/state/machine/reads.ts';
+import { isLateExecution } from '../../../src/state/machine/reads.ts';
 import { describeLongerOutput } from '../../../src/state/outputs/outputs.ts';
 import { dateOfRun, fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
 import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
@@ -21,7 +21,7 @@ import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import type { BusyExecution } from '../../dispatcher/protocol.ts';
-import { Repetitions } from '../reruns/repetitions.ts';
+import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 import { resultJson } from './execution-properties.ts';
@@ -31,10 +31,11 @@ import type {
   recentExecutionSchema,
   waitingExecutionSchema,
 } from './execution-schemas.ts';
-import { failureText, stateOf, usualDurations } from './execution-texts.ts';
+import { failureJson, latenessMs, stateOf, usualDurations } from './execution-texts.ts';
 import { nextAttempts, shownAttempt } from './next-attempts.ts';
+import { oncePerJob } from './per-job.ts';
 import { inputJson } from './run-input.ts';
-import { type runOf, triggerOf } from './run-members.ts';
+import { runOf } from './run-members.ts';
 import type { HeldTimes } from './running.ts';
 import { waitReasonOf } from './wait-reasons.ts';
 
@@ -46,14 +47,12 @@ export function datesFrom({
   state,
   rules,
 }: Pick<Services, 'state' | 'rules'>): (execution: ExecutionRecord) => ExecutionRecord {
-  const changes = new Map<JobName, ReturnType<StateReads['jobChanges']>>();
+  const changesOf = oncePerJob((job) => state.jobChanges(job));
   return (execution) => {
     const { input, job: name } = execution;
     if (input === undefined || !hasRunDates(input.params)) return execution;
-    const known = changes.get(name) ?? state.jobChanges(name);
-    changes.set(name, known);
     const job = state.job(name);
-    const definition = job && definitionAt(job, known, wallMsOf(execution.startedAtNs));
+    const definition = job && definitionAt(job, changesOf(name), wallMsOf(execution.startedAtNs));
     const date = dateOfRun(state, execution, definition);
     return { ...execution, input: { ...input, params: fillRunDates(input.params, rules, date.job, date.dueMs) } };
   };
@@ -164,25 +163,22 @@ export function recentExecutions(
   const usual = usualDurations(state);
   const nextAttempt = nextAttempts(services);
   const withDates = datesFrom(services);
-  const repetitions = job === null ? null : new Repetitions(services, job);
+  const repetitionOf = job === null ? null : repetitionsOf(services, job);
   return (record) => {
     const isRunning = record.outcome === 'running';
-    const { error, last_line } = failureText(state, record).shown;
     return executionWith(withDates(record), NO_OUTPUT, {
-      run: runId(record.runStamp),
-      trigger: triggerOf(services, record),
+      ...runOf(services, record),
       state: stateOf(record),
       cause: record.cause,
       scheduled_at: timeOf(record.scheduledAtMs),
       dropped_bytes: record.droppedBytes || undefined,
-      late_ms: isLateExecution(record) ? Number(latenessNs(record) / 1_000_000n) : undefined,
+      late_ms: isLateExecution(record) ? latenessMs(record) : undefined,
       usual_ms: isRunning ? usual(record.job) : undefined,
       owner: isRunning ? state.listedJob(record.job)?.owner || undefined : undefined,
       ...resultJson(record),
-      error,
-      last_line,
+      ...failureJson(state, record),
       next_attempt: nextAttempt(record),
-      repeated_by: repetitions?.of(record.scheduledAtMs, record.runStamp),
+      repeated_by: repetitionOf?.(record.scheduledAtMs, record.runStamp),
     });
   };
 }

@@ -2,38 +2,20 @@ import { executionId, instantOfNs, type JobName } from '../../../src/common/unit
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import { latenessNs, type StateReads } from '../../../src/state/machine/reads.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
-import { refusedStatus } from '../../../src/state/problems/causes.ts';
 import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { listedJobSchema } from '../jobs/job-schemas.ts';
+import { oncePerJob } from './per-job.ts';
 
-interface FailureText {
-  /** The line that the executor has added before the output. */
-  readonly error: string;
-  /** The line of the output that best explains the failure. */
-  readonly lastLine: string;
-  /** The lines of the output after `lastLine`. */
-  readonly context: readonly string[];
-  /** The same texts for responses, where they are shortened, and omitted if they are empty. */
-  readonly shown: { readonly error?: string | undefined; readonly last_line?: string | undefined };
-}
-
-/** Returns texts that explain why an execution failed. They are empty if it is running or has succeeded. */
-export function failureText(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): FailureText {
+/** Returns the texts that explain why an execution failed. They are shortened, and omitted if they are empty. */
+export function failureJson(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord) {
   const failure = readFailure(state, execution);
-  if (failure === null) return { error: '', lastLine: '', context: [], shown: {} };
-  const { errorBytes, error, lastLine, context } = failure;
-  const lines = refusedStatus(execution.values) === undefined ? context : [lastLine, ...context];
-  return {
-    error,
-    lastLine,
-    context: lines.slice(0, 2).map((one) => one.slice(0, LINE_BYTES)),
-    shown: { error: textIn(errorBytes), last_line: textIn(encodeText(lastLine).subarray(0, LINE_BYTES)) },
-  };
+  if (failure === null) return {};
+  return { error: textIn(failure.errorBytes), last_line: textIn(encodeText(failure.lastLine).subarray(0, LINE_BYTES)) };
 }
 
 const textIn = (line: Uint8Array): string | undefined => (line.length === 0 ? undefined : decodeUtf8(line));
@@ -50,6 +32,9 @@ export function stateOf(execution: ExecutionRecord): 'running' | 'succeeded' | '
 export const durationMs = ({ startedAtNs, finishedAtNs }: ExecutionRecord): number =>
   finishedAtNs > startedAtNs ? Number((finishedAtNs - startedAtNs) / 1_000_000n) : 0;
 
+/** How long after its due time an execution started. Negative if the clock of the node is behind. */
+export const latenessMs = (execution: ExecutionRecord): number => Number(latenessNs(execution) / 1_000_000n);
+
 /** The median duration of the latest successful executions in ms. Null if there are none. */
 export function usualMs(latest: readonly ExecutionRecord[]): number | null {
   const ended = latest.slice(0, USUAL_SAMPLES).filter(({ outcome }) => outcome === 'success');
@@ -58,16 +43,8 @@ export function usualMs(latest: readonly ExecutionRecord[]): number | null {
 }
 
 /** Returns a function that works like `usualMs`, but reads the executions of each job only once. */
-export function usualDurations(state: Pick<StateReads, 'latestExecutions'>): (job: JobName) => number | null {
-  const known = new Map<JobName, number | null>();
-  return (job) => {
-    const before = known.get(job);
-    if (before !== undefined) return before;
-    const usual = usualMs(state.latestExecutions(job, USUAL_SAMPLES));
-    known.set(job, usual);
-    return usual;
-  };
-}
+export const usualDurations = (state: Pick<StateReads, 'latestExecutions'>): ((job: JobName) => number | null) =>
+  oncePerJob((job) => usualMs(state.latestExecutions(job, USUAL_SAMPLES)));
 
 /** The latest `count` executions of a job with the most recent one first, and their usual duration. */
 export function latestRunsJson(

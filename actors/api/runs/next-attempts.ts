@@ -1,4 +1,3 @@
-import type { JobName } from '../../../src/common/units.ts';
 import { count, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import {
   describeNextAttempt,
@@ -9,6 +8,7 @@ import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/reco
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
+import { oncePerJob } from './per-job.ts';
 
 export const nextAttempt = {
   ...objectOf({
@@ -27,11 +27,11 @@ type Sources = Pick<Services, 'state' | 'rules' | 'nowMs'>;
 
 type ShownAttempt = ValueOf<typeof nextAttempt>;
 
-/** Returns the retry for which this work waits. Null if it waits for something else. */
-export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWork): ShownAttempt | null {
+/** Returns the retry for which this work waits. Undefined if it waits for something else. */
+export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWork): ShownAttempt | undefined {
   const job = state.job(work.job);
   const next = nextAttemptOf(work, job, nowMs());
-  if (next === null) return null;
+  if (next === null) return undefined;
   const times = new LocalTimes(zoneOfJob(rules, job), nowMs());
   const text = describeNextAttempt(next, (atMs) => times.at(atMs));
   return { attempt: next.attempt, attempts: next.attempts, at: timeOf(next.atMs), text };
@@ -39,12 +39,10 @@ export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWor
 
 /** Returns a function that finds the retry of an execution. Its result is undefined if the execution isn't retried. */
 export function nextAttempts(sources: Sources): (execution: ExecutionRecord) => ShownAttempt | undefined {
-  const waiting = new Map<JobName, readonly UnplacedWork[]>();
+  const waitingWork = oncePerJob((job) => sources.state.waitingWork(job));
   return (execution) => {
     if (execution.outcome !== 'failed') return undefined;
-    const known = waiting.get(execution.job) ?? sources.state.waitingWork(execution.job);
-    waiting.set(execution.job, known);
-    const work = known.find((one) => isNextAttempt(one, execution));
-    return work && (shownAttempt(sources, work) ?? undefined);
+    const work = waitingWork(execution.job).find((one) => isNextAttempt(one, execution));
+    return work && shownAttempt(sources, work);
   };
 }

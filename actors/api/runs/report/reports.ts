@@ -7,6 +7,7 @@ import { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.t
 import { type ReportQuery, type RunReport, reportRuns } from '../../../../src/state/runs/report/report.ts';
 import type { JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { JobListing } from '../../jobs/job-index/listing.ts';
+import type { Clock } from '../../server/clock.ts';
 import { CoalescedRead } from '../../server/shared-reads.ts';
 
 const limits = {
@@ -14,12 +15,10 @@ const limits = {
   cachedRunReports: 4,
 } as const;
 
-interface Sources {
+interface Sources extends Clock {
   readonly state: StateReads;
   readonly rules: Pick<JobRules, 'dueTimes'>;
   readonly jobs: Pick<JobListing, 'index'>;
-  readonly nowMs: () => WallMs;
-  readonly after: (delayMs: number, turn: () => void) => () => void;
 }
 
 /** A report with the causes of the problems. */

@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
-import { executionId, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import { executionId, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import type { GroupedJob } from '../../../../src/notifications/reported-problems.ts';
 import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
@@ -8,14 +8,15 @@ import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../.
 import { isRepetition, isRequestedRun } from '../../../../src/state/runs/runs.ts';
 import { type Caller, mayAccessJob } from '../../access/authentication.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
-import { Repetitions } from '../../reruns/repetitions.ts';
+import { repetitionsOf } from '../../reruns/repetitions.ts';
 import { timeOf } from '../../server/answers.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import { findJob, type Services } from '../../server/services.ts';
-import { durationMs, failureText } from '../execution-texts.ts';
+import { durationMs, failureJson } from '../execution-texts.ts';
 import { runListLimits } from '../limits.ts';
+import { oncePerJob } from '../per-job.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
 import { runStatuses } from '../run-schemas.ts';
 import { type JobStates, readJobStates } from './groups.ts';
@@ -131,8 +132,8 @@ const jobJson = (
   runs,
   running: running.has(job),
   disabled: disabled.has(job),
-  ...(execution === null ? {} : { execution }),
-  ...(recoveredMs === null ? {} : { recovered_at: timeOf(recoveredMs) }),
+  execution: execution ?? undefined,
+  recovered_at: recoveredMs === null ? undefined : timeOf(recoveredMs),
 });
 
 type Order = (a: ReportedRun, b: ReportedRun) => number;
@@ -212,7 +213,7 @@ function* runsJson(
 ): TimeSliced<readonly ValueOf<typeof reportedRun>[]> {
   const { state } = services;
   const shown: ValueOf<typeof reportedRun>[] = [];
-  const repetitions = new Map<JobName, Repetitions>();
+  const repetitions = oncePerJob((job) => repetitionsOf(services, job));
   for (const { job, owner, atMs, result, status, reason, runStamp } of runs) {
     if (shown.length > 0 && shown.length % RUNS_PER_SLICE === 0) yield;
     const record =
@@ -223,10 +224,9 @@ function* runsJson(
       execution: executionId(record.stamp, record.node),
       ...runOf(services, record),
       duration_ms: durationMs(record),
-      ...failureText(state, record).shown,
+      ...failureJson(state, record),
     };
-    const ofJob = repetitions.get(job) ?? new Repetitions(services, job);
-    repetitions.set(job, ofJob);
+    const requested = record !== undefined && isRequestedRun(record) && !isRepetition(record) ? record.runStamp : null;
     const text = status === 'stopped' && record?.stoppedBy !== undefined ? `stopped by ${record.stoppedBy}` : reason;
     shown.push({
       job,
@@ -236,10 +236,7 @@ function* runsJson(
       status,
       ...execution,
       reason: text || undefined,
-      repeated_by: ofJob.of(
-        atMs,
-        record !== undefined && isRequestedRun(record) && !isRepetition(record) ? record.runStamp : null,
-      ),
+      repeated_by: repetitions(job)(atMs, requested),
     });
   }
   return shown;

@@ -26,7 +26,6 @@ export const period = {
   job: { ...text, description: 'Only this job.' },
 };
 
-const nullableTime = nullable(time);
 const runCounts = { succeeded: count, failed: { ...count, description: 'Number of failed and lost runs.' } };
 
 const job = objectOf({
@@ -79,7 +78,7 @@ export const reportSummary = objectOf({
   },
   jobs_with_missed_runs: { ...count, description: 'Number of jobs that missed a run, even if they have run since.' },
   stored_since: {
-    ...nullableTime,
+    ...nullable(time),
     description: 'Runs before this time are no longer stored. Null if the whole period is stored.',
   },
   is_current: {
