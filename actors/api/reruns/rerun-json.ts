@@ -1,4 +1,3 @@
-import type { WallMs } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -30,7 +29,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { because } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
-import { timeOf } from '../server/answers.ts';
+import { timeOf, timeOrNull } from '../server/answers.ts';
 
 const limits = {
   /** Maximum number of concurrent steps of a rerun. */
@@ -163,8 +162,6 @@ export const stepsOf = (state: Pick<StateReads, 'list'>, rerun: Rerun): readonly
 export const firstStepOf = (state: Pick<StateReads, 'get'>, rerun: Rerun): RerunStep | undefined =>
   state.get('rerunSteps', stepKey(rerun, 0));
 
-const timeOrNull = (atMs: WallMs | null): string | null => (atMs === null ? null : timeOf(atMs));
-
 const requestFields = ({ fromMs, toMs, causes, selector, skipsRecovered }: RerunRequest) => ({
   from: timeOf(fromMs),
   to: timeOf(toMs),
@@ -176,7 +173,7 @@ const requestFields = ({ fromMs, toMs, causes, selector, skipsRecovered }: Rerun
 const plannedFields = ({ job, scheduledAtMs, cause, input, after }: PlannedStep) => ({
   job,
   scheduled_at: timeOf(scheduledAtMs),
-  ...(cause === null ? {} : { outcome: cause }),
+  outcome: cause ?? undefined,
   ...(input ?? { params: {} }),
   after,
 });
@@ -237,7 +234,7 @@ export function summaryJson(rerun: Rerun, first: RerunStep | undefined): ValueOf
 /** Returns the progress of a running step on its nodes. */
 function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, runStamp }: RerunStep) {
   const run = state === 'running' && runStamp !== null ? reads.get('runs', keyOfRun(planned.job, runStamp)) : undefined;
-  return run === undefined ? {} : { nodes: { pending: run.pending, succeeded: run.succeeded, failed: run.failed } };
+  return run && { pending: run.pending, succeeded: run.succeeded, failed: run.failed };
 }
 
 /** `leftOut`: requested runs that the rerun doesn't repeat. */
@@ -256,13 +253,13 @@ export function rerunJson(
       return {
         ...plannedFields(planned),
         state: wasStopped ? 'cancelled' : state,
-        ...nodesOf(reads, step),
+        nodes: nodesOf(reads, step),
         launch: runStamp === null ? null : String(runStamp),
         ended_at: timeOrNull(endedAtMs),
         reason: reasonText(wasStopped ? because('rerun_stopped') : reason),
       };
     }),
-    ...(leftOut === undefined ? {} : { left_out: leftOut.map(leftOutFields) }),
+    left_out: leftOut?.map(leftOutFields),
   };
 }
 

@@ -160,7 +160,7 @@ const planned =
   ({ reply }) => {
     const planner: Planner = {
       prefixes: runnablePrefixes(caller ?? local),
-      mayUseInput: (job, input) => refuseOverrides({ caller }, job, input) === null,
+      mayUseInput: (job, input) => refuseOverrides(caller, job, input) === null,
     };
     const sources = { state, rules, nowMs: nowMs() };
     const work =

@@ -22,11 +22,6 @@ export interface Activity {
 /** Number of jobs to read in one slice. */
 const JOBS_PER_SLICE = 500;
 
-interface Work {
-  readonly running: readonly ExecutionRecord[];
-  readonly waiting: readonly UnplacedWork[];
-}
-
 /**
  * Finds out which work is running or waiting at the moment, and passes the result to `done`, immediately or later.
  * `isCounted` decides which jobs are counted.
@@ -37,13 +32,14 @@ export function readActivity(
   done: (activity: Activity) => void,
 ): void {
   activeWork.running(({ executions: running }) =>
-    activeWork.waiting(null, (waiting) => runInSlices(activityOf(state, { running, waiting }, isCounted), after, done)),
+    activeWork.waiting(null, (waiting) => runInSlices(activityOf(state, running, waiting, isCounted), after, done)),
   );
 }
 
 function* activityOf(
   state: Pick<StateReads, 'latestEntries' | 'list'>,
-  { running, waiting }: Work,
+  running: readonly ExecutionRecord[],
+  waiting: readonly UnplacedWork[],
   isCounted: (job: JobName) => boolean,
 ): TimeSliced<Activity> {
   const jobs = new Set<JobName>();

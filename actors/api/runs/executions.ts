@@ -10,7 +10,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { RecentQuery, StateReads, TimeRange } from '../../../src/state/machine/reads.ts';
+import type { RecentPage, StateReads } from '../../../src/state/machine/reads.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
@@ -45,7 +45,7 @@ import {
 import { notedJson } from './launches.ts';
 import { runListLimits } from './limits.ts';
 import { runOf } from './run-members.ts';
-import { type ExecutionState, executionStates } from './run-schemas.ts';
+import { executionStates } from './run-schemas.ts';
 import { heldTimes } from './running.ts';
 
 export const limits = {
@@ -109,7 +109,7 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
     const shown = order === undefined ? [] : state.executions(job.name).filter(({ wiped }) => !wiped);
     const executions = shown.toSorted(order);
     if ((query._order ?? 'DESC') === 'DESC') executions.reverse();
-    const limit = outputLimit(query.output_size_limit ?? '');
+    const limit = /^\+?[0-9]+$/.test(query.output_size_limit ?? '') ? Number(query.output_size_limit) : Infinity;
     const offset = (at: Instant): number => rules.offsetSeconds(job.timezone, at);
     const withDates = datesFrom(services);
     // Dkron always returns all executions, and its web interface shows them on a single page, although it requests only
@@ -118,28 +118,18 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
     const items = function* () {
       let leftBytes: number = limits.listedOutputBytes;
       for (const execution of executions.slice(skipped)) {
-        const bytes = Math.min(execution.outputBytes, limit ?? execution.outputBytes, leftBytes);
+        const bytes = Math.min(execution.outputBytes, limit, leftBytes);
         leftBytes -= bytes;
         const output = bytes === 0 ? NO_OUTPUT : state.output(execution);
         // If the client reads slowly, the output may have been deleted in the meantime. Such an execution is left out.
-        if (bytes === 0 || output.length > 0)
-          yield listedExecutionJson(
-            withDates(execution),
-            output,
-            bytes,
-            offset,
-            query.run ? runOf(services, execution) : null,
-          );
+        if (bytes > 0 && output.length === 0) continue;
+        const run = query.run ? runOf(services, execution) : null;
+        yield listedExecutionJson(withDates(execution), output, bytes, offset, run);
       }
     };
     return ({ answerEach }) => answerEach(items(), executions.length);
   },
 });
-
-/** Reads the maximum length of each output in the list. Null if there is no limit. */
-function outputLimit(text: string): number | null {
-  return /^\+?[0-9]+$/.test(text) ? Number(text) : null;
-}
 
 const getExecution = route('GET /v1/jobs/:job/executions/:execution', {
   id: 'showExecutionByID',
@@ -247,10 +237,10 @@ const stopExecution = route('POST /v1/jobs/:job/executions/:execution/stop', {
   ],
   handle({ path, query, call }, services: Pick<Services, 'state' | 'rules' | 'writes' | 'nowMs'>) {
     const { state, writes } = services;
-    const waiting = findWaitingRun(state, path);
-    if (waiting !== undefined) return stopWaitingRun(services, waiting, call, query.wait === true);
-    const execution = findExecution(services, path);
     const awaitsEnd = query.wait === true;
+    const waiting = findWaitingRun(state, path);
+    if (waiting !== undefined) return stopWaitingRun(services, waiting, call, awaitsEnd);
+    const execution = findExecution(services, path);
     // The executions of a deleted job are removed when they end. In that case, the response contains the execution as it
     // was before.
     const endsWithJob = state.job(execution.job) === undefined ? execution : undefined;
@@ -307,18 +297,7 @@ const listedParameters = {
   ...pageWithin(runLimits.listedLaunches),
 };
 
-interface ExecutionsQuery extends Omit<RecentQuery, keyof TimeRange>, TimeRange {
-  /** The state of the executions to list. Null for all executions that have begun. */
-  readonly state: ExecutionState | null;
-  /** The node whose executions are listed. Null for all nodes. */
-  readonly node: string | null;
-  /** Only jobs of this owner. Null for all jobs. */
-  readonly owner: string | null;
-  /** True if the oldest execution comes first. */
-  readonly isOldestFirst: boolean;
-  readonly end: number;
-  readonly prefix: string;
-}
+type ExecutionsQuery = ReturnType<typeof executionsQuery>;
 
 const listSchema = listOf(either(recentExecutionSchema, unrunLaunchSchema, waitingExecutionSchema));
 type AnswerEach = Responder<ValueOf<typeof listSchema>>['answerEach'];
@@ -349,21 +328,18 @@ const listAllExecutions = route('GET /v1/executions', {
     const { state, job } = asked;
     if (job !== null) findJob(services, job);
     return ({ answerEach }) => {
+      const answer = ({ total, records }: RecentPage<ExecutionRecord>): void =>
+        answerEach(mapLazily(records, recentExecutions(services, job)), total);
       if (state === 'missed' || state === 'skipped') {
         const { total, records } = services.state.recentNotes(state, asked);
         answerEach(
           mapLazily(records, (note) => ({ job_name: note.job, ...notedJson(note) })),
           total,
         );
-      } else if (state === 'waiting') {
-        answerWaiting(answerEach, services, asked);
-      } else if (state === 'late' || state === 'lost') {
-        const { total, records } =
-          state === 'late' ? services.state.recentLates(asked) : services.state.recentLosses(asked);
-        answerExecutions(answerEach, services, total, records, job);
-      } else {
-        answerBegun(answerEach, services, asked, state, caller?.jobs ?? '');
-      }
+      } else if (state === 'waiting') answerWaiting(answerEach, services, asked);
+      else if (state === 'late') answer(services.state.recentLates(asked));
+      else if (state === 'lost') answer(services.state.recentLosses(asked));
+      else findBegun(services, asked, state, answer);
     };
   },
 });
@@ -372,7 +348,7 @@ function executionsQuery(
   services: Pick<Services, 'rules' | 'nowMs'>,
   { state, job, node, owner, from, to, _order, _start: start = 0, _end }: QueryValues<typeof listedParameters>,
   caller: Caller | null,
-): ExecutionsQuery {
+) {
   if (node !== undefined && state !== 'running') reject('node', '`node` can only be used with state=running');
   if (owner !== undefined && state !== 'running' && state !== 'waiting')
     reject('owner', '`owner` can only be used with state=running or state=waiting');
@@ -381,18 +357,16 @@ function executionsQuery(
   const isAboutPast = state !== 'running' && state !== 'waiting';
   if (from !== undefined && !isAboutPast) reject('from', '`from` can only be used for runs that have ended');
   if (to !== undefined && !isAboutPast) reject('to', '`to` can only be used for runs that have ended');
-  const [fromMs, toMs] = [
-    from === undefined ? null : readPastTime(services, 'from', from),
-    to === undefined ? null : readPastTime(services, 'to', to),
-  ];
+  const fromMs = from === undefined ? null : readPastTime(services, 'from', from);
+  const toMs = to === undefined ? null : readPastTime(services, 'to', to);
   if (fromMs !== null && toMs !== null && fromMs >= toMs) reject('from', '`from` must be before `to`');
   return {
-    state: state ?? null,
+    state,
     fromMs,
     toMs,
     job: job === undefined ? null : jobName(job),
-    node: node ?? null,
-    owner: owner ?? null,
+    node,
+    owner,
     isOldestFirst,
     start,
     end: Math.min(_end ?? start + runListLimits.executionsPerPage, runLimits.listedLaunches),
@@ -409,7 +383,7 @@ function answerWaiting(
   jobIndex((jobs) => {
     const ownerOf = (name: JobName): string => jobs.find(name)?.owner ?? '';
     const isWanted = (one: { readonly job: JobName }): boolean =>
-      one.job.startsWith(prefix) && (owner === null || ownerOf(one.job) === owner);
+      one.job.startsWith(prefix) && (owner === undefined || ownerOf(one.job) === owner);
     activeWork.held(job, (held) => {
       activeWork.waiting(job, (work) => {
         const rows = [
@@ -425,59 +399,37 @@ function answerWaiting(
   });
 }
 
-/** Responds with executions that have begun, either all or only those in one state. */
-function answerBegun(
-  answerEach: AnswerEach,
+/** Finds executions that have begun, either all or only those in one state. Running ones come first. */
+function findBegun(
   services: Reads,
   asked: ExecutionsQuery,
-  state: 'running' | 'succeeded' | 'failed' | null,
-  prefix: string,
+  state: 'running' | 'succeeded' | 'failed' | undefined,
+  done: (page: RecentPage<ExecutionRecord>) => void,
 ): void {
-  const { job, node, owner, fromMs, toMs } = asked;
-  if (state === 'succeeded' || state === 'failed' || fromMs !== null || toMs !== null) {
-    answerWithEnded(answerEach, services, asked, [], state);
-    return;
-  }
-  const { activeWork, jobIndex } = services;
+  const { job, start, end, prefix, fromMs, toMs } = asked;
+  const addEnded = (running: readonly ExecutionRecord[]): void => {
+    const finish = (ended: readonly ExecutionRecord[]): void =>
+      done({ total: running.length + ended.length, records: [...running, ...ended].slice(start, end) });
+    // Reads one more execution than requested, to find out whether there are further pages.
+    const count = job === null ? end + 1 - running.length : runLimits.listedLaunches;
+    if (state === 'running' || count <= 0) finish([]);
+    else findEndedLast(services, { count, results: state ? [state] : endStates, job, prefix, fromMs, toMs }, finish);
+  };
+  if (state === 'succeeded' || state === 'failed' || fromMs !== null || toMs !== null) addEnded([]);
+  else findRunning(services, asked, addEnded);
+}
+
+function findRunning(
+  { activeWork, jobIndex }: Reads,
+  { job, node, owner, prefix, isOldestFirst }: ExecutionsQuery,
+  done: (running: readonly ExecutionRecord[]) => void,
+): void {
   activeWork.executions(job, (executions) => {
-    const open = executions.filter((one) => (node === null || one.node === node) && one.job.startsWith(prefix));
-    if (asked.isOldestFirst) open.reverse();
-    if (owner === null) answerWithEnded(answerEach, services, asked, open, state);
-    else {
-      jobIndex((jobs) => {
-        const theirs = open.filter((one) => jobs.find(one.job)?.owner === owner);
-        answerWithEnded(answerEach, services, asked, theirs, state);
-      });
-    }
+    const running = executions.filter((one) => (node === undefined || one.node === node) && one.job.startsWith(prefix));
+    if (isOldestFirst) running.reverse();
+    if (owner === undefined) done(running);
+    else jobIndex((jobs) => done(running.filter((one) => jobs.find(one.job)?.owner === owner)));
   });
 }
-
-/** Responds with the running executions in `open`, followed by executions that have ended. */
-function answerWithEnded(
-  answerEach: AnswerEach,
-  services: Reads,
-  { job, start, end, prefix, fromMs, toMs }: ExecutionsQuery,
-  open: readonly ExecutionRecord[],
-  state: 'running' | 'succeeded' | 'failed' | null,
-): void {
-  const answer = (ended: readonly ExecutionRecord[]): void =>
-    answerExecutions(answerEach, services, open.length + ended.length, [...open, ...ended].slice(start, end), job);
-  // Reads one more execution than requested, to find out whether there are further pages.
-  const count = job === null ? end + 1 - open.length : runLimits.listedLaunches;
-  if (state === 'running' || count <= 0) {
-    answer([]);
-    return;
-  }
-  const results = state === null ? endStates : [state];
-  findEndedLast(services, { count, results, job, prefix, fromMs, toMs }, answer);
-}
-
-const answerExecutions = (
-  answerEach: AnswerEach,
-  services: Reads,
-  total: number,
-  records: readonly ExecutionRecord[],
-  job: ExecutionsQuery['job'],
-): void => answerEach(mapLazily(records, recentExecutions(services, job)), total);
 
 export const executionRoutes = [listExecutions, deleteExecutions, getExecution, stopExecution, listAllExecutions];

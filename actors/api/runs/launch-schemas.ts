@@ -55,26 +55,11 @@ export const queuedLaunchSchema = named(
   }),
 );
 
+const started = { execution: text, run: runIdSchema, scheduled_at: time };
+
 export const lateLaunchSchema = named(
   'LateLaunch',
-  objectOf({
-    job: text,
-    state: constant('late'),
-    execution: text,
-    run: runIdSchema,
-    scheduled_at: time,
-    started_at: time,
-    late_ms: count,
-  }),
+  objectOf({ job: text, state: constant('late'), ...started, started_at: time, late_ms: count }),
 );
 
-export const lostLaunchSchema = named(
-  'LostLaunch',
-  objectOf({
-    job: text,
-    state: constant('lost'),
-    execution: text,
-    run: runIdSchema,
-    scheduled_at: time,
-  }),
-);
+export const lostLaunchSchema = named('LostLaunch', objectOf({ job: text, state: constant('lost'), ...started }));

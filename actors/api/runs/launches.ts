@@ -1,7 +1,7 @@
 import { executionId, instantOfNs, type WallMs } from '../../../src/common/units.ts';
 import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { latenessNs, type RecentPage, type RecentQuery } from '../../../src/state/machine/reads.ts';
+import type { RecentPage, RecentQuery } from '../../../src/state/machine/reads.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { awaitsNode, type HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -11,6 +11,7 @@ import { timeOf } from '../server/answers.ts';
 import { page } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
+import { latenessMs } from './execution-texts.ts';
 import {
   heldLaunchSchema,
   lateLaunchSchema,
@@ -84,16 +85,13 @@ function findNotStarted(
 ): void {
   const end = Math.min(given ?? start + runListLimits.executionsPerPage, runLimits.listedLaunches);
   activeWork.unstarted(job, (held) => {
-    const [missed, skipped] = (['missed', 'skipped'] as const).map((kind) =>
-      state.recentNotes(kind, { job, start: 0, end }),
-    );
-    const notes = [...(missed?.records ?? []), ...(skipped?.records ?? [])];
+    const missed = state.recentNotes('missed', { job, start: 0, end });
+    const skipped = state.recentNotes('skipped', { job, start: 0, end });
     const rows = [
       ...held.map((run) => ({ atMs: run.dueAtMs, json: heldJson(run) })),
-      ...notes.map((note) => ({ atMs: note.toMs, json: noteJson(note) })),
+      ...[...missed.records, ...skipped.records].map((note) => ({ atMs: note.toMs, json: noteJson(note) })),
     ].sort((a, b) => b.atMs - a.atMs);
-    const total = held.length + (missed?.total ?? 0) + (skipped?.total ?? 0);
-    done({ total, records: rows.slice(start, end) });
+    done({ total: held.length + missed.total + skipped.total, records: rows.slice(start, end) });
   });
 }
 
@@ -127,22 +125,20 @@ export const notedJson = (note: RunNote) => ({
   reason: reasonText(note.reason),
 });
 
-const lossJson = ({ job, stamp, runStamp, node, scheduledAtMs }: ExecutionRecord): Launch => ({
-  job,
-  state: 'lost',
+const startedJson = ({ stamp, runStamp, node, scheduledAtMs }: ExecutionRecord) => ({
   execution: executionId(stamp, node),
   run: runId(runStamp),
   scheduled_at: timeOf(scheduledAtMs),
 });
 
+const lossJson = (record: ExecutionRecord): Launch => ({ job: record.job, state: 'lost', ...startedJson(record) });
+
 const lateJson = (record: ExecutionRecord): Launch => ({
   job: record.job,
   state: 'late',
-  execution: executionId(record.stamp, record.node),
-  run: runId(record.runStamp),
-  scheduled_at: timeOf(record.scheduledAtMs),
+  ...startedJson(record),
   started_at: formatInstant(instantOfNs(record.startedAtNs)),
-  late_ms: Number(latenessNs(record) / 1_000_000n),
+  late_ms: latenessMs(record),
 });
 
 export const launchRoutes = [listLaunches];

@@ -24,8 +24,6 @@ export const executionStates = [
   'skipped',
 ] as const;
 
-export type ExecutionState = (typeof executionStates)[number];
-
 /** The states of a run in explanations and chains. */
 export const runStates = [
   'succeeded',

@@ -25,7 +25,6 @@ interface Sources extends Clock {
 
 /** Reads running executions and waiting work. There may be thousands, so they are read in slices. */
 export class ActiveWork {
-  readonly #state: StateReads;
   readonly #running: CoalescedRead<Running>;
   readonly #waiting: CoalescedRead<readonly UnplacedWork[]>;
   readonly #held: CoalescedRead<readonly HeldRun[]>;
@@ -34,7 +33,6 @@ export class ActiveWork {
   constructor(sources: Sources) {
     const { state } = sources;
     this.#sources = sources;
-    this.#state = state;
     this.#running = new CoalescedRead(() => readRunning(state), sources, MAX_CACHE_MS);
     this.#waiting = new CoalescedRead(() => readWaiting(state), sources, MAX_CACHE_MS);
     this.#held = new CoalescedRead(() => readHeldRuns(sources, null), sources);
@@ -51,7 +49,7 @@ export class ActiveWork {
   /** The running executions of one job, or of all jobs. */
   executions(job: JobName | null, done: (executions: readonly ExecutionRecord[]) => void): void {
     if (job === null) this.#running.get(({ executions }) => done(executions));
-    else done(latestFirst(this.#state.openExecutions(job)));
+    else done(latestFirst(this.#sources.state.openExecutions(job)));
   }
 
   /**
@@ -60,7 +58,7 @@ export class ActiveWork {
    */
   waiting(job: JobName | null, done: (work: readonly UnplacedWork[]) => void): void {
     if (job === null) this.#waiting.get(done);
-    else done(inOrder(this.#state.waitingWork(job)));
+    else done(inOrder(this.#sources.state.waitingWork(job)));
   }
 
   /** Launches that are due but have not begun, and those that wait for a node that is offline. */

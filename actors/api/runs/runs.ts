@@ -35,6 +35,8 @@ import { checkInput, readRunKey, runInput } from './run-input.ts';
 
 type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets'>;
 
+const startCodes = ['job_not_found', 'job_disabled', 'no_targets', 'limit_reached', 'servers_too_old'] as const;
+
 /** As in Dkron, the response has the job as it was before the run. */
 const running = {
   access: 'runner of the job',
@@ -49,7 +51,7 @@ const running = {
       },
     ],
   },
-  emptyErrors: ['job_not_found', 'job_disabled', 'no_targets', 'limit_reached', 'servers_too_old', ...writeCodes],
+  emptyErrors: [...startCodes, ...writeCodes],
   errors: ['run_invalid'],
 } as const;
 
@@ -68,10 +70,11 @@ const givenInput = {
   invalid: 'run_invalid',
 } as const;
 
-function readWish(call: Call, services: Running, job: JobRecord): Wish & Pick<GivenInput, 'unknownKeys'> {
-  const { input, unknownKeys } = readInput(services, call.caller, job, call.request.body);
+function readWish(call: Call, services: Running, job: JobRecord) {
+  const { input, unknownKeys } = readInput(call, services, job);
   const key = readRunKey(call);
-  return { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }), unknownKeys };
+  const wish: Wish = { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }) };
+  return { wish, unknownKeys };
 }
 
 const runJob = {
@@ -80,7 +83,7 @@ const runJob = {
   summary: 'Run a job now.',
   handle(input: RunningInput, services: Running) {
     const job = findJob(services, input.path.job);
-    const { unknownKeys, ...wish } = readWish(input.call, services, job);
+    const { wish, unknownKeys } = readWish(input.call, services, job);
     return showJob(input, services, job, wish, unknownKeys);
   },
 } as const;
@@ -119,8 +122,7 @@ function showJob(
   return startRun<never>(call, services, job, wish, awaitsEnd, (runStamp) => {
     // An ephemeral job is deleted after it has succeeded. In that case, the response contains the job as it was before
     // the run.
-    const name = awaitsEnd ? (services.state.jobOfRun(runStamp) ?? job.name) : job.name;
-    const shown = awaitsEnd ? (services.state.job(name) ?? job) : job;
+    const shown = awaitsEnd ? (services.state.job(services.state.jobOfRun(runStamp) ?? job.name) ?? job) : job;
     return () =>
       call.json(200, shownJob(services, shown), [
         ['Location', call.request.target],
@@ -137,18 +139,10 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   summary: 'Run a job, wait until the run has ended, including retries, and return its result and output.',
   query: { wait: waitParameter },
   answers: { 200: ['The run.', runWithOutput] },
-  errors: [
-    'job_not_found',
-    'job_disabled',
-    'no_targets',
-    'limit_reached',
-    'servers_too_old',
-    runNotFound,
-    ...writeCodes,
-  ],
+  errors: [...startCodes, runNotFound, ...writeCodes],
   handle({ path, call }, services: Running & RunReads) {
     const job = findJob(services, path.job);
-    const { unknownKeys: _, ...wish } = readWish(call, services, job);
+    const { wish } = readWish(call, services, job);
     const waitMs = readWaitMs(call.query);
     return startRun<ValueOf<typeof runWithOutput>>(call, services, job, wish, waitMs === null, (runStamp) =>
       waitMs === null
@@ -212,12 +206,7 @@ interface GivenInput {
  * Reads the input for a run. Clients written for Dkron may send anything here, which is ignored if the job has no
  * `params`.
  */
-function readInput(
-  { cluster }: Pick<Services, 'cluster'>,
-  caller: Caller | null,
-  job: JobRecord,
-  body: Uint8Array,
-): GivenInput {
+function readInput({ caller, request: { body } }: Call, { cluster }: Running, job: JobRecord): GivenInput {
   const json = jsonBody(body);
   const keys = Object.keys(json ?? {});
   if (keys.includes('at')) reject('at', startsNow);
@@ -254,10 +243,8 @@ function jsonBody(body: Uint8Array): JsonObject | null {
   }
 }
 
-const hasOverrides = (input: RunInput): boolean => overrideKeys.some((key) => input[key] !== undefined);
-
 function checkOverrides(caller: Caller | null, job: JobRecord, input: RunInput): void {
-  const failure = refuseOverrides({ caller }, job, input);
+  const failure = refuseOverrides(caller, job, input);
   if (failure !== null) throw new Refusal(failure);
 }
 
@@ -266,12 +253,8 @@ function checkOverrides(caller: Caller | null, job: JobRecord, input: RunInput):
  * command could read all secrets of the job, so the caller must be allowed to use these secrets. Input that is repeated
  * from an earlier run must be checked too, because somebody else may have started that run.
  */
-export function refuseOverrides(
-  { caller }: { readonly caller: Caller | null },
-  job: JobRecord,
-  input: RunInput,
-): Failure | null {
-  if (!hasOverrides(input)) return null;
+export function refuseOverrides(caller: Caller | null, job: JobRecord, input: RunInput): Failure | null {
+  if (overrideKeys.every((key) => input[key] === undefined)) return null;
   if (!hasRoleFor(caller, 'operator', job.name)) {
     const message = 'changing the command, environment or node of a run requires the role operator';
     return { code: 'not_allowed', message };
