@@ -1,5 +1,5 @@
 import { runInSlices } from '../../../src/common/time-slices.ts';
-import { executionId, instantOfMs, type WallMs } from '../../../src/common/units.ts';
+import { executionId } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -12,14 +12,14 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { criticalPath, type Delay, findDelays, periodOf } from '../../../src/state/runs/chains/chain-delays.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
-import type { RunRef } from '../../../src/state/runs/records.ts';
-import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
+import type { RunResult } from '../../../src/state/runs/records.ts';
+import { runId } from '../../../src/state/runs/runs.ts';
 import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
+import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
@@ -27,7 +27,7 @@ import { readNeighbours } from './chain-neighbours.ts';
 import { runListLimits } from './limits.ts';
 import { shownAttempt } from './next-attempts.ts';
 import { type Chain, type ChainRun, chainStates, readChain } from './read-chain.ts';
-import { runNotFound } from './run-details.ts';
+import { findRun, runNotFound } from './run-details.ts';
 
 const chainRun = objectOf({
   run: optional({ ...text, description: 'Id of the run. Omitted if the job has not run.' }),
@@ -78,7 +78,7 @@ const getChain = route('GET /v1/runs/:run/chain', {
   errors: ['query_invalid', runNotFound],
   handle({ path, query: { timezone }, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>) {
     const isVisible = (name: string): boolean => mayAccessJob(caller, name);
-    const reading = readChain(services.state, findRun(services, path.run, isVisible), isVisible);
+    const reading = readChain(services.state, findRun(services, path.run, caller), isVisible);
     return ({ reply }) =>
       runInSlices(reading, services.after, (chain) =>
         reply(() => (chain.runs.length === 0 ? refuse(runNotFound) : chainJson(services, chain, timezone))),
@@ -112,7 +112,7 @@ const listChains = route('GET /v1/jobs/:job/chains', {
   errors: ['query_invalid', 'job_not_found', runNotFound],
   handle({ path, query: { run, timezone }, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>) {
     const isVisible = (name: string): boolean => mayAccessJob(caller, name);
-    const selected = run === undefined ? null : findRun(services, run, isVisible);
+    const selected = run === undefined ? null : findRun(services, run, caller);
     const reading = readNeighbours(services.state, findJob(services, path.job).name, selected, isVisible);
     return ({ reply }) =>
       runInSlices(reading, services.after, (found) =>
@@ -134,14 +134,6 @@ const listChains = route('GET /v1/jobs/:job/chains', {
 });
 
 export const chainRoutes = [getChain, listChains];
-
-function findRun({ state }: Pick<Services, 'state'>, id: string, isVisible: (job: string) => boolean): RunRef {
-  const runStamp = stampOfRunId(id);
-  const job = runStamp === null ? undefined : state.jobOfRun(runStamp);
-  return runStamp === null || job === undefined || !isVisible(job) ? refuse(runNotFound) : { job, runStamp };
-}
-
-const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
 
 function chainJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
@@ -217,11 +209,13 @@ function answerFor(runs: readonly ChainRun[], delay: Delay | null, endText: stri
     ...new Set(runs.filter(({ state }) => states.includes(state)).map(({ job }) => job)),
   ];
   const repeated = new Set(runs.map(({ repeats }) => repeats));
-  const failed = runs.filter(({ runStamp, state }) => isBad(state) && !repeated.has(runStamp));
+  const failed = runs.flatMap(({ job, runStamp, state }) =>
+    state !== 'succeeded' && hasEnded(state) && !repeated.has(runStamp) ? `${job} ${endWords[state]}` : [],
+  );
   const [idle, active] = [jobsWith('not_started', 'skipped', 'missed'), jobsWith('running')];
   const waiting = jobsWith('waiting');
   const sentences = [
-    ...failed.slice(0, namedJobs).map(({ job, state }) => `${job} ${endWords[state as keyof typeof endWords]}`),
+    ...failed.slice(0, namedJobs),
     ...(failed.length > namedJobs ? [`${failed.length - namedJobs} more runs did not succeed`] : []),
     ...(idle.length === 0 ? [] : [`${listed(idle)} did not run`]),
     ...(active.length === 0 ? [] : [`${listed(active)} ${active.length === 1 ? 'is' : 'are'} running`]),
@@ -233,8 +227,7 @@ function answerFor(runs: readonly ChainRun[], delay: Delay | null, endText: stri
   return `Finished at ${endText}${late}.`;
 }
 
-const isBad = (state: ChainRun['state']): boolean =>
-  ['failed', 'partially_failed', 'lost', 'stopped', 'replaced'].includes(state);
+const hasEnded = (state: ChainRun['state']): state is RunResult => state in endWords;
 
 const listed = (jobs: readonly string[]): string =>
   jobs.length > namedJobs ? `${jobs.length} jobs` : jobs.join(', ').replace(/, ([^,]*)$/, ' and $1');

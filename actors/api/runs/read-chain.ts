@@ -17,7 +17,6 @@ import {
   keyOfRun,
   type Run,
   type RunRef,
-  type RunResult,
   type StartedBy,
   startedRuns,
 } from '../../../src/state/runs/records.ts';
@@ -25,6 +24,7 @@ import { statusOfResult } from '../../../src/state/runs/run-results.ts';
 import { isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { usualDurations } from './execution-texts.ts';
 import { runListLimits } from './limits.ts';
+import { oncePerJob } from './per-job.ts';
 import { runStates } from './run-schemas.ts';
 
 const limits = {
@@ -33,7 +33,7 @@ const limits = {
 } as const;
 
 export const chainStates = [...runStates, 'not_started'] as const;
-export type ChainState = (typeof chainStates)[number];
+type ChainState = (typeof chainStates)[number];
 
 /** A run of a chain, or a job of the chain that hasn't run. */
 export interface ChainRun extends ChainTimes {
@@ -60,14 +60,7 @@ const RUNS_PER_SLICE = 20;
 
 type Reads = Pick<StateReads, 'scan' | 'job' | 'jobOfRun' | 'notes' | 'run' | 'runs' | 'latestExecutions'>;
 
-interface FoundRun extends RunRef {
-  readonly dueMs: WallMs;
-  readonly executions: readonly ExecutionRecord[];
-  readonly result: RunResult | null;
-  /** The runs that have triggered this one, and the run that it has repeated. */
-  readonly before: readonly Stamp[];
-  readonly repeats: Stamp | null;
-}
+type FoundRun = StoredRun & Pick<ChainRun, 'repeats'>;
 
 /** A job that runs after another one, and the run that may have triggered it. */
 interface Follower {
@@ -82,9 +75,10 @@ class ChainSearch {
   /** Runs to read, and jobs whose runs may follow them. */
   readonly #open: (RunRef | Follower)[];
   readonly #seen: Set<Stamp>;
-  readonly #followers = new Map<JobName, readonly JobName[]>();
   /** The jobs with several parents for which the runs of all parents were already looked up. */
   readonly #joined = new Set<JobName>();
+  /** Returns the jobs that run after a job. */
+  readonly followersOf = oncePerJob((job) => (this.#state.job(job)?.dependentJobs ?? []).map(jobName));
   readonly found = new Map<Stamp, FoundRun>();
   /** The jobs that one of the runs would have triggered, but that were skipped. */
   readonly skipped = new Map<JobName, { readonly by: Stamp; readonly state: ChainState; readonly reason: string }>();
@@ -108,15 +102,6 @@ class ChainSearch {
     return true;
   }
 
-  /** Returns the jobs that run after a job. */
-  followersOf(job: JobName): readonly JobName[] {
-    const known = this.#followers.get(job);
-    if (known !== undefined) return known;
-    const followers = (this.#state.job(job)?.dependentJobs ?? []).map(jobName);
-    this.#followers.set(job, followers);
-    return followers;
-  }
-
   #add(ref: RunRef): void {
     if (this.#seen.has(ref.runStamp) || !this.#isVisible(ref.job)) return;
     this.#seen.add(ref.runStamp);
@@ -126,9 +111,8 @@ class ChainSearch {
   #read({ job, runStamp }: RunRef): void {
     const run = this.#state.run({ job, runStamp });
     if (run === undefined) return;
-    const { startedBy, scheduledAtMs: dueMs, executions, result } = run;
-    const parents = startedBy?.parents ?? [];
-    for (const parent of parents) {
+    const { startedBy, scheduledAtMs: dueMs, result } = run;
+    for (const parent of startedBy?.parents ?? []) {
       // The job may have been renamed since then.
       const name = this.#state.jobOfRun(parent.runStamp);
       if (name !== undefined) this.#add({ job: name, runStamp: parent.runStamp });
@@ -140,9 +124,7 @@ class ChainSearch {
       ? this.#runsFor(job, dueMs).find((run) => run.runStamp > runStamp && isRepetition(run))
       : undefined;
     for (const other of [repeated, repetition]) if (other !== undefined) this.#add(other);
-    const repeats = repeated?.runStamp ?? null;
-    const before = [...parents.map((parent) => parent.runStamp), ...(repeats === null ? [] : [repeats])];
-    this.found.set(runStamp, { job, runStamp, dueMs, executions, result, before, repeats });
+    this.found.set(runStamp, { ...run, repeats: repeated?.runStamp ?? null });
     for (const child of this.followersOf(job)) this.#open.push({ child, after: { job, runStamp } });
   }
 
@@ -181,7 +163,7 @@ class ChainSearch {
    */
   #addOtherParents(name: JobName, { job, runStamp }: RunRef): void {
     const child = this.#state.job(name);
-    const dueMs = this.found.get(runStamp)?.dueMs;
+    const dueMs = this.found.get(runStamp)?.scheduledAtMs;
     if (child?.after == null || !awaitsAll(child) || dueMs === undefined || this.#joined.has(name)) return;
     this.#joined.add(name);
     for (const parent of child.after.jobs.map(jobName)) {
@@ -226,10 +208,14 @@ export function* readChain(state: Reads, first: RunRef, isVisible: (job: JobName
 }
 
 function withTimes(
-  { job, runStamp, dueMs, executions, result, before, repeats }: FoundRun,
+  { job, runStamp, scheduledAtMs, startedBy, executions, result, repeats }: FoundRun,
   positions: ReadonlyMap<Stamp, number>,
   usualMs: number | null,
 ): ChainRun {
+  const before = [
+    ...(startedBy?.parents ?? []).map((parent) => parent.runStamp),
+    ...(repeats === null ? [] : [repeats]),
+  ];
   const starts = executions.map((one) => wallMsOf(one.startedAtNs));
   const ends = executions.map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
   return {
@@ -240,7 +226,7 @@ function withTimes(
     usualMs,
     reason: '',
     // A run that repeats another one has the same due time.
-    dueMs: repeats === null ? dueMs : wallMsOf(wallNs(runStamp)),
+    dueMs: repeats === null ? scheduledAtMs : wallMsOf(wallNs(runStamp)),
     parents: before.flatMap((parent) => positions.get(parent) ?? []),
     startMs: starts.length === 0 ? null : wallMs(Math.min(...starts)),
     endMs: result === null || ends.length === 0 ? null : wallMs(Math.max(...ends)),

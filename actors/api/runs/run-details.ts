@@ -10,9 +10,10 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
+import type { RunRef } from '../../../src/state/runs/records.ts';
 import { lastAttempts } from '../../../src/state/runs/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
-import { mayAccessJob } from '../access/authentication.ts';
+import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { changesOf } from '../jobs/job-changes.ts';
 import { failedNodesOf } from '../reruns/failed-nodes.ts';
 import { repeatedBy, shownRepetition } from '../reruns/repetitions.ts';
@@ -28,13 +29,11 @@ import { recentExecutionSchema, waitingExecutionSchema } from './execution-schem
 import { triggerOf } from './run-members.ts';
 import { trigger } from './run-schemas.ts';
 import { JobTimes } from './why/read-situation.ts';
-import { whyOutcomes } from './why/situation.ts';
+import { type RunSituation, whyOutcomes } from './why/situation.ts';
 import { reachVerdict } from './why/verdict.ts';
-import { waitTextOf } from './why/wait-texts.ts';
+import { waitTexts } from './why/wait-texts.ts';
 
 export const runNotFound = describeError('run_not_found', 404, 'The run does not exist, or is no longer stored.');
-
-const state = oneOf(whyOutcomes);
 
 const runProperties = {
   run: { ...text, description: 'Id of the run.' },
@@ -45,7 +44,7 @@ const runProperties = {
   },
   trigger,
   trial: { ...flag, description: 'Whether the run had a different command or environment than the job.' },
-  state,
+  state: oneOf(whyOutcomes),
   answer: { ...text, description: 'What happened to the run, in one sentence.' },
   waited: optional({ ...text, description: 'What a scheduled run waited for. Omitted if it started on time.' }),
   attempts: {
@@ -115,13 +114,10 @@ const getRun = route('GET /v1/runs/:run', {
   answers: { 200: ['The run.', runSchema] },
   errors: [runNotFound, 'query_invalid'],
   handle({ path, caller, call }, services: RunReads & Pick<Services, 'writes'>) {
-    const { state } = services;
-    const runStamp = stampOfRunId(path.run);
-    const job = runStamp === null ? undefined : state.jobOfRun(runStamp);
-    if (runStamp === null || job === undefined || !mayAccessJob(caller, job)) return refuse(runNotFound);
+    const { job, runStamp } = findRun(services, path.run, caller);
     const waitMs = readWaitMs(call.query);
     if (waitMs !== null) return respondAfterWait(call, services, job, runStamp, waitMs);
-    return runJson(services, job, runStamp, findRun(services, job, runStamp) ?? refuse(runNotFound));
+    return runJson(services, job, situationOf(services, job, runStamp) ?? refuse(runNotFound));
   },
 });
 
@@ -129,8 +125,15 @@ export const runDetailRoutes = [getRun];
 
 export type RunReads = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
 
+/** Returns the run with this ID. If it isn't stored, or the caller may not see its job, the request is refused. */
+export function findRun({ state }: Pick<Services, 'state'>, id: string, caller: Caller | null): RunRef {
+  const runStamp = stampOfRunId(id) ?? refuse(runNotFound);
+  const job = state.jobOfRun(runStamp);
+  return job !== undefined && mayAccessJob(caller, job) ? { job, runStamp } : refuse(runNotFound);
+}
+
 /** Null if the run is no longer stored. */
-const findRun = (services: RunReads, job: JobName, runStamp: Stamp) =>
+const situationOf = (services: RunReads, job: JobName, runStamp: Stamp) =>
   new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(runStamp);
 
 /** `formerName`: the name of the job at the start of the request. It may have been renamed during the run. */
@@ -141,35 +144,29 @@ export function runWithOutputJson(
 ): ValueOf<typeof runWithOutput> {
   const job = services.state.jobOfRun(runStamp) ?? formerName;
   const situation =
-    findRun(services, job, runStamp) ?? refuse(runNotFound, 'The run has ended, but is no longer stored.');
+    situationOf(services, job, runStamp) ?? refuse(runNotFound, 'The run has ended, but is no longer stored.');
   const outputs = lastAttempts(situation.runs).map((run) => Buffer.from(services.state.output(run)).toString());
-  return { ...runJson(services, job, runStamp, situation), output: outputs.join('') };
+  return { ...runJson(services, job, situation), output: outputs.join('') };
 }
 
-function runJson(
-  services: RunReads,
-  job: JobName,
-  runStamp: Stamp,
-  situation: NonNullable<ReturnType<typeof findRun>>,
-): ValueOf<typeof runSchema> {
-  const { runs, waiting, repetition, waitedFor, atMs } = situation;
+function runJson(services: RunReads, job: JobName, situation: RunSituation): ValueOf<typeof runSchema> {
+  const { record, runs, waiting, repetition, waitedFor, atMs } = situation;
   const { outcome, answer } = reachVerdict(situation);
-  const open = situation.record ?? undefined;
   const owner = services.state.job(job)?.owner ?? '';
   const attempts = [
     ...runs.map(recentExecutions(services)),
     ...waiting.map((work) => waitingJson(services, work, owner)),
   ];
-  const failedNodes = failedNodesOf(services, job, runStamp);
+  const failedNodes = failedNodesOf(services, job, record.runStamp);
   return {
-    run: runId(runStamp),
+    run: runId(record.runStamp),
     job,
     scheduled_at: timeOf(atMs),
-    trigger: open === undefined ? '' : triggerOf(services, open),
-    trial: isTrialRun(open ?? {}),
+    trigger: triggerOf(services, record),
+    trial: isTrialRun(record),
     state: outcome,
     answer,
-    waited: waitedFor === null ? undefined : waitTextOf(waitedFor).past(situation),
+    waited: waitedFor === null ? undefined : waitTexts[waitedFor].past(situation),
     attempts,
     repeated_by: shownRepetition(services, repetition),
     failed_nodes: failedNodes.length === 0 ? undefined : failedNodes,

@@ -6,8 +6,9 @@ import { isPause } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { describeStart, describeTrigger } from '../../../../src/state/runs/runs.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
+import { latenessMs } from '../execution-texts.ts';
 import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
-import { latenessMs, ranFor, reachVerdict, resultOfAttempt, startOf } from './verdict.ts';
+import { ranFor, reachVerdict, resultOfAttempt, startOf } from './verdict.ts';
 import { listNodes } from './wait-texts.ts';
 
 /** Explains why a job ran or didn't run at a certain time: the answer, and the facts that led to it. */
@@ -42,15 +43,12 @@ export function explain(
   };
 }
 
-type FactDetails = Partial<Pick<Fact, 'run' | 'outcome' | 'definition'>>;
+type FactDetails = Pick<Fact, 'run' | 'outcome' | 'definition'>;
 
 const fact = (kind: FactKind, text: string, atMs: number | null, details: FactDetails = {}): Fact => ({
   kind,
   text,
   atMs: atMs === null ? null : wallMs(atMs),
-  run: null,
-  outcome: null,
-  definition: null,
   ...details,
 });
 
@@ -236,15 +234,13 @@ const parentFacts = ({ parents, times }: Situation): readonly Fact[] =>
   });
 
 function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Situation): readonly Fact[] {
-  const { node, attempt, outcome, stop, stoppedBy, late, cause, startedBy, scheduledAtMs: dueMs, input } = run;
-  const startMs = startOf(run);
+  const { node, attempt, outcome, stop, stoppedBy, late, cause } = run;
   const lateMs = latenessMs(run);
   const isLate = cause === 'schedule' && attempt === 1 && lateMs > runLimits.lateStartThresholdMs;
-  const trigger = describeTrigger({ cause, startedBy, scheduledAtMs: dueMs, input }, (atMs) => times.at(atMs));
+  const trigger = describeTrigger(run, (atMs) => times.at(atMs));
   const start = attempt === 1 ? describeStart(trigger) : `Attempt ${attempt} started`;
-  const started = fact(kind, `${start} on ${node}${isLate ? `, ${formatDuration(lateMs)} late` : ''}`, startMs, {
-    run,
-  });
+  const delay = isLate ? `, ${formatDuration(lateMs)} late` : '';
+  const started = fact(kind, `${start} on ${node}${delay}`, startOf(run), { run });
   if (outcome === 'running') return [started];
   const stopped = stoppedBy === undefined ? 'Stopped' : `Stopped by ${stoppedBy}`;
   const ends = { success: 'Succeeded', failed: stop === null ? 'Failed' : stopped, lost: 'Lost' } as const;

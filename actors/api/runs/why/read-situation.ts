@@ -22,11 +22,10 @@ import {
 } from '../../../../src/state/nodes/targets.ts';
 import { skippedDueMs } from '../../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, parentsOf } from '../../../../src/state/runs/chains/after.ts';
-import { findLastRun, findParentDelay, type LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
+import { findLastRun, findParentDelay } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
-import type { OutcomeRange } from '../../../../src/state/runs/history/history-records.ts';
 import { replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
-import { StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
+import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import { isEarlier } from '../../../../src/state/runs/run-ledger.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
@@ -35,7 +34,7 @@ import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import type { Services } from '../../server/services.ts';
 import { usualMs } from '../execution-texts.ts';
-import type { DefinitionInForce, DueInfo, Situation } from './situation.ts';
+import type { DefinitionInForce, DueInfo, RunSituation, Situation } from './situation.ts';
 
 /** A definition with the period in which it was in force. The end is exclusive, and infinite for the current one. */
 interface Version extends DefinitionInForce {
@@ -108,10 +107,12 @@ export class JobTimes {
     const ended = this.#executions.filter(({ cause }) => cause !== 'manual' || due.previousMs === null);
     const known = [due.previousMs, this.#outcomes.latestMs(), this.#notes.at(-1)?.toMs, ended.at(-1)?.scheduledAtMs];
     const past = known.filter((atMs) => atMs != null && atMs <= this.#nowMs).map(Number);
+    const { state } = this.#sources;
+    const job = state.job(this.#name);
+    const parents = job === undefined ? [] : parentsOf(job).map((parent) => findLastRun(state, parent, this.#nowMs));
     // If a parent has run after that time without starting this job, users want to know why the job isn't running now.
-    if (this.#parentsNow().some(({ atMs }) => atMs !== null && atMs > Math.max(0, ...past))) return this.#nowMs;
+    if (parents.some(({ atMs }) => atMs !== null && atMs > Math.max(0, ...past))) return this.#nowMs;
     // The same applies if one of their own parents prevented them from running.
-    const job = this.#sources.state.job(this.#name);
     if (job !== undefined && past.length > 0 && this.#parentDelay(job, this.#nowMs) !== '') return this.#nowMs;
     return past.length > 0 ? wallMs(Math.max(...past)) : (due.nextMs ?? this.#nowMs);
   }
@@ -135,13 +136,6 @@ export class JobTimes {
       walk(({ atMs, due }) => Math.max(due.previousMs ?? -Infinity, ...runs.filter((runMs) => runMs < atMs))),
       walk(({ atMs, due }) => Math.min(due.nextMs ?? Infinity, ...runs.filter((runMs) => runMs > atMs))),
     ];
-  }
-
-  #parentsNow(): readonly LastRun[] {
-    const job = this.#sources.state.job(this.#name);
-    return job === undefined
-      ? []
-      : parentsOf(job).map((parent) => findLastRun(this.#sources.state, parent, this.#nowMs));
   }
 
   /** Returns why the parents haven't triggered the job between its last run and the given time. */
@@ -176,12 +170,12 @@ export class JobTimes {
   /** Returns everything that is known about the job at the given time. */
   at(askedMs: WallMs): Situation {
     const { state, cluster } = this.#sources;
-    const definition = this.#definitionAt(askedMs);
+    const definition = this.#versions.find(({ fromMs }) => fromMs <= askedMs) ?? null;
     const job = state.job(this.#name);
     const due = this.#dueInfo(askedMs);
     const atMs = due.isDue || this.#outcomes.of(askedMs) !== null ? askedMs : this.#nearbyRun(askedMs);
     const record = this.#runAt(atMs);
-    const runs = inOrderOfAttempts(record);
+    const runs = record?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
     const placed = definition?.job ?? job ?? null;
     const tags = placed === null ? null : neededTags(placed);
     const live = liveTags(cluster.regionMembers());
@@ -224,17 +218,17 @@ export class JobTimes {
   }
 
   /** Returns everything that is known about one run. Null if it isn't stored. */
-  ofRun(runStamp: Stamp): Situation | null {
+  ofRun(runStamp: Stamp): RunSituation | null {
     const { state } = this.#sources;
-    const record =
-      this.#runs.find((one) => one.runStamp === runStamp) ?? state.get('runs', absentRuns(this.#name) + runStamp);
+    const begun = this.#runs.find((one) => one.runStamp === runStamp);
+    const record = begun ?? state.get('runs', absentRuns(this.#name) + runStamp);
     if (record === undefined) return null;
     const { scheduledAtMs: dueMs, absence } = record;
     const situation = this.at(dueMs);
     return {
       ...situation,
       record,
-      runs: state.run(record)?.executions ?? [],
+      runs: begun?.executions ?? [],
       waiting: state.waitingWork(this.#name).filter((work) => work.runStamp === runStamp),
       // The outcome of the due time may be that of another run.
       outcome: absence === undefined ? null : rangeOfNote(noteOf(record)),
@@ -243,11 +237,6 @@ export class JobTimes {
       repetition: findRepetition(this.#runs, dueMs, runStamp),
       others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),
     };
-  }
-
-  /** Returns the definition that was in force at the given time. Null if the job didn't exist yet. */
-  #definitionAt(atMs: number): DefinitionInForce | null {
-    return this.#versions.find(({ fromMs }) => fromMs <= atMs) ?? null;
   }
 
   /** Returns who disabled the job before the given time. Null if it was enabled, or if this isn't stored. */
@@ -365,7 +354,7 @@ export class JobTimes {
    * Returns the record of a skipped or missed run for which no outcome is stored, for example because it was started
    * manually.
    */
-  #noteAt(atMs: WallMs): OutcomeRange | null {
+  #noteAt(atMs: WallMs): DueRange | null {
     const note = this.#notes.find(({ fromMs, toMs }) => fromMs === atMs || toMs === atMs);
     return note === undefined ? null : rangeOfNote(note);
   }
@@ -402,10 +391,7 @@ export class JobTimes {
   }
 }
 
-const inOrderOfAttempts = (run: StoredRun | null): readonly ExecutionRecord[] =>
-  run?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
-
-const rangeOfNote = ({ result, reason, fromMs, toMs, count }: RunNote): OutcomeRange => ({
+const rangeOfNote = ({ result, reason, fromMs, toMs, count }: RunNote): DueRange => ({
   kind: result,
   reason,
   firstMs: fromMs,
@@ -431,7 +417,7 @@ function firstResult<Item, Result>(items: readonly Item[], find: (item: Item) =>
 const SEARCH_MS = 5 * 365 * 86_400_000;
 
 /** Returns the last due time before `atMs`, given a function that finds the next one. Null if there is none. */
-export function findLastDue(next: (afterMs: number) => WallMs | null, atMs: WallMs): WallMs | null {
+function findLastDue(next: (afterMs: number) => WallMs | null, atMs: WallMs): WallMs | null {
   const nextBefore = (afterMs: number): WallMs | null => {
     const dueMs = next(afterMs);
     return dueMs !== null && dueMs < atMs ? dueMs : null;

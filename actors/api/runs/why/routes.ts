@@ -120,9 +120,9 @@ const explainRun = route('GET /v1/jobs/:job/why', {
         kind: fact.kind,
         text: fact.text,
         at: fact.atMs === null ? null : timeOf(fact.atMs),
-        run: runJson(services, fact.run),
+        run: runJson(services, fact.run ?? null),
         outcome: fact.outcome ?? undefined,
-        definition: definitionJson(fact.definition, situation),
+        definition: fact.definition && definitionJson(fact.definition, situation),
       })),
       around: [...earlier.toReversed(), neighbourOf(situation), ...later].map(({ atMs, outcome, run }) => ({
         at: timeOf(atMs),
@@ -142,9 +142,7 @@ const neighbourOf = (situation: Situation): Neighbour => ({
   run: runningOf(situation.runs) ?? situation.runs.at(-1) ?? null,
 });
 
-function definitionJson(definition: DefinitionInForce | null, { jobTimes }: Situation) {
-  if (definition === null) return undefined;
-  const { job, by, isCreated } = definition;
+function definitionJson({ job, by, isCreated }: DefinitionInForce, { jobTimes }: Situation) {
   const who = by === null || by.who === 'local' ? '' : by.who;
   return { schedule: job.schedule, timezone: jobTimes.zone.name, created: isCreated, by: who };
 }

@@ -3,8 +3,8 @@ import type { Requester } from '../../../../src/state/access/records.ts';
 import type { JobDefinition } from '../../../../src/state/jobs/records.ts';
 import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import type { LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
-import type { OutcomeRange } from '../../../../src/state/runs/history/history-records.ts';
-import type { ExecutionRecord, Run, UnplacedWork } from '../../../../src/state/runs/records.ts';
+import type { DueRange } from '../../../../src/state/runs/history/stored-outcomes.ts';
+import type { ExecutionRecord, LateStartCause, Run, UnplacedWork } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { runStates } from '../run-schemas.ts';
@@ -56,9 +56,9 @@ export interface Situation {
   readonly quarantine: string | null;
   readonly due: DueInfo;
   /** The stored outcome of the due time. Null if there is none. */
-  readonly outcome: OutcomeRange | null;
+  readonly outcome: DueRange | null;
   /** What the run had to wait for. Null if it didn't have to wait. */
-  readonly waitedFor: string | null;
+  readonly waitedFor: LateStartCause | null;
   /** The run itself. Null if there was none, or if retention has deleted it. */
   readonly record: Run | null;
   /** The executions of the run, in the order of their attempts. */
@@ -107,6 +107,9 @@ export interface Situation {
   readonly leaderlessSinceMs: WallMs | null;
 }
 
+/** Everything that is known about one stored run. */
+export type RunSituation = Situation & { readonly record: Run };
+
 export const factKinds = [
   'deleted',
   'definition',
@@ -132,11 +135,11 @@ export interface Fact {
   /** When this happened or took effect. Null if that isn't known. */
   readonly atMs: WallMs | null;
   /** The execution that the fact is about. */
-  readonly run: ExecutionRecord | null;
+  readonly run?: ExecutionRecord | null;
   /** How a run ended, if the fact is about its end. */
-  readonly outcome: WhyOutcome | null;
+  readonly outcome?: WhyOutcome | null;
   /** The definition that the fact is about. */
-  readonly definition: DefinitionInForce | null;
+  readonly definition?: DefinitionInForce;
 }
 
 /** What happened to the job at the requested time. */

@@ -1,12 +1,10 @@
 import { wallMsOf } from '../../../../src/common/units.ts';
 import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
-import { latenessNs } from '../../../../src/state/machine/reads.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
-import { isDueOutcome } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { leavesOutNodes } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunResult } from '../../../../src/state/runs/records.ts';
@@ -14,9 +12,9 @@ import { hasSucceeded, isRunResult } from '../../../../src/state/runs/run-result
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
-import { durationMs } from '../execution-texts.ts';
+import { durationMs, latenessMs } from '../execution-texts.ts';
 import type { FactKind, Situation, Verdict } from './situation.ts';
-import { waitTextOf } from './wait-texts.ts';
+import { waitTexts } from './wait-texts.ts';
 
 /** Answers why a job ran or didn't run at a certain time. */
 export function reachVerdict(situation: Situation): Verdict {
@@ -38,9 +36,6 @@ const repetitionText = ({ repetition, times }: Situation): string =>
 
 const LATE_MS = runLimits.lateStartThresholdMs;
 
-/** How long after its due time a run started. Negative if the clock of the node is behind. */
-export const latenessMs = (run: ExecutionRecord): number => Number(latenessNs(run) / 1_000_000n);
-
 export const startOf = (run: ExecutionRecord): number => wallMsOf(run.startedAtNs);
 
 export const ranFor = (run: ExecutionRecord): string => formatDuration(durationMs(run));
@@ -50,7 +45,7 @@ export const runningOf = (runs: readonly ExecutionRecord[]): ExecutionRecord | u
   runs.findLast(({ outcome }) => outcome === 'running');
 
 function verdictOnRun(situation: Situation): Verdict | null {
-  const { runs, waiting, times } = situation;
+  const { record, outcome, runs, waiting, times } = situation;
   const running = runningOf(runs);
   const [work] = waiting;
   if (work !== undefined && running === undefined) {
@@ -59,7 +54,7 @@ function verdictOnRun(situation: Situation): Verdict | null {
       const answer = capital(describeNextAttempt(next, (atMs) => times.at(atMs)));
       return { outcome: 'waiting', answer, decidedBy: 'run' };
     }
-    const wait = waitTextOf(work.waits?.for ?? null);
+    const wait = waitTexts[work.waits?.for ?? 'nodes'];
     const state = {
       start: runs.length === 0 ? 'Not started yet' : 'Not finished yet',
       child: 'Not started yet',
@@ -73,15 +68,9 @@ function verdictOnRun(situation: Situation): Verdict | null {
     const answer = `Still running on ${running.node} since ${times.at(startOf(running))}${lateText(situation)}${waits}`;
     return { outcome: 'running', answer, decidedBy: lateKind(situation) };
   }
-  const ended = endOf(situation);
-  return ended === null ? null : verdictOnEnd(situation, ended);
-}
-
-/** Returns how the run ended. If retention has deleted it, the history still has its result. */
-export function endOf({ record, outcome }: Situation): RunResult | null {
-  const kind = outcome?.kind ?? 'waited';
-  const result = record === null && isDueOutcome(kind) ? kind : (record?.result ?? null);
-  return isRunResult(result) ? result : null;
+  // If retention has deleted the run, the history still has its result.
+  const result = record === null ? (outcome?.kind ?? null) : record.result;
+  return isRunResult(result) ? verdictOnEnd(situation, result) : null;
 }
 
 /** Returns how a single execution ended, whatever the results on other nodes were. Null if it is still running. */
@@ -132,100 +121,91 @@ function lateText(situation: Situation): string {
   const [first] = situation.runs;
   if (first === undefined || first.cause !== 'schedule' || latenessMs(first) <= LATE_MS) return '';
   const reason =
-    situation.waitedFor === null ? 'its node started it late' : waitTextOf(situation.waitedFor).past(situation);
+    situation.waitedFor === null ? 'its node started it late' : waitTexts[situation.waitedFor].past(situation);
   return `, but started ${formatDuration(latenessMs(first))} late: ${reason}`;
 }
 
 /** Returns the kind of the fact that explains a late start, or `run` if the run started on time. */
 const lateKind = (situation: Situation): FactKind =>
-  lateText(situation) === '' || situation.waitedFor === null ? 'run' : waitTextOf(situation.waitedFor).kind;
+  lateText(situation) === '' || situation.waitedFor === null ? 'run' : waitTexts[situation.waitedFor].kind;
 
 /** Returns the answer for a due time that was skipped or missed. */
 function verdictOnNote(situation: Situation): Verdict | null {
   const { outcome, runs } = situation;
   if (outcome === null || (outcome.kind !== 'skipped' && outcome.kind !== 'missed') || outcome.reason === undefined)
     return null;
-  const [run] = runs;
   // If there are executions of the scheduled run, it was only skipped on some of its nodes, and hasn't ended on the
   // others. So it doesn't count as skipped here.
-  if (run?.cause === 'schedule') return null;
+  if (runs[0]?.cause === 'schedule') return null;
   const { text, kind } = describeSkip(outcome.reason, situation);
   const result = outcome.kind;
   return { outcome: result, answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${text}`, decidedBy: kind };
 }
 
+const notDue = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'not_due', answer, decidedBy });
+const notStored = (answer: string): Verdict => ({ outcome: 'not_stored', answer, decidedBy: 'definition' });
+const upcoming = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'upcoming', answer, decidedBy });
+
 /** Returns why the job had no run at the given time, although nothing went wrong. Null if the job was due. */
 function verdictOnAbsence(situation: Situation): Verdict | null {
   const { definition, createdLater, deleted, disabledBy, times, atMs, nowMs, due, quarantine } = situation;
   const isFuture = atMs > nowMs;
-  const no = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'not_due', answer, decidedBy });
   const not = isFuture ? "Won't run" : "Didn't run";
   if (deleted !== null && deleted.atMs <= atMs)
-    return no(`${not}: the job was deleted at ${times.at(deleted.atMs)}${byWhom(deleted)}`, 'deleted');
+    return notDue(`${not}: the job was deleted at ${times.at(deleted.atMs)}${byWhom(deleted)}`, 'deleted');
   if (definition === null) {
-    if (createdLater === null) {
-      const answer = 'Not known: the definition of the job at that time is not stored';
-      return { outcome: 'not_stored', answer, decidedBy: 'definition' };
-    }
+    if (createdLater === null) return notStored('Not known: the definition of the job at that time is not stored');
     const creation = `${times.at(createdLater.atMs)}${byWhom(createdLater)}`;
-    return no(`The job didn't exist yet: it was created at ${creation}`, 'definition');
+    return notDue(`The job didn't exist yet: it was created at ${creation}`, 'definition');
   }
   const { job } = definition;
-  if (isFuture && quarantine !== null) return no(`${not}: the job was disabled because of an error`, 'disabled');
+  if (isFuture && quarantine !== null) return notDue(`${not}: the job was disabled because of an error`, 'disabled');
   if (job.disabled) {
     const since = disabledBy === null ? '' : ` at ${times.at(disabledBy.atMs)}${byWhom(disabledBy)}`;
-    return no(`${not}: the job was disabled${since}`, 'disabled');
+    return notDue(`${not}: the job was disabled${since}`, 'disabled');
   }
   if (job.parentJob !== '') return verdictOnChild(situation);
   if (job.schedule === '' || job.schedule === '@manually')
-    return no('Not due: the job has no schedule and only runs manually', 'definition');
+    return notDue('Not due: the job has no schedule and only runs manually', 'definition');
   const [startsMs, expiresMs] = [job.startsAt, job.expiresAt].map((at) => (at === null ? null : at[0] * 1_000));
   if (startsMs != null && atMs < startsMs)
-    return no(`Not due: the schedule of the job only takes effect at ${times.at(startsMs)}`, 'period');
+    return notDue(`Not due: the schedule of the job only takes effect at ${times.at(startsMs)}`, 'period');
   if (expiresMs != null && atMs > expiresMs)
-    return no(`Not due: the job ${isFuture ? 'expires' : 'expired'} at ${times.at(expiresMs)}`, 'period');
+    return notDue(`Not due: the job ${isFuture ? 'expires' : 'expired'} at ${times.at(expiresMs)}`, 'period');
   if (due.leftOut !== null) return verdictOnLeftOut(situation, due.leftOut);
   if (due.isDue) return null;
-  if (!due.isKnown) {
-    const answer = 'Not known: the time from which the schedule counts its intervals is no longer stored';
-    return { outcome: 'not_stored', answer, decidedBy: 'definition' };
-  }
+  if (!due.isKnown)
+    return notStored('Not known: the time from which the schedule counts its intervals is no longer stored');
   const change = due.changedBy;
   const reason =
     change === null
       ? `: ${nearestText(situation)}`
       : `, because the schedule was changed at ${times.at(change.atMs)}${byWhom(change)}`;
-  return no(`Not due at ${times.time(atMs)}${reason}`, 'definition');
+  return notDue(`Not due at ${times.time(atMs)}${reason}`, 'definition');
 }
 
 function verdictOnLeftOut(
   { jobTimes, atMs, nowMs }: Situation,
   leftOut: NonNullable<Situation['due']['leftOut']>,
 ): Verdict {
-  if (leftOut.type === 'clock_change') {
-    const answer = `Not due: its local time was skipped when clocks were set forward`;
-    return { outcome: 'not_due', answer, decidedBy: 'clock_change' };
-  }
+  if (leftOut.type === 'clock_change')
+    return notDue('Not due: its local time was skipped when clocks were set forward', 'clock_change');
   const label = leftOut.label === '' ? '' : ` (${leftOut.label})`;
   const verb = atMs > nowMs ? 'excludes' : 'excluded';
-  const answer = `Not due: the calendar ${leftOut.calendar} ${verb} ${jobTimes.day(atMs)}${label}`;
-  return { outcome: 'not_due', answer, decidedBy: 'calendar' };
+  return notDue(`Not due: the calendar ${leftOut.calendar} ${verb} ${jobTimes.day(atMs)}${label}`, 'calendar');
 }
 
 function nearestText({ due: { previousMs, nextMs }, times, nowMs }: Situation): string {
-  const parts = [
-    previousMs === null ? '' : `the previous due time ${previousMs > nowMs ? 'is' : 'was'} ${times.at(previousMs)}`,
-    nextMs === null ? '' : `the next one ${nextMs > nowMs ? 'is' : 'was'} ${times.at(nextMs)}`,
-  ].filter((part) => part !== '');
-  if (previousMs === null && nextMs !== null)
-    return `the first due time ${nextMs > nowMs ? 'is' : 'was'} ${times.at(nextMs)}`;
-  return parts.length === 0 ? 'the schedule has no due times' : parts.join(', ');
+  const when = (dueMs: number): string => `${dueMs > nowMs ? 'is' : 'was'} ${times.at(dueMs)}`;
+  if (previousMs === null)
+    return nextMs === null ? 'the schedule has no due times' : `the first due time ${when(nextMs)}`;
+  return `the previous due time ${when(previousMs)}${nextMs === null ? '' : `, the next one ${when(nextMs)}`}`;
 }
 
 /** Returns why a job that is started by other jobs had no run. */
 function verdictOnChild(situation: Situation): Verdict {
   const { parents, parentDelay, awaitedParents, definition, times, atMs, nowMs } = situation;
-  const no = (answer: string): Verdict => ({ outcome: 'not_due', answer, decidedBy: 'parent' });
+  const no = (answer: string): Verdict => notDue(answer, 'parent');
   const on = definition?.job.after?.on ?? 'success';
   const names = parents.map(({ job }) => job).join(' and ');
   if (atMs > nowMs) return no(`The job has no schedule: it runs after ${names}`);
@@ -246,23 +226,19 @@ function verdictOnFuture(situation: Situation): Verdict {
   const { atMs, times, pauses, pausedAfterFailures, nodeProblem, leaderlessSinceMs } = situation;
   const [pause] = pauses;
   const when = `${times.time(atMs)} on ${times.day(atMs)}`;
-  if (situation.isSkipped)
-    return { outcome: 'upcoming', answer: `Won't run at ${when}: a user has skipped this run`, decidedBy: 'pause' };
-  if (pause !== undefined) {
-    const answer = `Won't run at ${when}: schedules are paused until ${times.at(pause.untilMs)}${byWhom({ who: pause.by || 'local' })}`;
-    return { outcome: 'upcoming', answer, decidedBy: 'pause' };
-  }
-  if (pausedAfterFailures !== null) {
-    const answer = `Won't run at ${when}: the schedule is paused because of ${pausedAfterFailures} failures in a row`;
-    return { outcome: 'upcoming', answer, decidedBy: 'pause' };
-  }
+  const paused = (reason: string): Verdict => upcoming(`Won't run at ${when}: ${reason}`, 'pause');
+  if (situation.isSkipped) return paused('a user has skipped this run');
+  if (pause !== undefined)
+    return paused(`schedules are paused until ${times.at(pause.untilMs)}${byWhom({ who: pause.by || 'local' })}`);
+  if (pausedAfterFailures !== null)
+    return paused(`the schedule is paused because of ${pausedAfterFailures} failures in a row`);
   if (leaderlessSinceMs !== null) {
-    const answer = `Will run at ${when} if there is a leader by then: there has been none since ${times.at(leaderlessSinceMs)}`;
-    return { outcome: 'upcoming', answer, decidedBy: 'leader' };
+    const since = times.at(leaderlessSinceMs);
+    return upcoming(`Will run at ${when} if there is a leader by then: there has been none since ${since}`, 'leader');
   }
   return nodeProblem === null
-    ? { outcome: 'upcoming', answer: `Will run at ${when}`, decidedBy: 'definition' }
-    : { outcome: 'upcoming', answer: `Will only run at ${when} if a node joins: ${nodeProblem}`, decidedBy: 'nodes' };
+    ? upcoming(`Will run at ${when}`, 'definition')
+    : upcoming(`Will only run at ${when} if a node joins: ${nodeProblem}`, 'nodes');
 }
 
 /** Returns the answer for a due time about which nothing is stored. */
@@ -277,5 +253,5 @@ function verdictOnUnknown({ atMs, nowMs, times, leaderlessSinceMs, nodeProblem }
   }
   const isOld = nowMs - atMs > runLimits.outcomeDays * 86_400_000;
   const reason = isOld ? `outcomes are only stored for ${runLimits.outcomeDays} days` : 'its outcome is not stored';
-  return { outcome: 'not_stored', answer: `The job was due, but ${reason}`, decidedBy: 'definition' };
+  return notStored(`The job was due, but ${reason}`);
 }

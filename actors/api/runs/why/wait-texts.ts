@@ -3,7 +3,7 @@ import type { LateStartCause } from '../../../../src/state/runs/records.ts';
 import type { FactKind, Situation } from './situation.ts';
 
 /** Texts that say what a run is waiting for, or has waited for. Each of them is the end of a sentence. */
-export interface WaitText {
+interface WaitText {
   readonly kind: FactKind;
   readonly present: (situation: Situation) => string;
   readonly past: (situation: Situation) => string;
@@ -34,7 +34,7 @@ function limitOfJob({ definition }: Situation): string {
     : `max_executions: ${maxExecutions ?? '?'}`;
 }
 
-const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
+export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
   queue: {
     kind: 'overlap',
     present: () => 'waiting for the previous run to end',
@@ -71,8 +71,3 @@ const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
     past: () => 'the servers launched it late, after an outage or under high load',
   },
 };
-
-const textsByCause: ReadonlyMap<string, WaitText> = new Map(Object.entries(waitTexts));
-
-/** Returns the texts for a cause that is stored with waiting work or with a late run. */
-export const waitTextOf = (cause: string | null): WaitText => textsByCause.get(cause ?? 'nodes') ?? waitTexts.nodes;
