@@ -5,11 +5,11 @@ import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
-import { jobPath } from '../runs/execution-requests.ts';
+import { jobPath, nestedText } from '../runs/execution-requests.ts';
 import { addParam, paramTexts } from '../runs/params.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 
-type Backfill = Answer<'GET /v1/jobs/{job}/backfill'>;
+type DueTime = Answer<'GET /v1/jobs/{job}/backfill'>['due_times'][number];
 
 interface BackfillOptions extends ApiOptions {
   readonly from?: string;
@@ -62,17 +62,15 @@ async function showProgress(client: ApiClient, name: string, { json }: BackfillO
 const columns: readonly Column[] = [{ title: 'DUE' }, { title: 'THEN' }, { title: 'DETAILS' }];
 
 /** Says when a failed run is retried, or which run has repeated it. */
-function detailsOf({ next_attempt: next, repeated_by: repetition }: Backfill['due_times'][number]): string {
-  if (isJsonObject(next)) return textOf(next, 'text');
-  return isJsonObject(repetition) ? textOf(repetition, 'text') : '';
-}
+const detailsOf = (time: DueTime): string =>
+  nestedText(time, 'next_attempt', 'text') || nestedText(time, 'repeated_by', 'text');
 
 async function listOrRun(client: ApiClient, name: string, options: BackfillOptions, host: CliHost): Promise<void> {
   const { from = '', to, all, atOnce, param = new Map(), run, json } = options;
   const about = `job ${visible(name)}`;
   const query = new URLSearchParams({ from, ...(to === undefined ? {} : { to }) });
   const answer = objectIn(await client.ask({ method: 'GET', path: jobPath(name, `/backfill?${query}`), about }));
-  const isWanted = (time: Backfill['due_times'][number]): boolean =>
+  const isWanted = (time: DueTime): boolean =>
     all === true || !['succeeded', 'running'].includes(textOf(time, 'state'));
   const known = objectsOf(answer, 'due_times');
   const times = known.filter(isWanted);

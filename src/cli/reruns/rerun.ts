@@ -13,6 +13,7 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { shownReason } from '../runs/execution-requests.ts';
+import { shownParams } from '../runs/params.ts';
 import { type Column, Progress, painter, renderTable, shownTime } from '../show/table.ts';
 
 interface RerunOptions extends ApiOptions, SelectorOptions {
@@ -69,8 +70,12 @@ async function runRerun(id: string | undefined, options: RerunOptions, host: Cli
 
 const path = (id: string) => `v1/reruns/${encodeURIComponent(id)}` as const;
 
+const readRerun = (client: ApiClient, id: string) =>
+  client.ask({ method: 'GET', path: path(id), about: `rerun ${visible(id)}` });
+
 type Plan = Answer<'POST /v1/reruns/plan'>;
 type Rerun = Listed<'GET /v1/reruns'>;
+type Step = Answer<'GET /v1/reruns/{rerun}'>['steps'][number];
 
 /** Columns of the table of runs that a rerun would repeat. The last columns are omitted if they would be empty. */
 const stepColumns: readonly Column[] = [
@@ -87,19 +92,14 @@ const leftOutColumns: readonly Column[] = [
   { title: 'REASON' },
 ];
 
-function stepRow(
-  step: Plan['steps'][number] | Answer<'GET /v1/reruns/{rerun}'>['steps'][number],
-): readonly { readonly text: string }[] {
-  const params = isJsonObject(step.params) ? Object.entries(step.params) : [];
-  const texts = [
+const stepRow = (step: Plan['steps'][number] | Step) =>
+  [
     shownTime(textOf(step, 'scheduled_at')),
     textOf(step, 'job'),
     textOf(step, 'outcome'),
-    params.map(([name, value]) => `${name}=${String(value)}`).join(' '),
+    shownParams(step.params),
     listOf(step, 'triggers').join(' '),
-  ];
-  return texts.map((text) => ({ text }));
-}
+  ].map((text) => ({ text }));
 
 const leftOutRow = (runs: Plan['left_out'][number]) =>
   [
@@ -203,36 +203,32 @@ async function listReruns(client: ApiClient, { json }: RerunOptions, host: CliHo
 }
 
 const pollMs = 1_000;
+const ends = ['succeeded', 'failed', 'cancelled'] as const;
 
 /** Shows the progress until the rerun has ended. Ctrl-C ends only this command, and the rerun continues. */
 async function awaitRerun(client: ApiClient, id: string, json: true | undefined, host: CliHost): Promise<void> {
-  const read = () => client.ask({ method: 'GET', path: path(id), about: `rerun ${visible(id)}` });
-  const doneIn = (rerun: Rerun): number =>
-    (['succeeded', 'failed', 'cancelled'] as const).reduce((sum, key) => sum + numberOf(rerun, key), 0);
-  let answer = await read();
+  const doneIn = (rerun: Rerun): number => ends.reduce((sum, key) => sum + numberOf(rerun, key), 0);
+  let answer = await readRerun(client, id);
   const progress = new Progress(host, 'Repeating runs', numberOf(objectIn(answer), 'total'));
   try {
     while (textOf(objectIn(answer), 'ended_at') === '') {
       while (progress.done < doneIn(objectIn(answer))) progress.advance();
       await host.clock.pause(pollMs, new AbortController().signal);
-      answer = await read();
+      answer = await readRerun(client, id);
     }
   } finally {
     progress.end();
   }
   const rerun = objectIn(answer);
-  const [succeeded, failed, cancelled] = (['succeeded', 'failed', 'cancelled'] as const).map((key) =>
-    numberOf(rerun, key),
-  );
   if (json) host.output.out(`${answer.text}\n`);
-  const result = `rerun ${visible(id)}: ${succeeded} succeeded, ${failed} failed, ${cancelled} cancelled`;
-  if (doneIn(rerun) > (succeeded ?? 0))
+  const result = `rerun ${visible(id)}: ${ends.map((key) => `${numberOf(rerun, key)} ${key}`).join(', ')}`;
+  if (doneIn(rerun) > numberOf(rerun, 'succeeded'))
     throw new CliError(`${result}; to see the results: carillon jobs rerun ${visible(id)}`, exitCodes.jobFailed);
   if (!json) host.output.out(`${result.replace('rerun', 'Rerun')}\n`);
 }
 
 /** Returns the state of a step and, while it runs on several nodes, its progress. */
-function stepState(step: Answer<'GET /v1/reruns/{rerun}'>['steps'][number]): string {
+function stepState(step: Step): string {
   const state = textOf(step, 'state');
   const { nodes } = step;
   if (!isJsonObject(nodes)) return state;
@@ -242,7 +238,7 @@ function stepState(step: Answer<'GET /v1/reruns/{rerun}'>['steps'][number]): str
 }
 
 async function showRerun(client: ApiClient, id: string, { json }: RerunOptions, host: CliHost): Promise<void> {
-  const answer = await client.ask({ method: 'GET', path: path(id), about: `rerun ${visible(id)}` });
+  const answer = await readRerun(client, id);
   const rerun = objectIn(answer);
   if (json) {
     host.output.out(`${answer.text}\n`);

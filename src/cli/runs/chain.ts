@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
+import { type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
-import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, codeOf, objectIn, objectsIn, objectsOf, refusalOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import {
@@ -34,7 +34,7 @@ async function showChain(run: string, { api, json }: ApiOptions, host: CliHost):
       return;
     }
     const chain = objectIn(answer);
-    const runs = Array.isArray(chain.runs) ? chain.runs.filter(isJsonObject) : [];
+    const runs = objectsOf(chain, 'runs');
     const axis = { fromMs: Date.parse(textOf(chain, 'from')), toMs: Date.parse(textOf(chain, 'to')) };
     const rows = runs.map((one) => rowOf(one, runs, axis));
     host.output.out(`${visible(textOf(chain, 'answer'))}\n\n${renderTable(columns, rows, painter(host))}`);
@@ -45,9 +45,9 @@ async function showChain(run: string, { api, json }: ApiOptions, host: CliHost):
 const about = 'the chain';
 
 async function findChain(client: ApiClient, run: string) {
-  const read = (id: string) =>
-    client.send({ method: 'GET', path: `v1/runs/${encodeURIComponent(id)}/chain?timezone=UTC`, about });
-  const answer = await read(run);
+  const request = (id: string) =>
+    ({ method: 'GET', path: `v1/runs/${encodeURIComponent(id)}/chain?timezone=UTC`, about }) as const;
+  const answer = await client.send(request(run));
   if (answer.status === 200) return answer;
   if (codeOf(answer) !== 'run_not_found') throw refusalOf(answer, about);
   const query = new URLSearchParams({ job: run, _start: '0', _end: '1' });
@@ -55,9 +55,7 @@ async function findChain(client: ApiClient, run: string) {
   const [latest] = objectsIn(executions);
   if (latest === undefined)
     throw new CliError(`${visible(run)} is neither the ID of a stored run, nor a job that has run`, exitCodes.notFound);
-  const found = await read(textOf(latest, 'run'));
-  if (found.status !== 200) throw refusalOf(found, about);
-  return found;
+  return await client.ask(request(textOf(latest, 'run')));
 }
 
 const columns: readonly Column[] = [

@@ -1,4 +1,4 @@
-import { isJsonObject, memberOf, textOf } from '../../encoding/json-object.ts';
+import { isJsonObject, type KeyOf, memberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { manualRunWords } from '../../state/runs/explanations/reason-texts.ts';
 import type { AnyExecution, AnyJob, Listed } from '../client/answer-types.ts';
@@ -41,10 +41,15 @@ export function stopText(execution: AnyExecution): string {
   return stop === 'replaced' ? 'replaced by a newer run' : `stopped by ${textOf(execution, 'stopped_by') || 'a user'}`;
 }
 
+/** Returns a text in a member that is an object, such as `next_attempt.text`. Empty if there is none. */
+export function nestedText<Given extends object>(object: Given, member: KeyOf<Given>, key: string): string {
+  const nested = memberOf(object, member);
+  return isJsonObject(nested) ? textOf(nested, key) : '';
+}
+
 /** The HTTP status of the response to an `http` job, such as `HTTP status 503`. Empty for other executions. */
 export function httpStatusText(execution: AnyExecution): string {
-  const values = memberOf(execution, 'values');
-  const status = isJsonObject(values) ? textOf(values, 'http_status') : '';
+  const status = nestedText(execution, 'values', 'http_status');
   return status === '' ? '' : `HTTP status ${visible(status)}`;
 }
 

@@ -1,18 +1,9 @@
 import type { Command } from 'commander';
-import { isJsonObject, memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
+import { memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { runLimits } from '../../state/runs/limits.ts';
-import type { Answer, AnyExecution } from '../client/answer-types.ts';
-import {
-  type ApiAnswer,
-  type ApiClient,
-  codeOf,
-  objectIn,
-  objectsIn,
-  objectsOf,
-  refusalOf,
-  withApi,
-} from '../client/api-client.ts';
+import type { AnyExecution } from '../client/answer-types.ts';
+import { type ApiClient, codeOf, objectIn, objectsIn, objectsOf, refusalOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { addLogsCommand } from '../outputs/logs.ts';
@@ -28,6 +19,7 @@ import {
   idOf,
   isRunning,
   jobPath,
+  nestedText,
   stopText,
 } from './execution-requests.ts';
 
@@ -37,7 +29,7 @@ interface ListOptions extends ApiOptions {
   readonly before?: string;
 }
 
-export function addListCommand(executions: Command, host: CliHost): void {
+function addListCommand(executions: Command, host: CliHost): void {
   addApiOptions(
     executions
       .command('list [job]')
@@ -68,16 +60,11 @@ async function listOfJob(job: string, { api, json, failed }: ListOptions, host: 
       const hasFailed = (execution: AnyExecution): boolean =>
         !isRunning(execution) && memberOf(execution, 'success') !== true;
       const first = failed ? executions.filter(hasFailed) : [];
-      const rows = [...first, ...executions.filter((execution) => !first.includes(execution))];
+      const sorted = [...first, ...executions.filter((execution) => !first.includes(execution))];
       const nowMs = host.clock.nowMs();
       const time = await timeFormatFor(client, job);
-      host.output.out(
-        renderTable(
-          executionColumns,
-          rows.map((execution) => executionRow(execution, nowMs, time)),
-          painter(host),
-        ),
-      );
+      const rows = sorted.map((execution) => executionRow(execution, nowMs, time));
+      host.output.out(renderTable(executionColumns, rows, painter(host)));
     }
   });
 }
@@ -97,10 +84,11 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
   const states = failuresFirst.filter((state) => !isPeriod || state !== 'running');
   const queries = failed ? states.map((state) => ({ state, ...selection })) : [selection];
   await withApi(api, host, async (client) => {
-    const lists = await listsOf(
-      client,
-      queries.map((query) => String(new URLSearchParams(query))),
-    );
+    const lists = [];
+    for (const query of queries) {
+      const path = `v1/executions?${new URLSearchParams(query)}` as const;
+      lists.push(await client.ask({ method: 'GET', path, about: 'list of executions' }));
+    }
     const executions = lists.flatMap((answer) => objectsIn(answer));
     if (json) {
       // The `group` of an execution has too many digits for a JavaScript number. So the JSON lists are joined as text,
@@ -120,23 +108,6 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
       host.output.out(renderTable([{ title: 'JOB' }, ...executionColumns, { title: 'WHY' }], rows, painter(host)));
     }
   });
-}
-
-/** The planned retry of a failed execution, such as `failed, attempt 2 of 3 at 14:16`. */
-function retryText(execution: AnyExecution): string {
-  const next = memberOf(execution, 'next_attempt');
-  return isJsonObject(next) ? textOf(next, 'text') : '';
-}
-
-async function listsOf(
-  client: ApiClient,
-  queries: readonly string[],
-): Promise<ApiAnswer<Answer<'GET /v1/executions'>>[]> {
-  const lists = [];
-  for (const query of queries) {
-    lists.push(await client.ask({ method: 'GET', path: `v1/executions?${query}`, about: 'list of executions' }));
-  }
-  return lists;
 }
 
 export const executionColumns: readonly Column[] = [
@@ -195,16 +166,10 @@ async function showRun(run: string, { api, json }: ApiOptions, host: CliHost): P
     const found = objectIn(answer);
     const time = await timeFormatFor(client, textOf(found, 'job'));
     const about = [textOf(found, 'job'), time(textOf(found, 'scheduled_at')), textOf(found, 'trigger')];
-    const attempts = objectsOf(found, 'attempts');
+    const heading = `${visible(about.filter((part) => part !== '').join(', '))}\n${visible(textOf(found, 'answer'))}.`;
     const nowMs = host.clock.nowMs();
-    host.output.out(
-      `${visible(about.filter((part) => part !== '').join(', '))}\n${visible(textOf(found, 'answer'))}.\n\n` +
-        renderTable(
-          attemptColumns,
-          attempts.map((attempt) => attemptRow(attempt, nowMs, time)),
-          painter(host),
-        ),
-    );
+    const rows = objectsOf(found, 'attempts').map((attempt) => attemptRow(attempt, nowMs, time));
+    host.output.out(`${heading}\n\n${renderTable(attemptColumns, rows, painter(host))}`);
   });
 }
 
@@ -235,11 +200,10 @@ function attemptRow(attempt: AnyExecution, nowMs: number, time: TimeFormat): rea
   return [number, status, started, duration, id, whyCell(attempt)];
 }
 
-const whyCell = (execution: AnyExecution): Cell => ({
-  text:
-    stopText(execution) ||
-    [retryText(execution), httpStatusText(execution), reasonOf(execution)].filter((part) => part !== '').join(': '),
-});
+function whyCell(execution: AnyExecution): Cell {
+  const parts = [nestedText(execution, 'next_attempt', 'text'), httpStatusText(execution), reasonOf(execution)];
+  return { text: stopText(execution) || parts.filter((part) => part !== '').join(': ') };
+}
 
 interface StopOptions extends ApiOptions {
   readonly all?: true;
@@ -263,18 +227,18 @@ export function addStopCommand(parent: Command, host: CliHost): void {
 async function stopExecutions(
   job: string,
   execution: string | undefined,
-  { api, all, wait, json }: StopOptions,
+  options: StopOptions,
   host: CliHost,
 ): Promise<void> {
+  const { api, all, wait, json } = options;
   if (all && execution !== undefined)
     throw new CliError("--all stops every running execution of the job, so it can't be combined with an execution id");
   await withApi(api, host, async (client) => {
     const ids = execution !== undefined ? [execution] : await activeIds(client, job, all === true);
-    const stopped = await Promise.all(ids.map((id) => stopOne(client, job, id, wait === true, all === true)));
-    for (const [index, text] of stopped.entries()) {
-      const id = visible(ids[index] ?? '');
-      if (json && text !== null) host.output.out(`${text}\n`);
-      else if (!json) host.output.out(stopMessage(id, text === null, wait === true));
+    const stopped = await Promise.all(ids.map((id) => stopOne(client, job, id, options)));
+    for (const { id, answer, hadEnded } of stopped) {
+      if (!json) host.output.out(stopMessage(visible(id), hadEnded, wait === true));
+      else if (!hadEnded) host.output.out(`${answer.text}\n`);
     }
   });
 }
@@ -306,25 +270,14 @@ async function waitingRuns(client: ApiClient, job: string): Promise<readonly str
   return [...new Set(waiting.map((run) => textOf(run, 'run')).filter((run) => run !== ''))];
 }
 
-/**
- * Stops an execution and returns the server's response. With `mayHaveEnded`, returns null if the execution has already
- * ended. Otherwise, this is an error.
- */
-async function stopOne(
-  client: ApiClient,
-  job: string,
-  id: string,
-  wait: boolean,
-  mayHaveEnded: boolean,
-): Promise<string | null> {
+/** Stops an execution. If it has already ended, this is an error, except with `--all`. */
+async function stopOne(client: ApiClient, job: string, id: string, { wait, all }: StopOptions) {
   const about = `execution ${visible(id)} of job ${visible(job)}`;
   const path = executionPath(job, id, wait ? '/stop?wait' : '/stop');
-  const request = { method: 'POST', path, about, ...(wait ? { timeoutMs: 0 } : {}) } as const;
-  if (!mayHaveEnded) return (await client.ask(request)).text;
-  const answer = await client.send(request);
-  if (codeOf(answer) === 'execution_ended') return null;
-  if (answer.status >= 300) throw refusalOf(answer, about);
-  return answer.text;
+  const answer = await client.send({ method: 'POST', path, about, ...(wait ? { timeoutMs: 0 } : {}) });
+  const hadEnded = all === true && codeOf(answer) === 'execution_ended';
+  if (answer.status >= 300 && !hadEnded) throw refusalOf(answer, about);
+  return { id, answer, hadEnded };
 }
 
 export function addExecutionsCommand(program: Command, host: CliHost): void {

@@ -1,3 +1,4 @@
+import { isJsonObject } from '../../encoding/json-object.ts';
 import { CliError } from '../program/types.ts';
 
 /** Collects the values of `--param name=value`, which may be repeated. */
@@ -8,3 +9,9 @@ export function addParam(text: string, before: ReadonlyMap<string, string> = new
 }
 
 export const paramTexts = ['--param <name=value>', 'Set a parameter that the job declares; can be repeated'] as const;
+
+/** Formats the parameters in a response, such as `day=2026-12-01 region=eu`. */
+export const shownParams = (params: unknown): string =>
+  Object.entries(isJsonObject(params) ? params : {})
+    .map(([name, value]) => `${name}=${String(value)}`)
+    .join(' ');

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
@@ -9,6 +9,7 @@ import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { jobPath } from './execution-requests.ts';
+import { shownParams } from './params.ts';
 
 /** Plans a run of a job for a later time. Used by `jobs run --at`. */
 export async function planRun(
@@ -58,16 +59,14 @@ async function listOrCancel(name: string | undefined, options: PlannedOptions, h
   const { api, json, cancel } = options;
   if (cancel !== undefined && name === undefined) throw new CliError('--cancel requires the name of the job');
   const path = name === undefined ? 'v1/planned-runs' : jobPath(name, '/planned-runs');
-  if (cancel === undefined) {
-    await withApi(api, host, async (client) => {
+  await withApi(api, host, async (client) => {
+    if (cancel === undefined) {
       const answer = await client.ask({ method: 'GET', path, about: 'planned runs' });
       const time = await timeFormatFor(client, name);
       const rows = objectsIn(answer).map((run) => rowOf(run, time));
       host.output.out(json ? `${answer.text}\n` : renderTable(columns, rows, painter(host)));
-    });
-    return;
-  }
-  await withApi(api, host, async (client) => {
+      return;
+    }
     const about = `planned run ${visible(cancel)}`;
     const answer = await client.ask({ method: 'DELETE', path: `${path}/${encodeURIComponent(cancel)}`, about });
     host.output.out(json ? `${answer.text}\n` : `Cancelled the planned run of ${visible(name ?? '')}\n`);
@@ -104,11 +103,7 @@ const rowOf = (run: Listed<'GET /v1/planned-runs'>, time: TimeFormat) => [
   { text: textOf(run, 'id') },
   { text: textOf(run, 'job') },
   { text: time(textOf(run, 'at')) },
-  {
-    text: Object.entries(isJsonObject(run.params) ? run.params : {})
-      .map((pair) => pair.join('='))
-      .join(' '),
-  },
+  { text: shownParams(run.params) },
   { text: textOf(run, 'by') },
   { text: textOf(run, 'reason') },
 ];

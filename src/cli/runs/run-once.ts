@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
-import { type ApiClient, objectIn, refusalOf } from '../client/api-client.ts';
+import { type ApiClient, objectIn } from '../client/api-client.ts';
 import { executionPath, executionsOf, idOf, jobPath } from './execution-requests.ts';
 
 interface Ended {
@@ -15,17 +15,13 @@ export async function runOnce(settings: JsonObject, about: string, client: ApiCl
   const job = { ...settings, name, schedule: '@manually' };
   await client.ask({ method: 'POST', path: 'v1/jobs', body: JSON.stringify(job), about });
   try {
-    const answer = await client.send({ method: 'POST', path: jobPath(name, '/run?wait'), about });
-    if (answer.status >= 300) throw refusalOf(answer, about);
+    await client.ask({ method: 'POST', path: jobPath(name, '/run?wait'), about });
     const [execution] = await executionsOf(client, name);
     if (execution === undefined) return { output: '', error: 'the test job did not start' };
     const whole = objectIn(await client.ask({ method: 'GET', path: executionPath(name, idOf(execution)), about }));
     const output = textOf(whole, 'output');
-    return { output, error: whole.success === true ? null : reasonOf(whole, output) };
+    return { output, error: whole.success === true ? null : output.trim().split('\n').at(-1) || 'the test job failed' };
   } finally {
     await client.send({ method: 'DELETE', path: jobPath(name), about });
   }
 }
-
-const reasonOf = (execution: JsonObject, output: string): string =>
-  textOf(execution, 'error') || output.trim().split('\n').at(-1) || 'the test job failed';

@@ -9,6 +9,7 @@ import { type ApiOptions, addApiOptions, nonEmpty, parseCount } from '../program
 import type { CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
+import { nestedText } from './execution-requests.ts';
 
 interface RunsOptions extends ApiOptions {
   readonly since: string;
@@ -105,7 +106,7 @@ function summaryOf(counts: Answer<'GET /v1/runs/summary'>['runs']): string {
 function rowOf(run: Listed<'GET /v1/runs'>, time: TimeFormat): readonly Cell[] {
   const status = textOf(run, 'status');
   const style = styles[status];
-  const repeated = isJsonObject(run.repeated_by) ? textOf(run.repeated_by, 'text') : '';
+  const repeated = nestedText(run, 'repeated_by', 'text');
   return [
     { text: textOf(run, 'job') },
     { text: time(textOf(run, 'scheduled_at')) },

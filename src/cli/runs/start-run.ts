@@ -65,12 +65,10 @@ export function addRunCommand(parent: Command, host: CliHost): void {
 /** Returns the parameters and other values for this run. Null if the user has set none. */
 async function inputOf(client: ApiClient, name: string, options: RunOptions): Promise<JsonObject | null> {
   const { param = new Map(), again, command, env, node } = options;
-  const others = { command, env, node };
-  const isGiven = param.size > 0 || Object.values(others).some((value) => value !== undefined);
+  const given = Object.entries({ command, env, node }).filter(([, value]) => value !== undefined);
+  if (param.size + given.length === 0 && again === undefined) return null;
   const before = again === undefined ? {} : await inputOfExecution(client, name, again);
-  if (!isGiven && again === undefined) return null;
   const params = isJsonObject(before.params) ? before.params : {};
-  const given = Object.entries(others).filter(([, value]) => value !== undefined);
   return { ...before, ...Object.fromEntries(given), params: { ...params, ...Object.fromEntries(param) } };
 }
 

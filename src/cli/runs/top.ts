@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { toPlainText } from '../../encoding/plain-text.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { problemLimits } from '../../state/problems/limits.ts';
@@ -66,7 +66,7 @@ export interface Frame {
   readonly recent: readonly string[] | null;
 }
 
-/** Maximum number of rows that are shown per section. Further rows are only counted. */
+/** Maximum number of rows that are requested and shown per section. Further rows are only counted. */
 const maxRows = 500;
 const headLines = 3;
 const keys = 'q quit   s sort   r reverse   ↑ ↓ PgUp PgDn scroll';
@@ -137,7 +137,7 @@ export function bodyLines({ nowMs, snapshot, recent }: Frame, view: View, paint:
   const { running, waiting, failing } = snapshot;
   const time = timesIn(snapshot.timezone);
   const now = new Date(nowMs).toISOString();
-  const runningRows = sorted(running, view).map(({ job, startedAt, node, attempt, execution, output }) => [
+  const runningRows = sorted(running, view).map(({ job, started_at: startedAt, node, attempt, execution, output }) => [
     { text: job, style: 'cyan' as const },
     { text: shownDuration(startedAt, now) },
     { text: node },
@@ -145,12 +145,12 @@ export function bodyLines({ nowMs, snapshot, recent }: Frame, view: View, paint:
     { text: execution },
     { text: output, style: 'dim' as const },
   ]);
-  const waitingRows = (waiting ?? []).map(({ job, due, reason }) => [
+  const waitingRows = (waiting ?? []).map(({ job, scheduled_at: due, reason }) => [
     { text: job, style: 'yellow' as const },
     { text: time(due) },
     { text: reason },
   ]);
-  const failingRows = failing.map(({ job, status, lastError, errors }) => [
+  const failingRows = failing.map(({ job, status, last_error: lastError, error_count: errors }) => [
     { text: job, style: 'red' as const },
     { text: status },
     { text: time(lastError) },
@@ -192,7 +192,7 @@ function section(
 
 function sorted(running: readonly RunningRow[], { sort, isReversed }: View): readonly RunningRow[] {
   const order = (a: RunningRow, b: RunningRow): number => {
-    const byStart = compare(a.startedAt, b.startedAt);
+    const byStart = compare(a.started_at, b.started_at);
     if (sort === 'duration') return byStart;
     return compare(a[sort], b[sort]) || byStart;
   };
@@ -202,19 +202,17 @@ function sorted(running: readonly RunningRow[], { sort, isReversed }: View): rea
 
 const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
 
-/** Maximum number of rows that are requested per section. A screen has no space for more. */
-const maxRowsRead = 500;
 /** To find the last line of an output, only this number of characters at its end is searched. */
 const tailCharacters = 500;
 
 /** Throws a `CliError` if the server can't be reached or doesn't respond in time. */
-export async function readSnapshot(client: ApiClient, timeoutMs?: number): Promise<Snapshot> {
+async function readSnapshot(client: ApiClient, timeoutMs?: number): Promise<Snapshot> {
   const request = {
     method: 'GET',
     about: 'state of the server',
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
   } as const;
-  const page = `_start=0&_end=${maxRowsRead}`;
+  const page = `_start=0&_end=${maxRows}`;
   const failing = `_sort=last_error&_order=DESC&${page}`;
   const [leader, busy, queued, later, unwell, failed, partly, jobs, timezone] = await Promise.all([
     client.send({ ...request, path: 'v1/leader' }),
@@ -227,16 +225,15 @@ export async function readSnapshot(client: ApiClient, timeoutMs?: number): Promi
     client.ask({ ...request, path: 'v1/jobs?_start=0&_end=0' }),
     clusterTimezone(client, request),
   ]);
+  // The other waiting executions are in the list of launches.
+  const retries = later.status === 200 ? objectsIn(later).filter((one) => 'attempts' in one) : [];
   return {
     timezone,
-    leader: leader.status === 200 ? leaderIn(leader) : null,
+    leader: (leader.status === 200 && textOf(objectIn(leader), 'Name')) || null,
     leaderlessSince: leader.leaderlessSince,
     jobs: jobs.total,
     running: objectsIn(busy).map(runningRow),
-    waiting:
-      queued.status === 200
-        ? [...objectsIn(queued).map(waitingRow), ...(later.status === 200 ? objectsIn(later).flatMap(retryRow) : [])]
-        : null,
+    waiting: queued.status === 200 ? [...objectsIn(queued), ...retries].map(waitingRow) : null,
     failing: [...objectsIn(failed), ...objectsIn(partly)]
       .map(failingRow)
       .filter(({ job }) => unwell === null || unwell.has(job)),
@@ -252,7 +249,7 @@ async function readUnwellJobs(
   request: Omit<ApiRequest<'GET'>, 'path'>,
 ): Promise<ReadonlySet<string> | null> {
   const names = new Set<string>();
-  for (let start = 0; start < maxRowsRead; start += problemLimits.listedProblems) {
+  for (let start = 0; start < maxRows; start += problemLimits.listedProblems) {
     const answer = await client.send({ ...request, path: `v1/problems?_start=${start}` });
     if (answer.status !== 200) return null;
     const problems = objectsOf(objectIn(answer), 'problems');
@@ -274,95 +271,38 @@ async function readRunning(
   const busy = await client.send({ ...request, path: 'v1/busy' });
   if (busy.status < 300) return busy;
   if (codeOf(busy) !== 'no_leader') throw refusalOf(busy, 'state of the server');
-  return await client.ask({ ...request, path: `v1/executions?state=running&_start=0&_end=${maxRowsRead}` });
+  return await client.ask({ ...request, path: `v1/executions?state=running&_start=0&_end=${maxRows}` });
 }
 
-const leaderIn = (answer: ApiAnswer): string | null => textOf(objectIn(answer), 'Name') || null;
-
-const runningRow = (execution: AnyExecution): RunningRow => ({
+const runningRow = (execution: AnyExecution) => ({
   job: textOf(execution, 'job_name'),
   execution: textOf(execution, 'id'),
   node: textOf(execution, 'node_name'),
   attempt: numberOf(execution, 'attempt'),
-  startedAt: textOf(execution, 'started_at'),
+  started_at: textOf(execution, 'started_at'),
   output: lastLine(textOf(execution, 'waiting_for') || textOf(execution, 'output')),
 });
+export type RunningRow = ReturnType<typeof runningRow>;
 
 const lastLine = (output: string): string =>
   toPlainText(output.slice(-tailCharacters)).trimEnd().split('\n').at(-1) ?? '';
 
-const waitingRow = (launch: Listed<'GET /v1/launches'>): WaitingRow => ({
-  job: textOf(launch, 'job'),
-  due: textOf(launch, 'scheduled_at'),
-  reason: textOf(launch, 'reason'),
+const waitingRow = (run: Listed<'GET /v1/launches' | 'GET /v1/executions'>) => ({
+  job: textOf(run, 'job') || textOf(run, 'job_name'),
+  scheduled_at: textOf(run, 'scheduled_at'),
+  reason: textOf(run, 'reason'),
 });
 
-/** Returns a row if the execution waits for its retry. The other waiting executions are in the list of launches. */
-const retryRow = (execution: Listed<'GET /v1/executions'>): readonly WaitingRow[] =>
-  memberOf(execution, 'attempts') === undefined
-    ? []
-    : [
-        {
-          job: textOf(execution, 'job_name'),
-          due: textOf(execution, 'scheduled_at'),
-          reason: textOf(execution, 'reason'),
-        },
-      ];
-
-const failingRow = (job: Listed<'GET /v1/jobs'>): FailingRow => ({
+const failingRow = (job: Listed<'GET /v1/jobs'>) => ({
   job: textOf(job, 'name'),
   status: textOf(job, 'status'),
-  lastError: textOf(job, 'last_error'),
-  errors: numberOf(job, 'error_count'),
+  last_error: textOf(job, 'last_error'),
+  error_count: numberOf(job, 'error_count'),
 });
 
-/** The data as JSON (docs/reference/command-line.md), with the keys of the API. */
+/** The data as JSON (docs/reference/command-line.md). Rows are printed as they are, so their keys must not change. */
 export const snapshotJson = ({ leader, jobs, running, waiting, failing }: Snapshot): string =>
-  JSON.stringify({
-    leader,
-    jobs,
-    running: running.map(({ job, execution, node, attempt, startedAt, output }) => ({
-      job,
-      execution,
-      node,
-      attempt,
-      started_at: startedAt,
-      output,
-    })),
-    waiting: waiting?.map(({ job, due, reason }) => ({ job, scheduled_at: due, reason })) ?? null,
-    failing: failing.map(({ job, status, lastError, errors }) => ({
-      job,
-      status,
-      last_error: lastError,
-      error_count: errors,
-    })),
-  });
-
-/** A running execution. */
-export interface RunningRow {
-  readonly job: string;
-  readonly execution: string;
-  readonly node: string;
-  readonly attempt: number;
-  readonly startedAt: string;
-  /** The last line of the execution's output. */
-  readonly output: string;
-}
-
-/** A launch that is waiting for capacity, or for a retry. */
-interface WaitingRow {
-  readonly job: string;
-  readonly due: string;
-  readonly reason: string;
-}
-
-/** A job whose last run failed, apart from runs that a user has stopped. */
-interface FailingRow {
-  readonly job: string;
-  readonly status: string;
-  readonly lastError: string;
-  readonly errors: number;
-}
+  JSON.stringify({ leader, jobs, running, waiting, failing });
 
 /** The state of the cluster, as reported by one server. */
 interface Snapshot {
@@ -375,8 +315,9 @@ interface Snapshot {
   readonly jobs: number;
   readonly running: readonly RunningRow[];
   /** The runs that wait for capacity or for a retry. Null if the server doesn't report them. */
-  readonly waiting: readonly WaitingRow[] | null;
-  readonly failing: readonly FailingRow[];
+  readonly waiting: readonly ReturnType<typeof waitingRow>[] | null;
+  /** The jobs whose last run failed, apart from runs that a user has stopped. */
+  readonly failing: readonly ReturnType<typeof failingRow>[];
 }
 
 const sorts = ['duration', 'job', 'node'] as const;

@@ -36,7 +36,6 @@ async function explain(job: string, time: string | undefined, { api, json }: Api
     }
     const explanation = objectIn(answer);
     const asked = `${visible(job)}, ${shownTime(textOf(explanation, 'at'))}`;
-    // Servers of older releases don't send `detail`.
     const sentences = [textOf(explanation, 'answer'), textOf(explanation, 'detail')].filter((text) => text !== '');
     host.output.out(`${asked}\n${sentences.map((text) => `${visible(text)}.`).join('\n')}\n\n`);
     host.output.out(renderTable(columns, objectsOf(explanation, 'facts').map(factRow), painter(host)));

@@ -23,7 +23,7 @@ const row = (job: string, startedAt: string, node = 'n0'): RunningRow => ({
   execution: `17-${node}`,
   node,
   attempt: 1,
-  startedAt: `2026-11-21T12:${startedAt}Z`,
+  started_at: `2026-11-21T12:${startedAt}Z`,
   output: 'line',
 });
 
@@ -38,8 +38,8 @@ const picture: Frame = {
     timezone: 'UTC',
     jobs: 12,
     running: [row('b', '29:50', 'n2'), row('a', '29:00', 'n1'), row('c', '29:59', 'n0')],
-    waiting: [{ job: 'w', due: '2026-11-21T12:29:00Z', reason: 'queue' }],
-    failing: [{ job: 'f', status: 'failed', lastError: '2026-11-21T12:00:00Z', errors: 7 }],
+    waiting: [{ job: 'w', scheduled_at: '2026-11-21T12:29:00Z', reason: 'queue' }],
+    failing: [{ job: 'f', status: 'failed', last_error: '2026-11-21T12:00:00Z', error_count: 7 }],
   },
 };
 const bare = (_style: string, text: string): string => text;
