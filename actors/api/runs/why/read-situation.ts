@@ -227,6 +227,8 @@ export class JobTimes {
     const situation = this.at(dueMs);
     return {
       ...situation,
+      // If the run hasn't started yet, `at` may have chosen the time of another run.
+      atMs: dueMs,
       record,
       runs: begun?.executions ?? [],
       waiting: state.waitingWork(this.#name).filter((work) => work.runStamp === runStamp),

@@ -146,6 +146,16 @@ describe('GET /v1/runs/:run', () => {
     expect(get(`/v1/runs/${waiting}`)).toMatchObject({ job: 'queued', state: 'waiting', attempts: [{ attempt: 1 }] });
   });
 
+  it('returns the time of a waiting run, even if another run started right after it was requested', () => {
+    world.set('queued', { schedule: '@manually', max_executions: 1 });
+    for (const time of ['01:00:01.100', '01:00:01.200', '01:00:01.300'])
+      world.runManually('queued', `2027-03-22T${time}Z`);
+    world.finish('queued', { tookMs: 300 });
+    world.assign('2027-03-22T01:00:01.500Z');
+    const waiting = get('/v1/launches?state=queued&job=queued')[0]?.run;
+    expect(get(`/v1/runs/${waiting}`)).toMatchObject({ state: 'waiting', scheduled_at: '2027-03-22T01:00:01.3Z' });
+  });
+
   it('finds a run that continues after its job was deleted', () => {
     world.launch('report', '2027-03-22T02:00:00+01:00');
     const { run } = latest();
