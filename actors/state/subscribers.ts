@@ -89,8 +89,7 @@ export class Subscribers {
 
   #sendFollowing(watch: WatchState, appliedIndex: LogIndex): void {
     const following: StateFollowing = { type: 'following', appliedIndex };
-    if (watch.of === 'texts') this.#context.send(watch.watcher, following);
-    else this.#context.send(watch.watcher, following);
+    this.#context.send<StateFollowing>(watch.watcher, following);
   }
 
   /** Notifies the actors in `waiting` first, because they are waiting for the result of a command. */

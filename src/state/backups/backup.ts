@@ -1,15 +1,5 @@
 import { isNodeName } from '../../common/servers.ts';
-import {
-  type JobName,
-  type LogIndex,
-  logIndex,
-  type NodeName,
-  nodeName,
-  type Stamp,
-  stamp,
-  type WallMs,
-  wallMs,
-} from '../../common/units.ts';
+import { type JobName, type LogIndex, type NodeName, type Stamp, stamp, type WallMs } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import {
   DecodeError,
@@ -19,7 +9,7 @@ import {
   type Plain,
   plainStringMap,
 } from '../../encoding/msgpack.ts';
-import { record, type Static } from '../../encoding/shapes.ts';
+import { amount, later, listOf, long, record, type Static, text } from '../../encoding/shapes.ts';
 import type { StoreSnapshot } from '../../store/port.ts';
 import { isOwnTokenName } from '../access/access.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
@@ -48,7 +38,7 @@ import {
   type Run,
   startedRuns,
 } from '../runs/records.ts';
-import { decodeExecution, decodeRun, encodeExecution, encodeRun } from '../runs/run-codec.ts';
+import { decodeRun, encodeRun, executionCodec } from '../runs/run-codec.ts';
 import { isRunKey } from '../runs/run-keys.ts';
 import { isEarlier } from '../runs/run-ledger.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
@@ -213,26 +203,24 @@ function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
   return bytes.length >= start.length && start.every((byte, at) => bytes[at] === byte);
 }
 
-export interface BackupHeader {
-  readonly type: 'header';
+const backupHeader = record({
   /** The version of Carillon that created the backup. */
-  readonly version: string;
-  readonly node: NodeName;
-  readonly createdAtMs: WallMs;
-  readonly appliedIndex: LogIndex;
+  version: text(),
+  node: text<NodeName>(),
+  createdAtMs: amount<WallMs>(),
+  appliedIndex: amount<LogIndex>(),
   /** The last stamp (unique ID of a run) that was used in the cluster. */
-  readonly lastStamp: Stamp;
-  readonly jobs: number;
+  lastStamp: long<Stamp>(),
+  jobs: amount(),
   /** Id of the cluster. Null if the backup is from a release that didn't store this. */
-  readonly clusterId: string | null;
-  /**
-   * Settings of the cluster. Null if the backup is from a release before 0.2.0. Older releases ignore this and the
-   * following fields.
-   */
-  readonly settings: BackedUpSettings | null;
+  clusterId: later(text(), null),
+  /** Settings of the cluster. Null if the backup is from a release before 0.2.0. */
+  settings: later(backedUpSettings, null),
   /** The agents of the cluster. Null if the backup is from a release before 0.4.0. */
-  readonly agents: readonly NodeName[] | null;
-}
+  agents: later(listOf(text<NodeName>()), null),
+});
+export type BackupHeader = { readonly type: 'header' } & Static<typeof backupHeader>;
+
 const attachmentsRecord = record(jobAttachments);
 type JobAttachments = Static<typeof attachmentsRecord>;
 
@@ -278,22 +266,15 @@ function read(frame: Frame): BackupRecord {
   const reader = fieldsOf(frame);
   switch (frame.kind) {
     case frameKinds.header:
-      return {
-        type: 'header',
-        version: reader.string(),
-        node: nodeName(reader.string()),
-        createdAtMs: wallMs(reader.number()),
-        appliedIndex: logIndex(reader.number()),
-        lastStamp: stamp(reader.bigint()),
-        jobs: reader.number(),
-        clusterId: reader.remaining === 0 ? null : reader.nullable((id) => id.string()),
-        settings: reader.remaining === 0 ? null : backedUpSettings.read(reader.plain(), ''),
-        agents: reader.remaining === 0 ? null : reader.list((agent) => nodeName(agent.string())),
-      };
+      return { type: 'header', ...backupHeader.read(reader.rest(), '') };
     case frameKinds.job:
       return { type: 'job', job: decodeJob(reader.bytes()), ...attachmentsRecord.read(reader.rest(), '') };
     case frameKinds.execution:
-      return { type: 'execution', record: withPossibleName(decodeExecution(reader.bytes())), output: reader.bytes() };
+      return {
+        type: 'execution',
+        record: withPossibleName(executionCodec.decode(reader.bytes())),
+        output: reader.bytes(),
+      };
     case frameKinds.note:
       return { type: 'note', stamp: stamp(reader.bigint()), note: previousNote.decode(reader.bytes()) };
     case frameKinds.run:
@@ -371,20 +352,12 @@ function* joinFrames(frames: Iterable<Uint8Array | null>): Generator<Uint8Array>
 
 /** Yields the frames of the backup. In between, yields null wherever the actor may handle other messages. */
 function* framesOf(state: ExportedState): Generator<Uint8Array | null> {
-  const { snapshot, meta, appliedIndex, version, node, createdAtMs, clusterId } = state;
+  const { snapshot, meta } = state;
   const isPrevious = state.hasPreviousFormat === true;
   const writer = new FrameWriter();
   yield writer.begin();
-  const position = [appliedIndex, meta.lastStamp, meta.jobCount];
-  yield writer.frame(frameKinds.header, [
-    version,
-    node,
-    createdAtMs,
-    ...position,
-    clusterId,
-    backedUpSettings.write(settingsOf(state), ''),
-    state.agents,
-  ]);
+  const header = { ...state, lastStamp: meta.lastStamp, jobs: meta.jobCount, settings: settingsOf(state) };
+  yield writer.frame(frameKinds.header, backupHeader.write(header, '') as readonly Plain[]);
   yield* sharedFrames(snapshot, writer);
   const attachmentsOf = attachmentsIn(snapshot, isPrevious);
   for (const stored of parentsFirst(snapshot)) {
@@ -599,7 +572,7 @@ function* historyFrames(
     const run = isPrevious ? byStamp.get(attempt.runStamp) : undefined;
     const output =
       shortOutput ?? (attempt.outputBytes === 0 ? undefined : snapshot.get(tableKey('outputs', outputKey(attempt))));
-    const record = encodeExecution(run === undefined ? execution : previousExecutionOf(attempt, run));
+    const record = executionCodec.encode(run === undefined ? execution : previousExecutionOf(attempt, run));
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }
   for (const run of isPrevious ? [] : runs) yield runFrame(writer, run);

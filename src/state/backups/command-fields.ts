@@ -15,7 +15,8 @@ import {
 } from '../../encoding/shapes.ts';
 import { calendarRecord } from '../calendars/records.ts';
 import { type PreviousExecution, previousNote } from '../conversion/previous-records.ts';
-import { jobLevel, submittedJob } from '../jobs/command-fields.ts';
+import { jobLevel } from '../jobs/command-fields.ts';
+import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';

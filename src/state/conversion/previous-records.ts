@@ -23,7 +23,7 @@ import {
   type OutcomeRange,
   outcomeKinds,
 } from '../runs/history/history-records.ts';
-import { type MinuteStats, readMinute } from '../runs/history/stats-records.ts';
+import { type MinuteStats, minuteStats } from '../runs/history/stats-records.ts';
 import { isObstacle } from '../runs/reasons.ts';
 import {
   causes,
@@ -37,7 +37,7 @@ import {
   runRef,
   startedBy,
 } from '../runs/records.ts';
-import { decodeExecution } from '../runs/run-codec.ts';
+import { executionCodec } from '../runs/run-codec.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
 import { reasonOfText } from './previous-reasons.ts';
 
@@ -143,7 +143,7 @@ function outcomeOf(kind: OutcomeKind, text: string): Pick<OutcomeRange, 'kind' |
 function decodeJobMinute(bytes: Uint8Array): MinuteStats {
   const reader = openFields(bytes, 'minute');
   reader.number();
-  return readMinute(reader.tuple('stats'));
+  return minuteStats.read(reader.plain(), '');
 }
 
 export interface PreviousTable<Value> {
@@ -159,7 +159,7 @@ const previous = <Value>(code: number, { decode }: Pick<RecordCodec<Value>, 'dec
 /** The codes of these tables must never be used again, except for that of the executions, which are now `attempts`. */
 export const previousTables = {
   job: previous(2, { decode: decodeJob }),
-  execution: previous<PreviousExecution>(3, { decode: decodeExecution }),
+  execution: previous<PreviousExecution>(3, executionCodec),
   openRun: previous(5, fields(openRun)),
   work: previous(6, fields(work)),
   note: previous(7, previousNote),
@@ -173,5 +173,5 @@ export const previousTables = {
     fields(record({ first: long<Stamp>(), succeeded: listOf(text<NodeName>()), latest: long<Stamp>() })),
   ),
   outcomes: previous(60, { decode: decodeOutcomes }),
-  lostExecution: previous<PreviousExecution>(82, { decode: decodeExecution }),
+  lostExecution: previous<PreviousExecution>(82, executionCodec),
 } as const;

@@ -31,8 +31,20 @@ import { lastAttempts } from '../runs/run-results.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { definitionChecksum } from './job-changes.ts';
-import { type JobResults, type JobTiming, jobRecordOf } from './job-fields.ts';
-import type { JobDefinition, JobRecord, SubmittedJob } from './records.ts';
+import { jobRecordOf } from './job-fields.ts';
+import type { JobDefinition, JobRecord, Progress, SubmittedJob } from './records.ts';
+
+const noRuns = {
+  openRuns: 0,
+  runsWaiting: 0,
+  executionsWaiting: 0,
+  executionsWaitingForNode: 0,
+  executionsWaitingForPool: 0,
+  executionsRunning: 0,
+  notesKept: 0,
+  highWaterMs: wallMs(0),
+  recordedAhead: [],
+} satisfies Partial<Progress>;
 
 /** Creates or replaces a job. Computed fields are merged as in Dkron. */
 export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], index: LogIndex): CommandResult {
@@ -48,19 +60,15 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const isRestored = command.jobId !== undefined || submitted.successCount + submitted.errorCount > 0;
   const isNew = stored === undefined && !isRestored;
   if (isNew) ledger.runs.history.forget(submitted.name);
-  const kept = keptOf(ledger, submitted, stored);
-  const job = jobRecordOf(submitted, mergedFields(submitted, stored), timingFields(command, index, stored), {
-    openRuns: stored?.openRuns ?? 0,
-    runsWaiting: stored?.runsWaiting ?? 0,
-    executionsWaiting: stored?.executionsWaiting ?? 0,
-    executionsWaitingForNode: stored?.executionsWaitingForNode ?? 0,
-    executionsWaitingForPool: stored?.executionsWaitingForPool ?? 0,
-    executionsKept: kept,
-    executionsRunning: stored?.executionsRunning ?? 0,
-    notesKept: stored?.notesKept ?? 0,
+  const computed = {
+    ...(stored ?? noRuns),
+    ...mergedFields(submitted, stored),
+    ...timingFields(command, index, stored),
+    executionsKept: keptOf(ledger, submitted, stored),
     failuresInRow: submitted.pauseAfterFailures === null ? 0 : (stored?.failuresInRow ?? 0),
     quarantine: null,
-  });
+  };
+  const job = jobRecordOf(submitted, computed, computed);
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
   putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, stored === undefined ? 'created' : 'updated', out);
@@ -130,7 +138,7 @@ export function refuseParent(
  * Merges the computed fields of a submitted job. As in Dkron, clients can increase counters and times, but not decrease
  * them. An existing status and existing children are not changed.
  */
-function mergedFields(submitted: SubmittedJob, stored: JobRecord | undefined): JobResults {
+function mergedFields(submitted: SubmittedJob, stored: JobRecord | undefined) {
   const storedChildren = stored?.dependentJobs ?? [];
   const children = storedChildren.length > 0 ? storedChildren : [...new Set(submitted.dependentJobs ?? [])];
   return {
@@ -153,7 +161,7 @@ function laterOf(a: Instant | null, b: Instant | null): Instant | null {
  * job gets a later expiry time. Launches that were planned for earlier revisions are ignored, and the job is only due
  * from now on. The intervals of `@every` only restart if the schedule itself changes (guarantee P8).
  */
-function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | undefined): JobTiming {
+function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | undefined) {
   const job = command.job;
   const textChanged = job.schedule !== (stored?.schedule ?? '');
   const timingChanged =
@@ -174,8 +182,6 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     scheduleRevision: starts || stored === undefined ? index : stored.scheduleRevision,
     effectiveFromMs: starts || stored === undefined ? command.nowMs : stored.effectiveFromMs,
     anchorMs: awaitsEnd ? openAnchorMs : textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
-    highWaterMs: stored?.highWaterMs ?? wallMs(0),
-    recordedAhead: stored?.recordedAhead ?? [],
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
     skipsNext: stored?.skipsNext === true && job.parentJob === '',
     parentEnds: retainParentEnds(job.after, stored),

@@ -1,16 +1,10 @@
-import { FieldReader } from '../../encoding/msgpack.ts';
-import { amount, flag, later, listOf, nullable, record, type Shape, type Static, text } from '../../encoding/shapes.ts';
+import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import { afterEndWords } from '../../schedule/after-end.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
-import { plainSubmittedJob, readSubmittedJob } from './job-codec.ts';
+import { submittedJob } from './job-codec.ts';
 import type { SubmittedJob } from './records.ts';
-
-export const submittedJob: Shape<SubmittedJob> = {
-  write: (value) => plainSubmittedJob(value),
-  read: (plain) => readSubmittedJob(new FieldReader(plain, 'job')),
-};
 
 /**
  * Checksum of the job definition that the client has read. If the job has changed since, the command is refused.

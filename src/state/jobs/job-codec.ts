@@ -1,19 +1,18 @@
 import { assertNever } from '../../common/assert.ts';
 import type { StringMap } from '../../common/string-map.ts';
-import { type Instant, jobName, stamp, wallMs } from '../../common/units.ts';
+import { type Instant, jobName, wallMs } from '../../common/units.ts';
 import {
-  type FieldReader,
+  FieldReader,
   type Plain,
   PlainCursor,
   plainMapOfMaps,
   plainNullable,
   plainStringMap,
 } from '../../encoding/msgpack.ts';
+import { added, amount, record, type Shape, text } from '../../encoding/shapes.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
-import { encodeFields, openFields } from '../machine/table-row.ts';
+import { field } from '../machine/table-row.ts';
 import { kubernetesTag } from '../nodes/targets.ts';
-import { endedStatuses, type ParentEnd, type RunRef } from '../runs/records.ts';
-import type { TimeRange } from '../schedules/time-range.ts';
 import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
@@ -23,7 +22,9 @@ import {
   type JobRecord,
   type JobSettings,
   type Progress,
+  progressFields,
   type SubmittedJob,
+  serverSettings,
 } from './records.ts';
 
 const limits = {
@@ -121,7 +122,6 @@ function partsCodec(parts: Readonly<Record<string, Part>>): Codec {
  * Number of fields that are always written. Newer fields are omitted at the end while they aren't set, so that the hash
  * of the state doesn't change. Fields can only be appended, because records of all releases must remain readable.
  */
-
 const ALWAYS_WRITTEN = 24;
 
 const neverNull: ReadonlySet<string> = new Set(['text', 'flag', 'integer']);
@@ -148,148 +148,68 @@ function readDefinition(reader: FieldReader): JobDefinition {
   return definition as unknown as JobDefinition;
 }
 
+/** Describes a job as its definition, followed by these fields. `join` makes one object of both parts. */
+function withDefinition<Others, Job extends JobDefinition & Others>(
+  others: Shape<Others>,
+  join: (definition: JobDefinition, others: Others) => Job,
+): Shape<Job> {
+  return {
+    write: (job, here) => [plainDefinition(job), ...(others.write(job, here) as readonly Plain[])],
+    read: (plain, here) => {
+      const reader = new FieldReader(plain, 'job');
+      return join(readDefinition(reader.tuple('definition')), others.read(reader.rest(), here));
+    },
+  };
+}
+
+const all = { ...serverSettings, ...progressFields };
+
 /**
  * Fields that the server computes. If clients send values for them, these are merged with the stored ones, as in Dkron.
  */
-type Computed = Pick<
-  SubmittedJob & JobRecord,
-  'successCount' | 'errorCount' | 'lastSuccess' | 'lastError' | 'status' | 'next' | 'dependentJobs'
->;
-
-const plainComputed = (job: Computed): Plain[] => [
-  job.successCount,
-  job.errorCount,
-  job.lastSuccess,
-  job.lastError,
-  job.status,
-  job.next,
-  job.dependentJobs,
-];
-
-function readComputed(reader: FieldReader): Computed {
-  return {
-    successCount: reader.number(),
-    errorCount: reader.number(),
-    lastSuccess: reader.nullable((field) => field.instant()),
-    lastError: reader.nullable((field) => field.instant()),
-    status: reader.string(),
-    next: reader.instant(),
-    dependentJobs: reader.nullable((field) => field.list((item) => item.string())),
-  };
-}
-
-export function plainSubmittedJob(job: SubmittedJob): Plain {
-  return [plainDefinition(job), ...plainComputed(job), job.id];
-}
+const { successCount, errorCount, lastSuccess, lastError, status, next, dependentJobs } = all;
+const computed = { successCount, errorCount, lastSuccess, lastError, status, next, dependentJobs };
 
 /** Copying this template preserves V8's fast object layout. Adding the fields one by one would lose it. */
-const unfilled = Object.fromEntries(namedFields.map(({ property }) => [property, null]));
+const unfilled: object = Object.fromEntries(namedFields.map(({ property }) => [property, null]));
 
-export function readSubmittedJob(reader: FieldReader): SubmittedJob {
-  const definition = readDefinition(reader.tuple('definition'));
-  return Object.assign({ ...unfilled }, definition, readComputed(reader), { id: reader.string() }) as SubmittedJob;
-}
+export const submittedJob: Shape<SubmittedJob> = withDefinition(record({ ...computed, id: text() }), (job, others) =>
+  Object.assign({ ...unfilled }, job, others),
+);
 
-type Waiting = Pick<
-  JobRecord,
-  'runsWaiting' | 'executionsWaiting' | 'executionsWaitingForNode' | 'executionsWaitingForPool'
->;
+export const jobSettings: Shape<JobSettings> = withDefinition(record(serverSettings), (job, others) =>
+  Object.assign(job, others),
+);
 
-/** These fields are omitted while they have their default values, which keeps most records short. */
-function plainRareFields(
-  job: Waiting & Pick<JobRecord, 'recordedAhead' | 'parentEnds' | 'failuresInRow' | 'movedUntilMs' | 'skipsNext'>,
-): Plain[] {
-  const { runsWaiting, executionsWaiting, executionsWaitingForNode, recordedAhead } = job;
-  const waiting = [runsWaiting, executionsWaiting, executionsWaitingForNode];
-  const ahead = recordedAhead.map(({ fromMs, toMs }) => [fromMs, toMs]);
-  const last = [job.failuresInRow, job.movedUntilMs, job.skipsNext];
-  while (last.length > 0 && !last.at(-1)) last.pop();
-  if (job.parentEnds.length > 0 || last.length > 0) {
-    return [...waiting, ahead, job.executionsWaitingForPool, job.parentEnds.map(plainParentEnd), ...last];
-  }
-  if (job.executionsWaitingForPool > 0) return [...waiting, ahead, job.executionsWaitingForPool];
-  if (recordedAhead.length > 0) return [...waiting, ahead];
-  return waiting.every((count) => count === 0) ? [] : waiting;
-}
+const addedCount = added(amount(), () => 0);
 
-const plainParentEnd = ({ job, runStamp, status, endedAtMs, origins }: ParentEnd): Plain => [
-  job,
-  runStamp,
-  status,
-  endedAtMs,
-  origins.map(plainRunRef),
-];
+/** A job together with its progress, as backups contain it. */
+export const jobWithProgress: Shape<JobRecord> = withDefinition(
+  record({
+    ...computed,
+    scheduleRevision: all.scheduleRevision,
+    effectiveFromMs: all.effectiveFromMs,
+    anchorMs: all.anchorMs,
+    highWaterMs: all.highWaterMs,
+    openRuns: all.openRuns,
+    executionsKept: all.executionsKept,
+    executionsRunning: all.executionsRunning,
+    notesKept: all.notesKept,
+    quarantine: all.quarantine,
+    runsWaiting: addedCount,
+    executionsWaiting: addedCount,
+    executionsWaitingForNode: addedCount,
+    recordedAhead: added(all.recordedAhead, () => []),
+    executionsWaitingForPool: addedCount,
+    parentEnds: added(all.parentEnds, () => []),
+    failuresInRow: addedCount,
+    movedUntilMs: added(all.movedUntilMs, () => wallMs(0)),
+    skipsNext: added(all.skipsNext, () => false),
+  }),
+  (job, others) => jobRecordOf(job, others, others),
+);
 
-function readParentEnd(field: FieldReader): ParentEnd {
-  const reader = field.tuple('end');
-  return {
-    job: jobName(reader.string()),
-    runStamp: stamp(reader.bigint()),
-    status: reader.oneOf(endedStatuses),
-    endedAtMs: wallMs(reader.number()),
-    origins: reader.list(readRunRef),
-  };
-}
-
-export const plainRunRef = ({ job, runStamp }: RunRef): Plain => [job, runStamp];
-
-export function readRunRef(field: FieldReader): RunRef {
-  const reader = field.tuple('launch');
-  return { job: jobName(reader.string()), runStamp: stamp(reader.bigint()) };
-}
-
-function readTimeRange(field: FieldReader): TimeRange {
-  const reader = field.tuple('stretch');
-  return { fromMs: wallMs(reader.number()), toMs: wallMs(reader.number()) };
-}
-
-export function plainJobRecord(job: JobRecord): Plain {
-  return [
-    plainDefinition(job),
-    ...plainComputed(job),
-    job.scheduleRevision,
-    job.effectiveFromMs,
-    job.anchorMs,
-    job.highWaterMs,
-    job.openRuns,
-    job.executionsKept,
-    job.executionsRunning,
-    job.notesKept,
-    job.quarantine,
-    ...plainRareFields(job),
-  ];
-}
-
-export function readJobRecord(reader: FieldReader): JobRecord {
-  const definition = readDefinition(reader.tuple('definition'));
-  const computed = readComputed(reader);
-  const timing = {
-    next: computed.next,
-    scheduleRevision: reader.number(),
-    effectiveFromMs: wallMs(reader.number()),
-    anchorMs: wallMs(reader.number()),
-    highWaterMs: wallMs(reader.number()),
-  };
-  const counts = {
-    openRuns: reader.number(),
-    executionsKept: reader.number(),
-    executionsRunning: reader.number(),
-    notesKept: reader.number(),
-    quarantine: reader.nullable((field) => field.string()),
-    runsWaiting: reader.remaining === 0 ? 0 : reader.number(),
-    executionsWaiting: reader.remaining === 0 ? 0 : reader.number(),
-    executionsWaitingForNode: reader.remaining === 0 ? 0 : reader.number(),
-  };
-  const recordedAhead = reader.remaining === 0 ? [] : reader.list(readTimeRange);
-  const executionsWaitingForPool = reader.remaining === 0 ? 0 : reader.number();
-  const parentEnds = reader.remaining === 0 ? [] : reader.list(readParentEnd);
-  const failuresInRow = reader.remaining === 0 ? 0 : reader.number();
-  const movedUntilMs = wallMs(reader.remaining === 0 ? 0 : reader.number());
-  const skipsNext = reader.remaining > 0 && reader.boolean();
-  const allCounts = { ...counts, executionsWaitingForPool, failuresInRow };
-  const allTiming = { ...timing, recordedAhead, movedUntilMs, skipsNext, parentEnds };
-  return jobRecordOf(definition, computed, allTiming, allCounts);
-}
+export const { encode: encodeJob, decode: decodeJob } = field(jobWithProgress);
 
 /** Number of definition fields up to and including `expiresAt`. */
 const FIELDS_TO_EXPIRY = 18;
@@ -409,77 +329,6 @@ function readInstant(cursor: PlainCursor): Instant {
   return [cursor.number(), cursor.number()];
 }
 
-export const encodeSettings = (job: JobSettings): Uint8Array =>
-  encodeFields([
-    plainDefinition(job),
-    job.anchorMs,
-    job.effectiveFromMs,
-    job.scheduleRevision,
-    job.movedUntilMs,
-    job.dependentJobs,
-    job.quarantine,
-  ]);
-
-export function decodeSettings(bytes: Uint8Array): JobSettings {
-  const reader = openFields(bytes, 'job');
-  return Object.assign(readDefinition(reader.tuple('definition')), {
-    anchorMs: wallMs(reader.number()),
-    effectiveFromMs: wallMs(reader.number()),
-    scheduleRevision: reader.number(),
-    movedUntilMs: wallMs(reader.number()),
-    dependentJobs: reader.nullable((field) => field.list((item) => item.string())),
-    quarantine: reader.nullable((field) => field.string()),
-  });
-}
-
-export const encodeProgress = (job: Progress): Uint8Array =>
-  encodeFields([
-    job.next,
-    job.highWaterMs,
-    job.status,
-    job.successCount,
-    job.errorCount,
-    job.lastSuccess,
-    job.lastError,
-    job.openRuns,
-    job.executionsKept,
-    job.executionsRunning,
-    job.notesKept,
-    job.failuresInRow,
-    job.runsWaiting,
-    job.executionsWaiting,
-    job.executionsWaitingForNode,
-    job.executionsWaitingForPool,
-    job.recordedAhead.map(({ fromMs, toMs }) => [fromMs, toMs]),
-    job.parentEnds.map(plainParentEnd),
-    job.skipsNext,
-  ]);
-
-export function decodeProgress(bytes: Uint8Array): Progress {
-  const reader = openFields(bytes, 'progress');
-  return {
-    next: reader.instant(),
-    highWaterMs: wallMs(reader.number()),
-    status: reader.string(),
-    successCount: reader.number(),
-    errorCount: reader.number(),
-    lastSuccess: reader.nullable((field) => field.instant()),
-    lastError: reader.nullable((field) => field.instant()),
-    openRuns: reader.number(),
-    executionsKept: reader.number(),
-    executionsRunning: reader.number(),
-    notesKept: reader.number(),
-    failuresInRow: reader.number(),
-    runsWaiting: reader.number(),
-    executionsWaiting: reader.number(),
-    executionsWaitingForNode: reader.number(),
-    executionsWaitingForPool: reader.number(),
-    recordedAhead: reader.list(readTimeRange),
-    parentEnds: reader.list(readParentEnd),
-    skipsNext: reader.boolean(),
-  };
-}
-
 /** Reads only the time of the next run from a progress record, in seconds. */
 export function nextSecondOf(progress: Uint8Array): number {
   const cursor = new PlainCursor(progress);
@@ -487,7 +336,3 @@ export function nextSecondOf(progress: Uint8Array): number {
   cursor.skip(1);
   return readInstant(cursor)[0];
 }
-
-/** A job together with its progress, as backups contain it. */
-export const encodeJob = (job: JobRecord): Uint8Array => encodeFields([plainJobRecord(job)]);
-export const decodeJob = (bytes: Uint8Array): JobRecord => readJobRecord(openFields(bytes, 'job').tuple('record'));

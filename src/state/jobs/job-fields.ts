@@ -13,7 +13,9 @@ import {
   type Progress,
   placementRules,
   priorities,
+  type ServerSettings,
   type SubmittedJob,
+  serverSettings,
 } from './records.ts';
 
 export const limits = {
@@ -553,36 +555,11 @@ export const definitionFields: readonly DefinitionField[] = namedFields.filter(
   (field): field is DefinitionField => field.isComputed !== true,
 );
 
-export type JobResults = Pick<
-  JobRecord,
-  'successCount' | 'errorCount' | 'lastSuccess' | 'lastError' | 'status' | 'dependentJobs'
->;
-
-export type JobTiming = Pick<
-  JobRecord,
-  | 'next'
-  | 'scheduleRevision'
-  | 'effectiveFromMs'
-  | 'anchorMs'
-  | 'highWaterMs'
-  | 'recordedAhead'
-  | 'movedUntilMs'
-  | 'skipsNext'
-  | 'parentEnds'
->;
-
-type JobCounts = Omit<JobRecord, keyof JobDefinition | keyof JobResults | keyof JobTiming>;
-
 /**
  * Creates a job record. All job records must be created with this function, so that V8 gives them the same hidden class.
  * Otherwise, reading and changing them is slower.
  */
-export function jobRecordOf(
-  definition: JobDefinition,
-  results: JobResults,
-  timing: JobTiming,
-  counts: JobCounts,
-): JobRecord {
+export function jobRecordOf(definition: JobDefinition, settings: ServerSettings, progress: Progress): JobRecord {
   return {
     name: definition.name,
     displayname: definition.displayname,
@@ -619,31 +596,31 @@ export function jobRecordOf(
     rollout: definition.rollout,
     pauseAfterFailures: definition.pauseAfterFailures,
     priority: definition.priority,
-    successCount: results.successCount,
-    errorCount: results.errorCount,
-    lastSuccess: results.lastSuccess,
-    lastError: results.lastError,
-    status: results.status,
-    next: timing.next,
-    dependentJobs: results.dependentJobs,
-    scheduleRevision: timing.scheduleRevision,
-    effectiveFromMs: timing.effectiveFromMs,
-    anchorMs: timing.anchorMs,
-    highWaterMs: timing.highWaterMs,
-    openRuns: counts.openRuns,
-    executionsKept: counts.executionsKept,
-    executionsRunning: counts.executionsRunning,
-    notesKept: counts.notesKept,
-    failuresInRow: counts.failuresInRow,
-    quarantine: counts.quarantine,
-    runsWaiting: counts.runsWaiting,
-    executionsWaiting: counts.executionsWaiting,
-    executionsWaitingForNode: counts.executionsWaitingForNode,
-    executionsWaitingForPool: counts.executionsWaitingForPool,
-    recordedAhead: timing.recordedAhead,
-    parentEnds: timing.parentEnds,
-    movedUntilMs: timing.movedUntilMs,
-    skipsNext: timing.skipsNext,
+    successCount: progress.successCount,
+    errorCount: progress.errorCount,
+    lastSuccess: progress.lastSuccess,
+    lastError: progress.lastError,
+    status: progress.status,
+    next: progress.next,
+    dependentJobs: settings.dependentJobs,
+    scheduleRevision: settings.scheduleRevision,
+    effectiveFromMs: settings.effectiveFromMs,
+    anchorMs: settings.anchorMs,
+    highWaterMs: progress.highWaterMs,
+    openRuns: progress.openRuns,
+    executionsKept: progress.executionsKept,
+    executionsRunning: progress.executionsRunning,
+    notesKept: progress.notesKept,
+    failuresInRow: progress.failuresInRow,
+    quarantine: settings.quarantine,
+    runsWaiting: progress.runsWaiting,
+    executionsWaiting: progress.executionsWaiting,
+    executionsWaitingForNode: progress.executionsWaitingForNode,
+    executionsWaitingForPool: progress.executionsWaitingForPool,
+    recordedAhead: progress.recordedAhead,
+    parentEnds: progress.parentEnds,
+    movedUntilMs: settings.movedUntilMs,
+    skipsNext: progress.skipsNext,
   };
 }
 
@@ -652,17 +629,14 @@ export function jobRecordOf(
  * with this function. Each launch changes its job five times.
  */
 export const changedJob = (job: JobRecord, changes: Partial<JobRecord>): JobRecord =>
-  Object.assign(jobRecordOf(job, job, job, job), changes);
+  Object.assign(jobRecordOf(job, job, job), changes);
 
-export function withProgress(settings: JobSettings, progress: Progress): JobRecord {
-  const { dependentJobs, scheduleRevision, effectiveFromMs, anchorMs, movedUntilMs, quarantine } = settings;
-  const rest = { ...progress, dependentJobs, scheduleRevision, effectiveFromMs, anchorMs, movedUntilMs, quarantine };
-  return jobRecordOf(settings, rest, rest, rest);
-}
+export const withProgress = (settings: JobSettings, progress: Progress): JobRecord =>
+  jobRecordOf(settings, settings, progress);
 
-const settingNames: readonly (keyof JobSettings)[] = [
+const settingNames = [
   ...definitionFields.map(({ property }) => property),
-  ...(['dependentJobs', 'scheduleRevision', 'effectiveFromMs', 'anchorMs', 'movedUntilMs', 'quarantine'] as const),
+  ...(Object.keys(serverSettings) as (keyof ServerSettings)[]),
 ];
 
 /** Objects only count as equal if they are the same object, as they are in a copy of the job. */

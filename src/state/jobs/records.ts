@@ -1,9 +1,10 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant, JobName, WallMs } from '../../common/units.ts';
+import { amount, flag, instant, listOf, nullable, type StaticFields, text } from '../../encoding/shapes.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
-import type { endedStatuses, ParentEnd } from '../runs/records.ts';
-import type { TimeRange } from '../schedules/time-range.ts';
+import { type endedStatuses, parentEnd } from '../runs/records.ts';
+import { timeRange } from '../schedules/time-range.ts';
 
 /**
  * What to do with due times that were missed, for example during an outage (guarantee P1). `window`: how long after its
@@ -165,99 +166,83 @@ export interface SubmittedJob extends JobDefinition {
 
 export type JobStatus = '' | (typeof endedStatuses)[number];
 
-/** A job with its progress. They are stored separately, because each run changes the progress. */
-export interface JobRecord extends JobDefinition {
-  readonly successCount: number;
-  readonly errorCount: number;
-  readonly lastSuccess: Instant | null;
-  readonly lastError: Instant | null;
-  /** Normally a `JobStatus`. While it is empty, clients can set it to any text. */
-  readonly status: string;
-  /**
-   * The next planned run, as returned by the API; `ZERO_INSTANT` for never. Only for display: the scheduler computes
-   * due times from the schedule.
-   */
-  readonly next: Instant;
-  readonly dependentJobs: readonly string[] | null;
-  /**
-   * Increases when `schedule`, `timezone` or `starts_at` change. Launches that were planned for an earlier revision are
-   * ignored.
-   */
-  readonly scheduleRevision: number;
+/** What the server stores with a job's definition. It only changes when somebody edits the job or its children. */
+export const serverSettings = {
+  /** When the schedule was last changed. The intervals of `@every` are counted from this time (guarantee P8). */
+  anchorMs: amount<WallMs>(),
   /**
    * Only due times after this time and after `highWaterMs` are launched. Set when the job is created or enabled, and
    * when its schedule changes.
    */
-  readonly effectiveFromMs: WallMs;
-  /** When the schedule was last changed. The intervals of `@every` are counted from this time (guarantee P8). */
-  readonly anchorMs: WallMs;
-  /** The latest due time that was launched, skipped or recorded as missed. 0 if there is none. */
-  readonly highWaterMs: WallMs;
+  effectiveFromMs: amount<WallMs>(),
   /**
-   * Ranges of due times after `highWaterMs` that were already launched or skipped while the clock was ahead. They are
-   * in chronological order. There are almost always none.
+   * Increases when `schedule`, `timezone` or `starts_at` change. Launches that were planned for an earlier revision are
+   * ignored.
    */
-  readonly recordedAhead: readonly TimeRange[];
+  scheduleRevision: amount(),
   /**
    * After the job was moved to a later time, due times up to this one are skipped, because the job has already run at
    * their former times. 0 if the schedule was last changed in another way.
    */
-  readonly movedUntilMs: WallMs;
-  /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */
-  readonly skipsNext: boolean;
-  /**
-   * Finished runs of its parents that haven't triggered a run yet, oldest first. Only used if the job waits for all of
-   * several parents.
-   */
-  readonly parentEnds: readonly ParentEnd[];
-  /** Number of unfinished runs. With `concurrency: forbid`, a due job is skipped if there are any. */
-  readonly openRuns: number;
-  /** Number of unfinished runs that wait for other runs to finish (`queue` and `replace`). */
-  readonly runsWaiting: number;
-  /**
-   * Number of executions that wait for the job's `maxExecutions`, for capacity of their node, and for capacity of their
-   * pool.
-   */
-  readonly executionsWaiting: number;
-  readonly executionsWaitingForNode: number;
-  readonly executionsWaitingForPool: number;
-  /** Number of stored executions. Counted here so that retention doesn't have to scan them. */
-  readonly executionsKept: number;
-  /** Number of running executions. Retention never deletes these. */
-  readonly executionsRunning: number;
-  readonly notesKept: number;
-  /** Number of failed runs since the last success. Only counted for jobs with `pauseAfterFailures`, and otherwise 0. */
-  readonly failuresInRow: number;
+  movedUntilMs: amount<WallMs>(),
+  dependentJobs: nullable(listOf(text())),
   /**
    * Describes the inconsistency in this record because of which the job was disabled automatically (guarantee P6). Null
    * if there is none.
    */
-  readonly quarantine: string | null;
-}
+  quarantine: nullable(text()),
+};
+export type ServerSettings = StaticFields<typeof serverSettings>;
+
+export interface JobSettings extends JobDefinition, ServerSettings {}
 
 /** What changes when a job runs. */
-export type Progress = Pick<
-  JobRecord,
-  | 'next'
-  | 'highWaterMs'
-  | 'status'
-  | 'successCount'
-  | 'errorCount'
-  | 'lastSuccess'
-  | 'lastError'
-  | 'openRuns'
-  | 'executionsKept'
-  | 'executionsRunning'
-  | 'notesKept'
-  | 'failuresInRow'
-  | 'runsWaiting'
-  | 'executionsWaiting'
-  | 'executionsWaitingForNode'
-  | 'executionsWaitingForPool'
-  | 'recordedAhead'
-  | 'skipsNext'
-  | 'parentEnds'
->;
+export const progressFields = {
+  /**
+   * The next planned run, as returned by the API; `ZERO_INSTANT` for never. Only for display: the scheduler computes
+   * due times from the schedule.
+   */
+  next: instant,
+  /** The latest due time that was launched, skipped or recorded as missed. 0 if there is none. */
+  highWaterMs: amount<WallMs>(),
+  /** Normally a `JobStatus`. While it is empty, clients can set it to any text. */
+  status: text(),
+  successCount: amount(),
+  errorCount: amount(),
+  lastSuccess: nullable(instant),
+  lastError: nullable(instant),
+  /** Number of unfinished runs. With `concurrency: forbid`, a due job is skipped if there are any. */
+  openRuns: amount(),
+  /** Number of stored executions. Counted here so that retention doesn't have to scan them. */
+  executionsKept: amount(),
+  /** Number of running executions. Retention never deletes these. */
+  executionsRunning: amount(),
+  notesKept: amount(),
+  /** Number of failed runs since the last success. Only counted for jobs with `pauseAfterFailures`, and otherwise 0. */
+  failuresInRow: amount(),
+  /** Number of unfinished runs that wait for other runs to finish (`queue` and `replace`). */
+  runsWaiting: amount(),
+  /**
+   * Number of executions that wait for the job's `maxExecutions`, for capacity of their node, and for capacity of their
+   * pool.
+   */
+  executionsWaiting: amount(),
+  executionsWaitingForNode: amount(),
+  executionsWaitingForPool: amount(),
+  /**
+   * Ranges of due times after `highWaterMs` that were already launched or skipped while the clock was ahead. They are
+   * in chronological order. There are almost always none.
+   */
+  recordedAhead: listOf(timeRange),
+  /**
+   * Finished runs of its parents that haven't triggered a run yet, oldest first. Only used if the job waits for all of
+   * several parents.
+   */
+  parentEnds: listOf(parentEnd),
+  /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */
+  skipsNext: flag,
+};
+export type Progress = StaticFields<typeof progressFields>;
 
-/** The definition of a job, and what only changes when somebody edits it or its children. */
-export type JobSettings = Omit<JobRecord, keyof Progress>;
+/** A job with its progress. They are stored separately, because each run changes the progress. */
+export interface JobRecord extends JobSettings, Progress {}

@@ -1,5 +1,5 @@
 import type { JobName } from '../../common/units.ts';
-import { text } from '../../encoding/shapes.ts';
+import { record, text } from '../../encoding/shapes.ts';
 import {
   derivedData,
   field,
@@ -15,11 +15,12 @@ import {
 } from '../machine/table-row.ts';
 import { bulkChange } from './bulk-changes.ts';
 import { deletedJobRecord, deletedJobsSize, formerName, jobChangeRecord } from './history-records.ts';
-import { decodeProgress, decodeSettings, encodeProgress, encodeSettings } from './job-codec.ts';
+import { jobSettings } from './job-codec.ts';
+import { progressFields } from './records.ts';
 
 export const jobTables = {
-  jobs: table(100, withChecksum({ encode: encodeSettings, decode: decodeSettings }), inBackups),
-  progress: table(101, withChecksum({ encode: encodeProgress, decode: decodeProgress }), inBackups),
+  jobs: table(100, withChecksum(fields(jobSettings)), inBackups),
+  progress: table(101, withChecksum(fields(record(progressFields))), inBackups),
   /** The permanent ID of each job, which will not change if the job is renamed. */
   jobIds: table(56, field(text()), inBackups),
   /** Former names of renamed jobs. */

@@ -1,8 +1,7 @@
 import { type JobName, jobName } from '../../common/units.ts';
 import { pooledText } from '../../encoding/msgpack.ts';
 import type { StoreReads } from '../../store/port.ts';
-import { decodeMeta } from './state-meta.ts';
-import { SINGLES_CODE, type Single, type Table, tables } from './tables.ts';
+import { SINGLES_CODE, type Single, singles, type Table, tables } from './tables.ts';
 
 const hashedCodes: ReadonlySet<number> = new Set([
   SINGLES_CODE,
@@ -106,5 +105,5 @@ export function* keysIn(store: Pick<StoreReads, 'range'>, { from, to }: KeyRange
 /** Whether an earlier release has written this store, and its conversion hasn't ended. */
 export function needsConversion(store: StoreReads): boolean {
   const counters = store.get(singleKey('counters'));
-  return counters !== undefined && decodeMeta(counters).origin === null;
+  return counters !== undefined && singles.counters.decode(counters).origin === null;
 }

@@ -27,7 +27,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { PausedJob } from '../pauses/records.ts';
 import { extractLastLines, type ParentRun } from '../runs/chains/after.ts';
 import { minuteKey, statsOfExecution, statsOfRun, withMinute } from '../runs/history/minute-stats.ts';
-import { decodeMinute, type MinuteStats } from '../runs/history/stats-records.ts';
+import type { MinuteStats } from '../runs/history/stats-records.ts';
 import { latestEntries } from '../runs/history/timeline.ts';
 import { runLimits } from '../runs/limits.ts';
 import {
@@ -569,7 +569,7 @@ function minutesBetween(store: Store, from: number, to: number): MinuteStats[] {
           { from: ring.from, to: end },
         ]
       : [{ from: first, to: end }];
-  for (const range of ranges) store.range(range, (_, bytes) => take(decodeMinute(bytes)));
+  for (const range of ranges) store.range(range, (_, bytes) => take(rowOf('minutes').decode(bytes)));
   return found;
 }
 

@@ -1,6 +1,6 @@
 import { crc32c } from '../../encoding/crc32c.ts';
 import { DecodeError, decodePlain, encodeStored, FieldReader, type Plain } from '../../encoding/msgpack.ts';
-import { type Shape, wrong } from '../../encoding/shapes.ts';
+import type { Shape } from '../../encoding/shapes.ts';
 
 /** Converts records to bytes and back. `decode` throws `DecodeError`. */
 export interface RecordCodec<Value> {
@@ -37,23 +37,15 @@ const VERSION = 1;
 
 /** Creates the codec for records with several fields. */
 export const fields = <Value>(shape: Shape<Value>): RecordCodec<Value> => ({
-  encode: (value) => encodeStored([VERSION, ...(shape.write(value, '') as readonly Plain[])]),
-  decode: (bytes) => shape.read(fieldsOf(bytes), ''),
+  encode: (value) => encodeFields(shape.write(value, '') as readonly Plain[]),
+  decode: (bytes) => shape.read(openFields(bytes, 'record').rest(), ''),
 });
 
 /** Creates the codec for records with a single field. */
 export const field = <Value>(shape: Shape<Value>): RecordCodec<Value> => ({
-  encode: (value) => encodeStored([VERSION, shape.write(value, '')]),
-  decode: (bytes) => shape.read(fieldsOf(bytes)[0], ''),
+  encode: (value) => encodeFields([shape.write(value, '')]),
+  decode: (bytes) => shape.read(openFields(bytes, 'record').plain(), ''),
 });
-
-function fieldsOf(bytes: Uint8Array): readonly unknown[] {
-  const plain = decodePlain(bytes);
-  if (!Array.isArray(plain)) return wrong('a record', plain);
-  const [version, ...values]: readonly unknown[] = plain;
-  if (version !== VERSION) throw new DecodeError(`record version ${String(version)} isn't supported by this release`);
-  return values;
-}
 
 /** Defines a record that exists only once. */
 export const single = <Value>(codec: RecordCodec<Value>, backup: BackupRule): SingleRow<Value> => ({

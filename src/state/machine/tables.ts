@@ -14,9 +14,18 @@ import { rerunTables } from '../reruns/tables.ts';
 import { runSingles, runTables } from '../runs/tables.ts';
 import { secretTables } from '../secrets/tables.ts';
 import { variableTables } from '../variables/tables.ts';
-import { decodeRemembered, encodeRemembered } from './remembered-results.ts';
-import { decodeMeta, encodeMeta } from './state-meta.ts';
-import { clusterInternals, field, inBackups, type RecordCodec, single, type TableRow, unhashed } from './table-row.ts';
+import { rememberedResult } from './remembered-results.ts';
+import { stateMeta } from './state-meta.ts';
+import {
+  clusterInternals,
+  field,
+  fields,
+  inBackups,
+  type RecordCodec,
+  single,
+  type TableRow,
+  unhashed,
+} from './table-row.ts';
 
 /**
  * The tables of the replicated state. Keys within a table are strings. For records that belong to a job, they start
@@ -28,7 +37,7 @@ export const tables = {
    * Results of recent commands, to detect repeated ones. Not hashed, because releases may store different numbers of
    * them.
    */
-  remembered: unhashed(8, { encode: encodeRemembered, decode: decodeRemembered }, clusterInternals),
+  remembered: unhashed(8, fields(rememberedResult), clusterInternals),
   ...jobTables,
   ...runTables,
   ...rerunTables,
@@ -55,7 +64,7 @@ export const SINGLES_CODE = 1;
 export const singles = {
   /** Index of the last applied log entry. Not hashed. */
   applied: single(field(amount<LogIndex>()), clusterInternals),
-  counters: single({ encode: encodeMeta, decode: decodeMeta }, inBackups),
+  counters: single(fields(stateMeta), inBackups),
   /** The command level of the rules that are in force. See the command `adoptRules`. */
   ruleLevel: single(field(count()), clusterInternals),
   ...jobSingles,

@@ -135,7 +135,6 @@ export const problem = record({
 export type Problem = Static<typeof problem>;
 
 export const runTroubles = ['failed', 'partially_failed', 'lost', 'missed', 'late'] as const;
-export type RunTrouble = (typeof runTroubles)[number];
 
 /** A run that belongs to a problem. A range of missed due times is one run with a count. */
 export const affectedRun = record({

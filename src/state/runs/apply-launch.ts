@@ -432,8 +432,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
     }
     if (stops && isFirstAttempt(work.reason) && endDisabledRun(ledger, work, command.nowNs, out)) continue;
     const reason = stops ? because('disabled') : missingNodeReason(job.name, item);
-    if (!stops || isFirstAttempt(work.reason)) dropUnplaced(ledger, work, reason, command.nowNs, out);
-    else dropUnplaced(ledger, work, null, command.nowNs, out);
+    dropUnplaced(ledger, work, !stops || isFirstAttempt(work.reason) ? reason : null, command.nowNs, out);
   }
   return DONE;
 }

@@ -15,21 +15,10 @@ import {
 import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
-import { runInput, runSeries } from './records.ts';
+import { runInput, runSeries, target } from './records.ts';
 
 /** If there are no targets: a suitable node that is online, but cordoned. */
 const cordonedNode = later(text<NodeName>());
-
-/**
- * The node on which an execution will run. `epoch` counts the starts of the node's process. A restarted node rejects
- * work for an earlier epoch.
- */
-const target = record({
-  node: text<NodeName>(),
-  epoch: count<Epoch>(),
-  /** Whether the execution has to wait, because the node already runs its maximum number of executions. */
-  waits: later(constant(true), undefined, false),
-});
 
 export const launchItem = record({
   name: job,

@@ -1,5 +1,5 @@
-import type { Stamp, WallMs, WallNs } from '../../common/units.ts';
-import { amount, constant, later, listOf, long, record } from '../../encoding/shapes.ts';
+import type { WallNs } from '../../common/units.ts';
+import { constant, later, listOf, long, record } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { job } from '../machine/command-fields.ts';
 import { oldestLevel, release07Level } from '../machine/command-levels.ts';
@@ -24,7 +24,7 @@ import {
 } from './command-fields.ts';
 import { levelOfDetails } from './execution-result.ts';
 import { applyPrune } from './history/retention.ts';
-import { plannedRun, plannedRunRef } from './records.ts';
+import { plannedRun, plannedRunRef, rollback } from './records.ts';
 
 export const runCommands = {
   deleteExecutions: command({
@@ -108,7 +108,7 @@ export const runCommands = {
   /** Records that the cluster was restored from an older copy of its data. See `Rollback`. */
   noteRollback: command({
     code: 20,
-    fields: record({ untilMs: amount<WallMs>(), stamp: long<Stamp>() }),
+    fields: rollback,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { untilMs, stamp }, out) {

@@ -13,6 +13,7 @@ import {
 import {
   absentAsNull,
   amount,
+  constant,
   count,
   flag,
   later,
@@ -79,21 +80,20 @@ export type ParentCycle = Static<typeof parentCycle>;
  * made: runs that were due until `untilMs`, and waiting attempts with a stamp up to `stamp`, may already have taken
  * place.
  */
-export interface Rollback {
-  readonly untilMs: WallMs;
-  readonly stamp: Stamp;
-}
+export const rollback = record({ untilMs: amount<WallMs>(), stamp: long<Stamp>() });
+export type Rollback = Static<typeof rollback>;
 
 /**
  * The node on which an execution will run. `epoch` counts the starts of the node's process. A restarted node rejects
  * work for an earlier epoch.
  */
-export interface Target {
-  readonly node: NodeName;
-  readonly epoch: Epoch;
+export const target = record({
+  node: text<NodeName>(),
+  epoch: count<Epoch>(),
   /** Whether the execution has to wait, because the node already runs its maximum number of executions. */
-  readonly waits?: true;
-}
+  waits: later(constant(true), undefined, false),
+});
+export type Target = Static<typeof target>;
 
 /** Input of a single run, in addition to the job's settings. It applies to all attempts of the run. */
 export const runInput = record({
@@ -315,39 +315,40 @@ export const newRun = (job: JobName, runStamp: Stamp, scheduledAtMs: WallMs, cau
   attempts: [],
 });
 
-/**
- * What the work waits for. `queue`, `replace`: other runs of the job. `job`: the job's `maxExecutions`. `pool`:
- * capacity of its pool. `node`: capacity of its node.
- */
-export type WaitCause = 'queue' | 'replace' | 'job' | 'pool' | 'node';
-
-export interface WorkWait {
-  readonly for: WaitCause;
+const workWait = record({
+  /**
+   * `queue`, `replace`: other runs of the job. `job`: the job's `maxExecutions`. `pool`: capacity of its pool. `node`:
+   * capacity of its node.
+   */
+  for: oneOf('queue', 'replace', 'job', 'pool', 'node'),
   /** When the wait began, by the clock of the server that proposed the command. */
-  readonly sinceMs: WallMs;
-}
+  sinceMs: amount<WallMs>(),
+});
+export type WorkWait = Static<typeof workWait>;
+export type WaitCause = WorkWait['for'];
 
 /** An attempt that has no node yet. When it is due, an `assign` command assigns it to its nodes. */
-export interface UnplacedWork {
-  readonly stamp: Stamp;
-  readonly job: JobName;
-  readonly runStamp: Stamp;
-  readonly attempt: number;
-  readonly scheduledAtMs: WallMs;
-  readonly cause: Cause;
+export const unplacedWork = record({
+  stamp: long<Stamp>(),
+  job: text<JobName>(),
+  runStamp: long<Stamp>(),
+  attempt: count(),
+  scheduledAtMs: amount<WallMs>(),
+  cause: oneOf(...causes),
   /**
    * `retry`: the previous attempt failed. `rerun`: the previous attempt was lost. `child`: the first attempt of a run
    * that was triggered by other jobs. `start`: the first attempt of any other run that had to wait.
    */
-  readonly reason: 'retry' | 'child' | 'rerun' | 'start';
-  readonly dueAtMs: WallMs;
+  reason: oneOf('retry', 'child', 'rerun', 'start'),
+  dueAtMs: amount<WallMs>(),
   /** A retry prefers the node of the previous attempt, as in Dkron. Null if nodes are chosen by tags. */
-  readonly node: NodeName | null;
+  node: nullable(text<NodeName>()),
   /** What the attempt waits for, in addition to its due time. Null if it only waits for its due time. */
-  readonly waits: WorkWait | null;
+  waits: nullable(workWait),
   /** The attempt that this one repeats. Undefined for first attempts. */
-  readonly repeats?: ExecutionId;
-}
+  repeats: later(text<ExecutionId>()),
+});
+export type UnplacedWork = Static<typeof unplacedWork>;
 
 /** A view of a run that was missed or skipped. */
 export interface RunNote {

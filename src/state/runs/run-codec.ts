@@ -1,4 +1,5 @@
 import {
+  type Epoch,
   type ExecutionId,
   epoch,
   type JobName,
@@ -8,6 +9,7 @@ import {
   type Stamp,
   stamp,
   type WallMs,
+  type WallNs,
   wallMs,
   wallNs,
 } from '../../common/units.ts';
@@ -26,15 +28,31 @@ import {
   withFiller,
   wrong,
 } from '../../encoding/shapes.ts';
-import { encodeFields, openFields } from '../machine/table-row.ts';
+import { encodeFields, fields, openFields, type RecordCodec } from '../machine/table-row.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
 import { causes, dueOutcomes, type ExecutionRecord, type Run, rareRunFields, runInput, startedBy } from './records.ts';
 
 const { values, outputTimes, droppedLines, measured, pod, ...laterDetails } = resultDetails;
 
-/** The last fields of an execution, which are omitted while they have their default values. Backups have this format. */
-const executionTail = record({
+const executionStates = ['running', 'success', 'failed', 'lost'] as const;
+
+/** An attempt that is stored apart from its run. Backups have this format. */
+const execution = record({
+  job: text<JobName>(),
+  stamp: long<Stamp>(),
+  node: text<NodeName>(),
+  epoch: amount<Epoch>(),
+  runStamp: long<Stamp>(),
+  attempt: amount(),
+  scheduledAtMs: amount<WallMs>(),
+  cause: oneOf(...causes),
+  startedAtNs: long<WallNs>(),
+  finishedAtNs: long<WallNs>(),
+  outcome: oneOf(...executionStates),
+  outputBytes: amount(),
+  droppedBytes: amount(),
+  late: nullable(oneOf('success', 'failed')),
   stop: later(oneOf('request', 'replaced'), null),
   wiped: later(flag, false, false),
   input: later(runInput),
@@ -55,59 +73,7 @@ const executionTail = record({
   ...laterDetails,
 });
 
-export const encodeExecution = (execution: ExecutionRecord): Uint8Array =>
-  encodeFields([
-    execution.job,
-    execution.stamp,
-    execution.node,
-    execution.epoch,
-    execution.runStamp,
-    execution.attempt,
-    execution.scheduledAtMs,
-    execution.cause,
-    execution.startedAtNs,
-    execution.finishedAtNs,
-    execution.outcome,
-    execution.outputBytes,
-    execution.droppedBytes,
-    execution.late,
-    ...(executionTail.write(execution, '') as readonly Plain[]),
-  ]);
-
-export function decodeExecution(bytes: Uint8Array): ExecutionRecord {
-  const reader = openFields(bytes, 'execution');
-  return {
-    job: jobName(reader.string()),
-    stamp: stamp(reader.bigint()),
-    node: nodeName(reader.string()),
-    epoch: epoch(reader.number()),
-    runStamp: stamp(reader.bigint()),
-    attempt: reader.number(),
-    scheduledAtMs: wallMs(reader.number()),
-    cause: reader.oneOf(causes),
-    startedAtNs: wallNs(reader.bigint()),
-    finishedAtNs: wallNs(reader.bigint()),
-    outcome: reader.oneOf(['running', 'success', 'failed', 'lost']),
-    outputBytes: reader.number(),
-    droppedBytes: reader.number(),
-    late: reader.nullable((field) => field.oneOf(['success', 'failed'])),
-    ...executionTail.read(reader.rest(), ''),
-  };
-}
-
-export const unplacedWork = record({
-  stamp: long<Stamp>(),
-  job: text<JobName>(),
-  runStamp: long<Stamp>(),
-  attempt: count(),
-  scheduledAtMs: amount<WallMs>(),
-  cause: oneOf(...causes),
-  reason: oneOf('retry', 'child', 'rerun', 'start'),
-  dueAtMs: amount<WallMs>(),
-  node: nullable(text<NodeName>()),
-  waits: nullable(record({ for: oneOf('queue', 'replace', 'job', 'node', 'pool'), sinceMs: amount<WallMs>() })),
-  repeats: later(text<ExecutionId>()),
-});
+export const executionCodec: RecordCodec<ExecutionRecord> = fields(execution);
 
 /** The fields of an attempt that differ from those of its run, and that not all attempts have. The usual ones come first. */
 const attemptTail = record({
@@ -127,7 +93,6 @@ const attemptTail = record({
   ...laterDetails,
 });
 
-const executionStates = ['running', 'success', 'failed', 'lost'] as const;
 const runTail = record(rareRunFields);
 
 const plainAttempt = (attempt: ExecutionRecord): Plain => [

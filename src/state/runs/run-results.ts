@@ -68,7 +68,7 @@ export const isRunResult = (result: DueOutcome | null): result is RunResult =>
 export const isStoppedResult = (result: DueOutcome | null): boolean => result === 'stopped' || result === 'replaced';
 
 /** Whether the run counts as a failure of its job. */
-export const isFailedResult = (result: DueOutcome | null): boolean =>
+export const isFailedResult = (result: DueOutcome | null): result is 'failed' | 'partially_failed' | 'lost' =>
   result === 'failed' || result === 'partially_failed' || result === 'lost';
 
 /** Returns the status that a job has after a run with this result. Dkron has no status for runs that were stopped. */

@@ -1,4 +1,4 @@
-import { text } from '../../encoding/shapes.ts';
+import { listOf, text } from '../../encoding/shapes.ts';
 import {
   derivedData,
   field,
@@ -14,15 +14,15 @@ import {
   withChecksum,
 } from '../machine/table-row.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
-import { decodeMinute, decodeMinutes, encodeMinute, encodeMinutes } from './history/stats-records.ts';
-import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord } from './records.ts';
-import { decodeExecution, decodeRun, encodeExecution, encodeRun, unplacedWork } from './run-codec.ts';
+import { minuteStats } from './history/stats-records.ts';
+import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, unplacedWork } from './records.ts';
+import { decodeRun, encodeRun, executionCodec } from './run-codec.ts';
 
 export const runTables = {
   /** Keys: see `keyOfRun`, `absentRuns`, `planKey` and `lostRunKey`. */
   runs: table(102, { encode: encodeRun, decode: decodeRun }, inBackups),
   /** The attempts that aren't in the record of their run: those that began later, and those on further nodes. */
-  attempts: table(3, { encode: encodeExecution, decode: decodeExecution }, inBackups),
+  attempts: table(3, executionCodec, inBackups),
   /** The queue of attempts that can't start yet. */
   work: table(107, withChecksum(fields(unplacedWork)), unfinishedWork),
   /** See `PlanLedger`. */
@@ -32,11 +32,11 @@ export const runTables = {
   historyCleanup: unhashed(61, fields(historyCleanup), derivedData),
   /** See timeline.ts. */
   timeline: unhashed(105, textList, derivedData),
-  minutes: table(10, { encode: encodeMinute, decode: decodeMinute }, pastActivity),
+  minutes: table(10, field(minuteStats), pastActivity),
   /** The sums of the minutes that `minutes` no longer has, for each day. */
-  days: unhashed(90, { encode: encodeMinute, decode: decodeMinute }, pastActivity),
+  days: unhashed(90, field(minuteStats), pastActivity),
   /** The statistics of the runs of a job that retention has deleted. Keys: the job. */
-  jobStats: table(104, { encode: encodeMinutes, decode: decodeMinutes }, pastActivity),
+  jobStats: table(104, field(listOf(minuteStats)), pastActivity),
   /** Runs that were requested with an `Idempotency-Key`. Keys: job and key. */
   runKeys: table(
     44,

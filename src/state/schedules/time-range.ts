@@ -1,7 +1,6 @@
 import type { WallMs } from '../../common/units.ts';
+import { amount, record, type Static } from '../../encoding/shapes.ts';
 
 /** A range of due times, including both ends. */
-export interface TimeRange {
-  readonly fromMs: WallMs;
-  readonly toMs: WallMs;
-}
+export const timeRange = record({ fromMs: amount<WallMs>(), toMs: amount<WallMs>() });
+export type TimeRange = Static<typeof timeRange>;

@@ -185,8 +185,7 @@ function takeRepeatedEnds(
 function takeCurrentEnds(ledger: Ledger, child: JobRecord, end: ParentEnd, out: Change[]): readonly ParentEnd[] | null {
   const { after } = child;
   if (!followsStatus(child, end.status)) return null;
-  if (after === null) return [end];
-  if (!awaitsAll(child)) return [end];
+  if (after === null || !awaitsAll(child)) return [end];
   const waiting = child.parentEnds.filter(({ endedAtMs }) => endedAtMs >= end.endedAtMs - getParentWaitMs(after));
   const ancestry = new Ancestry(ledger, { ...child, parentEnds: waiting });
   // Only the latest run of each parent is stored. If parents have a common ancestor, this applies separately to each

@@ -3,7 +3,7 @@ import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { latenessNs } from '../../machine/reads.ts';
 import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
-import { type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';
+import { emptyHistogram, type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';
 
 export const limits = {
   /**
@@ -13,7 +13,7 @@ export const limits = {
   statMinutesPerJob: 60,
 } as const;
 
-const noSpread: Spread = { count: 0, sumMs: 0, maxMs: 0, histogram: Array.from({ length: 17 }, () => 0) };
+const noSpread: Spread = { count: 0, sumMs: 0, maxMs: 0, histogram: emptyHistogram };
 
 export const emptyMinute = (minute: number): MinuteStats => ({
   minute,

@@ -14,7 +14,7 @@ import {
 import { hasSucceeded } from '../run-results.ts';
 import { isRequestedRun } from '../runs.ts';
 import type { OutcomeRange } from './history-records.ts';
-import { addRun, findRange, includesTime, isDueOutcome, minutesOfRange } from './outcome-ranges.ts';
+import { addRun, findRange, includesTime, isDueOutcome } from './outcome-ranges.ts';
 
 /** Several due times with the same result. */
 export type DueRange = OutcomeRange & { readonly kind: DueOutcome };
@@ -80,16 +80,6 @@ export class StoredOutcomes {
   waitOf(dueMs: WallMs): LateStartCause | null {
     const waited = findRange(this.#ranges, dueMs, (kind) => kind === 'waited');
     return waited?.waitedFor ?? null;
-  }
-
-  /** Returns the first due time after `afterMs` that was missed. Null if none is stored. */
-  firstMissedAfter(afterMs: WallMs): WallMs | null {
-    const missed = this.#ranges.filter(({ kind, lastMs }) => kind === 'missed' && lastMs > afterMs);
-    const times = missed.map((range) => {
-      const [firstMs = range.lastMs] = minutesOfRange(range, wallMs(afterMs + 1), wallMs(range.lastMs + 1));
-      return firstMs;
-    });
-    return times.length === 0 ? null : wallMs(Math.min(...times));
   }
 
   /** Returns the last due time whose result is stored. Null if there is none. */

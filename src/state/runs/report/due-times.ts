@@ -1,6 +1,7 @@
 import { type WallMs, wallMs } from '../../../common/units.ts';
 import { reasonText } from '../explanations/reason-texts.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
+import { isDueOutcome } from '../history/outcome-ranges.ts';
 
 /** A period from the first time (inclusive) to the second (exclusive). */
 export interface Period {
@@ -15,27 +16,9 @@ export type ReportedOutcome = Exclude<OutcomeRange['kind'], 'replaced' | 'waited
  * the runs had to wait, or that they were repeated.
  */
 export function reportedOutcomeOf({ kind }: OutcomeRange): ReportedOutcome | null {
-  switch (kind) {
-    case 'replaced':
-      return 'stopped';
-    case 'waited':
-    case 'repeated':
-      return null;
-    default:
-      return kind;
-  }
+  if (kind === 'replaced') return 'stopped';
+  return isDueOutcome(kind) ? kind : null;
 }
-
-type Failure = 'failed' | 'partially_failed' | 'lost';
-
-export const isFailure = (result: ReportedOutcome): result is Failure =>
-  result === 'failed' || result === 'partially_failed' || result === 'lost';
-
-/**
- * Whether the result is a problem that somebody has to fix. Runs that were stopped or skipped on purpose don't count.
- */
-export const isProblem = (result: ReportedOutcome): result is Failure | 'missed' =>
-  isFailure(result) || result === 'missed';
 
 /** Returns why the runs in a range were stopped, missed or skipped. Empty for other results. */
 export function reasonOf({ kind, reason, isTrial }: OutcomeRange): string {

@@ -9,11 +9,10 @@ import { includesTime } from '../history/outcome-ranges.ts';
 import { type OutcomeReads, readOutcomes } from '../history/stored-outcomes.ts';
 import { runLimits } from '../limits.ts';
 import type { Reason } from '../reasons.ts';
+import { isFailedResult } from '../run-results.ts';
 import {
   countIn,
   firstAfter,
-  isFailure,
-  isProblem,
   type Period,
   type ReportedOutcome,
   reasonOf,
@@ -220,14 +219,14 @@ class ReportBuilder {
       if (result === null) continue;
       const before = countIn(range, this.#weekBefore);
       if (result === 'succeeded') this.#before.succeeded += before;
-      else if (isFailure(result)) this.#before.failed += before;
+      else if (isFailedResult(result)) this.#before.failed += before;
       const count = countIn(range, this.#query);
       if (count === 0) continue;
       if (result !== 'skipped') isActive = true;
       if (result === 'missed') this.#withMissedRuns.add(name);
       this.#countSteps(range, result);
-      if (result === 'succeeded' || isFailure(result)) team.runs += count;
-      if (isProblem(result) && range.isTrial !== true && job !== undefined) {
+      if (result === 'succeeded' || isFailedResult(result)) team.runs += count;
+      if ((isFailedResult(result) || result === 'missed') && range.isTrial !== true && job !== undefined) {
         const kind = result === 'missed' ? 'missed' : 'failed';
         troubles[kind] ??= new Trouble();
         troubles[kind].add(range, result, this.#query);
@@ -263,7 +262,7 @@ class ReportBuilder {
       this.#runs.set(status, runs);
       runs.add(range, period, (atMs) => ({ ...run, atMs, status }));
     };
-    if (!isFailure(run.result)) {
+    if (!isFailedResult(run.result)) {
       add(run.result, this.#query);
       return;
     }
@@ -274,7 +273,7 @@ class ReportBuilder {
 
   #countSteps(range: OutcomeRange, result: ReportedOutcome): void {
     const { fromMs, toMs } = this.#query;
-    const kind = isFailure(result) ? 'failed' : result;
+    const kind = isFailedResult(result) ? 'failed' : result;
     const first = Math.max(0, Math.floor((range.firstMs - fromMs) / this.#stepMs));
     for (let at = first; at < this.#steps.length; at += 1) {
       const startMs = wallMs(fromMs + at * this.#stepMs);

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
+import { tables } from '../../../../../src/state/machine/tables.ts';
 import { addStats, emptyMinute, limits, permilleMs } from '../../../../../src/state/runs/history/minute-stats.ts';
-import { decodeMinute, encodeMinute } from '../../../../../src/state/runs/history/stats-records.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 
@@ -222,8 +222,8 @@ describe('run statistics', () => {
   });
 
   it('are the same after the state actor restarts', () => {
-    const record = encodeMinute({ ...emptyMinute(29_000_000), launches: 3, skipped: 70_000 });
-    expect(encodeMinute(decodeMinute(record))).toEqual(record);
+    const record = tables.minutes.encode({ ...emptyMinute(29_000_000), launches: 3, skipped: 70_000 });
+    expect(tables.minutes.encode(tables.minutes.decode(record))).toEqual(record);
     launch('a', [1_500, 90_000]);
     api.state.restart();
     launch('b', [1, 1]);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { epoch, jobName, wallMs, wallNs } from '../../../../../src/common/units.ts';
-import { decodePlain, FieldReader } from '../../../../../src/encoding/msgpack.ts';
-import { plainSubmittedJob, readSubmittedJob } from '../../../../../src/state/jobs/job-codec.ts';
+import { decodePlain } from '../../../../../src/encoding/msgpack.ts';
+import { submittedJob } from '../../../../../src/state/jobs/job-codec.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
 import type { NotifyPolicy } from '../../../../../src/state/notifications/notify-policy.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import { decodeExecution, encodeExecution } from '../../../../../src/state/runs/run-codec.ts';
+import { executionCodec } from '../../../../../src/state/runs/run-codec.ts';
 import { hex, readReleased } from '../../../../support/state/released-records.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -16,10 +16,10 @@ const FIELDS_OF_FIRST_RELEASE = 20;
 describe('a job record of the first release', () => {
   it('a job record of the first release can be decoded, although it lacks settings that were added later', () => {
     const job = submitted('a', { retries: 2, onLost: 'rerun', catchup: { policy: 'once', window: '5s', cap: 1 } });
-    const plain = plainSubmittedJob(job) as unknown[];
+    const plain = submittedJob.write(job, '') as unknown[];
     const definition = plain[0] as unknown[];
     const written = [definition.slice(0, FIELDS_OF_FIRST_RELEASE), ...plain.slice(1)];
-    expect(readSubmittedJob(new FieldReader(written, 'job'))).toEqual(job);
+    expect(submittedJob.read(written, '')).toEqual(job);
   });
 });
 
@@ -108,18 +108,18 @@ it('output times are stored after the fields that release 0.2 reads', () => {
   const [ended] = harness.executions('a');
   expect(ended).toMatchObject({ outputTimes });
   expect(ended).not.toHaveProperty('values');
-  const record = encodeExecution({ ...running, outputTimes });
+  const record = executionCodec.encode({ ...running, outputTimes });
   // Release 0.2 expects a map before the output times, so an empty map is written.
   expect((decodePlain(record) as unknown[]).slice(-4)).toEqual([false, null, [], outputTimes]);
   // Release 0.3 expects bytes before the number of dropped lines, so an empty array is written.
   const cut = { ...running, droppedLines: 7 };
-  expect((decodePlain(encodeExecution(cut)) as unknown[]).slice(-2)).toEqual([new Uint8Array(), 7]);
+  expect((decodePlain(executionCodec.encode(cut)) as unknown[]).slice(-2)).toEqual([new Uint8Array(), 7]);
   for (const more of [cut, { ...running, measured }, { ...cut, outputTimes, measured: { responseBytes: 7 } }])
-    expect(decodeExecution(encodeExecution(more))).toEqual(more);
+    expect(executionCodec.decode(executionCodec.encode(more))).toEqual(more);
 });
 
 it("the encoding of `notify` settings that release 0.1 had hasn't changed", () => {
   const notify: NotifyPolicy = { on: ['failure', 'late'], to: ['mail:a@b.c', 'slack:#ops', 'webhook:https://w/'] };
-  const written = JSON.stringify((plainSubmittedJob(submitted('a', { notify })) as unknown[])[0]);
+  const written = JSON.stringify((submittedJob.write(submitted('a', { notify }), '') as unknown[])[0]);
   expect(written).toContain(JSON.stringify([notify.on, notify.to]));
 });

@@ -2,15 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Instant, wallMs } from '../../../../../src/common/units.ts';
 import { encodePlain } from '../../../../../src/encoding/msgpack.ts';
-import {
-  decodeListedJob,
-  decodeSettings,
-  encodeSettings,
-  searchedCommand,
-} from '../../../../../src/state/jobs/job-codec.ts';
+import { decodeListedJob, searchedCommand } from '../../../../../src/state/jobs/job-codec.ts';
 import { withProgress } from '../../../../../src/state/jobs/job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from '../../../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../../../src/state/jobs/records.ts';
+import { tables } from '../../../../../src/state/machine/tables.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const text = fc.oneof(
@@ -85,8 +81,8 @@ describe('decodeListedJob', () => {
     fc.assert(
       fc.property(fields, (changed) => {
         const job = { ...stored, ...changed };
-        const bytes = encodeSettings(job);
-        expect(decodeListedJob(bytes, job)).toEqual(listed(withProgress(decodeSettings(bytes), job)));
+        const bytes = tables.jobs.encode(job);
+        expect(decodeListedJob(bytes, job)).toEqual(listed(withProgress(tables.jobs.decode(bytes), job)));
       }),
     );
   });
@@ -95,7 +91,7 @@ describe('decodeListedJob', () => {
     const harness = new StateHarness();
     harness.setJob('a');
     const job = harness.job('a');
-    const bytes = encodeSettings(job);
+    const bytes = tables.jobs.encode(job);
     expect(() => decodeListedJob(bytes.slice(0, 20), job)).toThrow('within a value');
     expect(() => decodeListedJob(encodePlain([1, [1, 2, 3]]), job)).toThrow('expected a string');
   });

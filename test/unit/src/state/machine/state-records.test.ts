@@ -1,19 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { stamp } from '../../../../../src/common/units.ts';
 import { encodePlain } from '../../../../../src/encoding/msgpack.ts';
-import { decodeRemembered, encodeRemembered } from '../../../../../src/state/machine/remembered-results.ts';
 import { SINGLES_CODE, tables } from '../../../../../src/state/machine/tables.ts';
 
 describe('the stored result of a manual run', () => {
   const kept = { epoch: 3, sequence: 4, result: { type: 'launched', runStamp: stamp(9n) } } as const;
 
   it('the stored result of a manual run is unchanged after encoding and decoding', () => {
-    expect(decodeRemembered(encodeRemembered(kept))).toEqual(kept);
+    expect(tables.remembered.decode(tables.remembered.encode(kept))).toEqual(kept);
   });
 
   it('the stored result of a manual run can be decoded from the older format, which includes the job', () => {
     const job = ['job1', 'its fields'];
-    expect(decodeRemembered(encodePlain([1, 3, 4, ['launched', job, 9n]]))).toEqual(kept);
+    expect(tables.remembered.decode(encodePlain([1, 3, 4, ['launched', job, 9n]]))).toEqual(kept);
   });
 });
 
