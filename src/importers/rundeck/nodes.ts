@@ -33,7 +33,8 @@ export function readPlace(job: TrackedValue, host: string): Place {
     );
   if (!hasPrecedence && filters.at('exclude').isSet)
     throw new Refusal('its included nodes take precedence over the excluded ones: write a single filter');
-  const [, name = ''] = /^(?:name:\s*)?(["']?[\w.-]+["']?)$/.exec(filter) ?? [];
+  // A name is also a regex. A dot that separates no parts of a host name, as in `web0.`, selects several nodes.
+  const [, name = ''] = /^(?:name:\s*)?(["']?[\w-]+(?:\.[\w-]+)*["']?)$/.exec(filter) ?? [];
   if (excluded === '' && (filter === '' || name !== '')) {
     for (const value of [dispatch, job.at('orchestrator')]) value.harmless('the job runs on one node');
     if (name !== '') return onNode(name.replace(/["']/g, ''));

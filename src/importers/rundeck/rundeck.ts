@@ -47,8 +47,16 @@ export function convertRundeckJobs(text: string, defaults: RundeckDefaults): For
     identify,
     convert: (job, identity) => convert(job, identity, defaults),
   });
-  return { source: 'rundeck', ...converted, notes: defaults.user === undefined ? [sharedTexts.user] : [] };
+  return {
+    source: 'rundeck',
+    ...converted,
+    notes: [...(defaults.user === undefined ? [sharedTexts.user] : []), folderNote],
+  };
 }
+
+/** The folder depends on how Rundeck reaches a node, which is a setting of the project or the node. */
+const folderNote =
+  'The file does not say in which folder commands start. With SSH, Rundeck uses the home directory, but these jobs use the working directory of the Carillon agent. If a job uses relative paths, set its executor_config.cwd';
 
 const groupOf = (job: TrackedValue): string =>
   job

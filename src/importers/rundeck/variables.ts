@@ -23,6 +23,9 @@ function wordOf(written: string): Word {
 const groups = 'option|unquotedoption|secureOption|node|job|execution|globals|data|export|result|file|config|step';
 const reference = new RegExp(`\\$\\{((?:\\d+:)?(?:${groups})\\*?\\.[^\\s}]+)\\}`);
 const scriptToken = new RegExp(`@((?:\\d+:)?(?:${groups})\\*?\\.[^\\s@]+)@`, 'g');
+/** Rundeck treats any text without spaces between two `@` in a script as a token. An empty token stands for `@`. */
+const anyToken = /@([^\s@]*)@/g;
+const knownToken = new RegExp(`^${scriptToken.source}$`);
 
 export const hasReference = (text: string): boolean => reference.test(text);
 
@@ -130,9 +133,14 @@ export class Variables {
       throw new Refusal(
         `its script contains ${misplaced[0]}, which Rundeck only replaces in commands: write @${misplaced[1]}@`,
       );
-    return text.replace(scriptToken, (token, key: string, at: number) => {
+    return text.replace(anyToken, (token, key: string, at: number) => {
+      if (key === '') return '@';
       const context = contexts[at] ?? 'unknown';
       if (context === 'comment') return token;
+      if (!knownToken.test(token))
+        throw new Refusal(
+          `its script contains ${token}, which Rundeck removes as an unknown token: delete it, or write @@ for each @ that must stay`,
+        );
       const found = this.#find(key, token);
       if (found === null) return '';
       const advice = `read the environment variable ${variableOf(key)} instead`;

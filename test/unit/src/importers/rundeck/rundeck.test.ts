@@ -331,8 +331,43 @@ describe('options of Rundeck', () => {
   });
 });
 
+describe('the character @ in scripts of Rundeck', () => {
+  it.each([
+    ['echo ann@@example.com', 'ann@example.com'],
+    ["echo 'SELECT @@@@port'", 'SELECT @@port'],
+    ['echo @option.db@@@db1 @option.db@@db2', 'shop@db1 shop@db2'],
+    ['echo @@option.db@', '@option.db@'],
+    ['# a@b,c@d\necho a@b c@d', 'a@b c@d'],
+    [`#!${process.execPath}\nconsole.log('a@@b')`, 'a@b'],
+  ])('%j prints %s', async (script, text) => {
+    const { jobs } = await importJob([{ script }]);
+    expect(run(jobs[0], { PARAM_DB: 'shop' }).stdout).toBe(`${text}\n`);
+  });
+
+  it.each([
+    ['mail ann@example.com,bob@example.com', '@example.com,bob@'],
+    ['echo @team.name@', '@team.name@'],
+    ['scp dump ann@db1:@option.db@', '@db1:@'],
+  ])('refuses %j, because Rundeck removes %s', async (script, token) => {
+    expect(await importJob([{ script }])).toMatchObject(refusal(`contains ${token}, which Rundeck removes`));
+  });
+});
+
+it('reports that commands start in another folder than in Rundeck', async () => {
+  expect((await importJob([{ exec: 'rm -r old' }])).error).toContain('relative paths, set its executor_config.cwd');
+});
+
 describe('nodes of Rundeck', () => {
   const onNodes = (nodefilters: object, more = {}) => importJob([{ exec: 'ls' }], { nodefilters, ...more });
+
+  it.each([
+    ['name: web1.example.com', 'node'],
+    ['name: web0.', 'group'],
+    ['db..x', 'group'],
+    ['.', 'group'],
+  ])('the filter %s becomes the tag %s', async (filter, tag) => {
+    expect(Object.keys((await onNodes({ filter })).jobs[0].tags)).toEqual([tag]);
+  });
 
   it.each([{}, { threadcount: '1', keepgoing: false }])(
     'with %j, runs on one node after the other, and reports an exclusion',
