@@ -11,8 +11,14 @@ const shownTimes = 3;
 
 /** Says in words when imported jobs run, with their next times, so that a person can check the conversion. */
 export function describeSchedules(jobs: readonly JsonObject[], nowMs: WallMs): string {
+  const describe = scheduleDescriber(nowMs);
+  return jobs.map((job) => `${textOf(job, 'name')}: ${describe(job)}\n`).join('');
+}
+
+/** Returns a function that describes when a job runs: in words, and with its next times. */
+export function scheduleDescriber(nowMs: WallMs): (job: JsonObject) => string {
   const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
-  return jobs.map((job) => `${textOf(job, 'name')}: ${describeSchedule(job, rules, nowMs)}\n`).join('');
+  return (job) => describeSchedule(job, rules, nowMs);
 }
 
 function describeSchedule(job: JsonObject, rules: JobRules, nowMs: WallMs): string {
@@ -20,11 +26,16 @@ function describeSchedule(job: JsonObject, rules: JobRules, nowMs: WallMs): stri
   if (isJsonObject(after)) return `After each ${textOf(after, 'on')} of ${[after.jobs].flat().join(' or ')}`;
   const [name, schedule, timezone] = [textOf(job, 'name'), textOf(job, 'schedule'), textOf(job, 'timezone')];
   if (schedule === '@manually') return 'Only when it is started manually';
-  const preview = rules.preview({ name, schedule, timezone, startsAt: instantOf(job, 'starts_at') }, nowMs, {
-    after: instantOfMs(nowMs),
-    count: shownTimes,
-    expiresAt: instantOf(job, 'expires_at'),
-  });
+  const clockChange = job.clock_change === 'once' ? 'once' : null;
+  const preview = rules.preview(
+    { name, schedule, timezone, clockChange, startsAt: instantOf(job, 'starts_at') },
+    nowMs,
+    {
+      after: instantOfMs(nowMs),
+      count: shownTimes,
+      expiresAt: instantOf(job, 'expires_at'),
+    },
+  );
   const times = (preview.ok ? preview.dueTimes : []).map(({ instant, offsetSeconds }) =>
     formatInstant(instant, offsetSeconds),
   );
