@@ -116,10 +116,10 @@ const hostColumns: readonly Column[] = [
 ];
 
 /** Number of rows that a table has at first, so that the report of a large fleet stays readable. */
-const maxRows = 15;
+export const maxRows = 15;
 
 /** What a shortened list says about the other entries. Empty if there are none. */
-const restText = (left: number): string =>
+export const restText = (left: number): string =>
   left > 0 ? `and ${left} more. To list all: carillon fleet plan --full\n` : '';
 
 interface HostRow {
@@ -222,13 +222,6 @@ const totalOf = (lines: readonly JsonObject[]): number =>
 
 const headingOf = (title: string, lines: readonly JsonObject[], advice: string): string =>
   `${title}: ${quantity(totalOf(lines), 'line')}${advice === '' ? '' : `. ${advice}`}`;
-
-export async function showFleetPlan(names: readonly string[], options: FleetOptions, host: CliHost): Promise<void> {
-  await withApi(options.api, host, async (client) => {
-    const report = await readFleet(names, options, client);
-    host.output.out(options.json ? `${report.text}\n` : planText(report, options.full === true, painter(host)));
-  });
-}
 
 /** A part of the report: a heading, and a table with a limited number of lines. */
 function section(heading: string, lines: readonly JsonObject[], isFull: boolean, paint: Paint): string {

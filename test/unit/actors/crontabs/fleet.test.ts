@@ -91,8 +91,48 @@ describe('carillon fleet', () => {
       Timers of systemd that continue to run: logrotate
 
       CronJobs of Kubernetes that continue to run. To import them, see 'carillon jobs import --help': shop/report
+
+      Schedules of the lines that can move
+      LINES  SCHEDULE   IN CARILLON
+          2  0 6 * * *  At 06:00, every day (UTC). Next: 1970-01-01T06:00:00Z, 1970-01-02T06:00:00Z, 1970-01-03T06:00:00Z
       "
     `);
+  });
+
+  it('plan describes each schedule once for each time zone', async () => {
+    for (const { folder } of agents.values()) folder.write('etc/crontab', `${report}0 6 * * * root /srv/other.sh\n`);
+    agent('web2').folder.write('etc/default/cron', 'TZ=Asia/Tokyo\n');
+    const { out } = await fleet('plan');
+    expect(out.match(/^ +\d+ {2}0 6 .* Next: [^,]+/gm)).toEqual([
+      '    2  0 6 * * *  At 06:00, every day (Asia/Tokyo). Next: 1970-01-02T06:00:00+09:00',
+      '    2  0 6 * * *  At 06:00, every day (UTC). Next: 1970-01-01T06:00:00Z',
+    ]);
+  });
+
+  it('plan describes the most frequent schedules, and all of them with --full', async () => {
+    const lines = Array.from({ length: 30 }, (_, at) => `${Math.min(at, 19)} 6 * * * root /srv/task${at}\n`);
+    agent('web1').folder.write('etc/crontab', lines.join(''));
+    const [short = '', full = ''] = [await fleet('plan'), await fleet('plan', '--full')].map(
+      ({ out }) => out.split('IN CARILLON\n')[1],
+    );
+    expect([short, full].map((text) => text.match(/Next:/g)?.length)).toEqual([15, 20]);
+    expect(short).toMatch(/^ +11 {2}19 6 .*\nand 5 more\. To list all: carillon fleet plan --full\n$/s);
+  });
+
+  it('plan succeeds with a warning if a host goes offline before its schedules are read', async () => {
+    for (const { folder } of agents.values()) folder.write('etc/crontab', report);
+    const { askAgent } = api.harness;
+    let requests = 0;
+    api.harness.askAgent = (node, message, done) => {
+      if (node === 'web2') requests += 1;
+      if (node === 'web2' && requests > 1) done({ ok: false, reason: 'dead' });
+      else askAgent(node, message, done);
+    };
+    expect(await fleet('plan')).toMatchObject({
+      exitCode: 0,
+      out: expect.stringContaining('1  0 6 * * *  At 06:00'),
+      error: expect.stringContaining('the schedules of web2 could not be read'),
+    });
   });
 
   it('plan leaves lines in cron that do nothing, because of systemd or a removed package', async () => {
