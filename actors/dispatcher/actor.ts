@@ -1,13 +1,5 @@
 import { assertNever } from '../../src/common/assert.ts';
-import {
-  type JobName,
-  type LogIndex,
-  logIndex,
-  type NodeName,
-  type Now,
-  nodeOf,
-  type Term,
-} from '../../src/common/units.ts';
+import { type JobName, type LogIndex, logIndex, type NodeName, type Now, type Term } from '../../src/common/units.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import {
   type Actor,
@@ -20,17 +12,15 @@ import {
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import { SecretKeys } from '../../src/security/secret-keys.ts';
 import { isJobName, type JobRules } from '../../src/state/jobs/definition/job-rules.ts';
-import { currentName } from '../../src/state/jobs/former-names.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { isJobIntact } from '../../src/state/machine/checksums.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
-import type { StateReads } from '../../src/state/machine/reads.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { neededTags } from '../../src/state/nodes/targets.ts';
+import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { deletedJob, executionStart } from '../../src/state/runs/apply-launch.ts';
 import { dateOfRun, fillRunDates } from '../../src/state/runs/fill-run-dates.ts';
-import { lostAttemptKey } from '../../src/state/runs/history/deleted-runs.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from '../../src/state/runs/launch-rules.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
 import { hasRunDates } from '../../src/state/runs/run-dates.ts';
@@ -39,17 +29,16 @@ import { lateLaunches } from '../../src/state/schedules/catchup.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import { type Store, type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
 import type { AttachRefusal, RefusedAttach } from '../executor/core/leader-fence.ts';
-import type { FinishedWork } from '../executor/core/types.ts';
-import type { ExecutorCommand, ExecutorEvent } from '../executor/protocol.ts';
-import { type ProposalOutcome, Proposer } from '../log/client.ts';
-import type { LeadershipEvent, LogCommand, LogRefusal, RefusalReason } from '../log/protocol.ts';
+import type { ExecutorCommand } from '../executor/protocol.ts';
+import { Proposer } from '../log/client.ts';
+import type { LeadershipEvent, LogCommand, LogRefusal } from '../log/protocol.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { ProcessorCommand, ProcessorEvent } from '../processor/protocol.ts';
 import type { SchedulerCommand } from '../scheduler/protocol.ts';
 import type { StateCommand, StateEvent } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { DispatcherCore } from './core/dispatcher.ts';
-import type { DueWanted, Effect, OpenExecution, ProposalEnd, RunRequest, WaitingWorkInput } from './core/types.ts';
+import type { DueWanted, Effect, OpenExecution, WaitingWorkInput } from './core/types.ts';
 import { findWorkers } from './find-workers.ts';
 import { OutputSubscriptions } from './output-subscriptions.ts';
 import type { BusyExecution, DispatcherCommand } from './protocol.ts';
@@ -69,7 +58,7 @@ const busyOf = (running: Iterable<Readonly<OpenExecution>>): readonly BusyExecut
   }));
 
 /** Creates the message that asks the `processor` actor to handle the output of a finished execution. */
-export const createProcessCommand = (
+const createProcessCommand = (
   { start, finished }: Extract<Effect, { type: 'process' }>,
   answerTo: Ref<ProcessorEvent>,
 ): ProcessorCommand => ({
@@ -89,67 +78,7 @@ export const createProcessCommand = (
   ...(finished.droppedBytes === 0 ? {} : { droppedBytes: finished.droppedBytes }),
 });
 
-/**
- * Converts the outcome of a proposed command to what `DispatcherCore` expects. An unknown outcome becomes a refusal, so
- * that the command is proposed again.
- */
-export function toProposalEnd(outcome: ProposalOutcome): ProposalEnd {
-  if (outcome.type === 'unknown') return { type: 'refused', reason: 'unknown' };
-  if (outcome.type === 'refused') return { type: 'refused', reason: outcome.reason };
-  const { result } = outcome;
-  if (result.type === 'refused') return { type: 'refused', reason: result.code };
-  return result.type === 'launched' ? { type: 'launched', runStamp: result.runStamp } : { type: 'done' };
-}
-
-/**
- * Whether the log refused the command. The dispatcher only reports these refusals to the requester. If the state
- * machine refuses the command, the requester sees that in its own copy of the state. If the outcome is unknown, the
- * requester repeats its request.
- */
-const isRefusedByLog = (reason: string): reason is RefusalReason =>
-  ['not_leader', 'overloaded', 'storage_full', 'too_large', 'servers_too_old'].includes(reason);
-
 const keyOf = ({ node, actor, epoch, sequence }: Origin): string => `${node}/${actor}/${epoch}/${sequence}`;
-
-/** Manual runs whose outcome isn't known yet, each with the `Origin` of the request for it. */
-class ManualRuns {
-  readonly #context: Pick<Context<never>, 'send'>;
-  readonly #state: Pick<StateReads, 'job'>;
-  readonly #origins = new Map<number, Origin>();
-  readonly #underWay = new Set<string>();
-  #last = 0;
-
-  constructor(context: Pick<Context<never>, 'send'>, state: Pick<StateReads, 'job'>) {
-    this.#context = context;
-    this.#state = state;
-  }
-
-  /**
-   * Registers a request for a manual run. Returns null if the same request is already registered, because the requester
-   * has sent it again.
-   */
-  request({ type: _, origin, ...run }: Extract<DispatcherCommand, { type: 'runByHand' }>): RunRequest | null {
-    if (this.#underWay.has(keyOf(origin))) return null;
-    this.#underWay.add(keyOf(origin));
-    this.#last += 1;
-    this.#origins.set(this.#last, origin);
-    return { request: this.#last, ...run, ...placementOf(this.#state.job(run.name)) };
-  }
-
-  originOf(request: number): Origin | null {
-    return this.#origins.get(request) ?? null;
-  }
-
-  ended(effect: Extract<Effect, { type: 'runLaunched' | 'runRefused' }>): void {
-    const origin = this.#origins.get(effect.request);
-    if (origin === undefined) return;
-    this.#origins.delete(effect.request);
-    this.#underWay.delete(keyOf(origin));
-    if (effect.type === 'runLaunched' || !isRefusedByLog(effect.reason)) return;
-    const { node, actor, sequence } = origin;
-    this.#context.send<LogRefusal>({ actor, node }, { type: 'proposalRefused', sequence, reason: effect.reason });
-  }
-}
 
 export interface DispatcherConfig {
   readonly nodeName: NodeName;
@@ -210,7 +139,8 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   readonly #proposer: Proposer;
   readonly #core: DispatcherCore;
   readonly #watch: OutputSubscriptions;
-  readonly #runs: ManualRuns;
+  /** The origins of manual runs whose outcome isn't known yet. Their requesters may send them again. */
+  readonly #requests = new Set<string>();
   readonly #quorum: QuorumCheck;
   readonly #secrets: SecretDelivery;
   readonly #rules: JobRules | null;
@@ -231,13 +161,12 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#store = ports.store.open('state', 'read');
     this.#reader = new StateReader(this.#store);
     this.#proposer = new Proposer(context, config.nodeName);
-    this.#runs = new ManualRuns(context, this.#reader);
     this.#secrets = new SecretDelivery(config, ports.secretKeys ?? new SecretKeys(null), (name) =>
       this.#reader.get('secrets', name),
     );
     this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()?.name ?? null) ?? null;
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
-    this.#core = new DispatcherCore(context.random, config.outputLimitBytes, this.#reader);
+    this.#core = new DispatcherCore(context.random, config.outputLimitBytes ?? outputLimits.outputBytes, this.#reader);
     this.#watch = new OutputSubscriptions({
       context,
       executor: (node) => this.#executor(node),
@@ -268,11 +197,11 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'due':
         this.#core.due(now, message.launches, message.missed, out);
         break;
-      case 'runByHand': {
-        const request = this.#runs.request(message);
-        if (request !== null) this.#core.run(now, request, out);
+      case 'runByHand':
+        if (this.#requests.has(keyOf(message.origin))) break;
+        this.#requests.add(keyOf(message.origin));
+        this.#core.run(now, { ...message, ...placementOf(this.#reader.job(message.name)) }, out);
         break;
-      }
       case 'takeOver':
         if (reply !== null) this.#beginTakeOver(message.clusterId, reply, out);
         break;
@@ -309,26 +238,6 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#watch.update(message);
         break;
       case 'workerReport':
-      case 'attachRefused':
-      case 'leaseRenewal':
-      case 'startAcknowledged':
-      case 'startRefused':
-      case 'outputChunk':
-      case 'executionFinished':
-        this.#executorSaid(message, now, out);
-        break;
-      case 'processed':
-        this.#core.processed(now, message.id, message.output);
-        break;
-      default:
-        assertNever(message);
-    }
-    this.#perform(out);
-  }
-
-  #executorSaid(message: ExecutorEvent, now: Now, out: Effect[]): void {
-    switch (message.type) {
-      case 'workerReport':
         this.#core.reported(now, message, out);
         this.#takeOver?.reported(message.node);
         // Start messages are sent first: the executor must know an execution before its output can be requested.
@@ -353,11 +262,15 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#watch.outputArrived(message);
         break;
       case 'executionFinished':
-        this.#core.finished(now, nodeOf(message.id), message, out);
+        this.#core.finished(now, message, out);
+        break;
+      case 'processed':
+        this.#core.processed(now, message.id, message.output);
         break;
       default:
         assertNever(message);
     }
+    this.#perform(out);
   }
 
   endOfBatch(): void {
@@ -464,10 +377,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#begunTerm = term;
     const { lastStamp, rollback } = this.#reader.meta();
     const isOldCopy = this.#leadership?.isOldCopy === true;
-    this.#core.setCordoned(this.#reader.list('cordons').map(({ node }) => node));
-    this.#core.begin(this.#now(), term, open, work, out, { lastStamp, rollback, isOldCopy });
+    const cordoned = this.#reader.list('cordons').map(({ node }) => node);
     const untagged = this.#reader.untagged() ?? this.#leadership?.untagged ?? 'all';
-    this.#core.changed(this.#now(), [{ type: 'untaggedSet', untagged }], out);
+    this.#core.begin(this.#now(), term, { open, work, cordoned, untagged, lastStamp, rollback, isOldCopy }, out);
   }
 
   #setWorkers(members: readonly Member[], out: Effect[]): void {
@@ -494,9 +406,8 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'propose':
         this.#proposer.propose(
           effect.command,
-          (outcome) =>
-            this.#step((now, out) => this.#core.proposalEnded(now, effect.proposal, toProposalEnd(outcome), out)),
-          effect.request === undefined ? null : this.#runs.originOf(effect.request),
+          (outcome) => this.#step((now, out) => this.#core.proposalEnded(now, effect.proposal, outcome, out)),
+          effect.origin,
         );
         return;
       case 'attach':
@@ -549,15 +460,11 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'stopWatching':
         this.#context.send(this.#executor(effect.node), { type: 'giveUp', ids: effect.ids });
         return;
-      case 'lookUpEnd':
-        this.#lookUpEnd(effect.node, effect.finished);
-        return;
       case 'process':
         this.#context.send(localRef<ProcessorCommand>('processor'), createProcessCommand(effect, this.#context.self));
         return;
-      case 'runLaunched':
-      case 'runRefused':
-        this.#runs.ended(effect);
+      case 'requestEnded':
+        this.#endRequest(effect);
         return;
       default:
         assertNever(effect);
@@ -598,20 +505,10 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     return problem === null ? this.#secrets.attachSecrets(named) : { ...named, secrets: { values: {}, problem } };
   }
 
-  /**
-   * Called when a node reports the end of an execution that isn't open. If the execution counts as lost, its real end
-   * is added to the record, unless this has already happened. Otherwise the end is already recorded and only needs to
-   * be acknowledged.
-   */
-  #lookUpEnd(node: NodeName, finished: FinishedWork): void {
-    const { id, job } = finished;
-    const current = job === null ? null : currentName(this.#reader, job);
-    const stored = current === null ? undefined : this.#reader.execution(current, id);
-    const record = stored ?? this.#reader.get('attempts', lostAttemptKey(id));
-    if (record?.outcome === 'lost' && record.late === null) this.#core.annotate(this.#now(), record, finished);
-    else if (record?.outcome !== 'running')
-      for (const each of [node, ...this.#core.findOtherWatchers(node)])
-        this.#performOne({ type: 'acknowledgeEnds', node: each, ids: [id] });
+  #endRequest({ origin, refusal: reason }: Extract<Effect, { type: 'requestEnded' }>): void {
+    this.#requests.delete(keyOf(origin));
+    const { node, actor, sequence } = origin;
+    if (reason !== null) this.#context.send<LogRefusal>({ actor, node }, { type: 'proposalRefused', sequence, reason });
   }
 
   #executor(node: NodeName): Ref<ExecutorCommand> {

@@ -39,7 +39,7 @@ export function nodeUntilMs(now: Now, { work, late, needsItsNode }: WaitingWorkI
 }
 
 /**
- * Selects the scheduled runes that must not start any more, and returns their stamps. There are two kinds:
+ * Selects the scheduled runs that must not start any more, and returns their stamps. There are two kinds:
  *
  * - Many launches of a job may have been due while a node was absent. Only the latest of them run, and the job's
  *   `catchup` setting limits their number. Launches that already had to wait for something else were accepted before,

@@ -1,4 +1,5 @@
 import { type MonoMs, monoMs } from '../../../src/common/units.ts';
+import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import type {
@@ -191,17 +192,16 @@ export const reassignBytes = (item: ReassignItem): number => ITEM_BYTES + item.j
 export const finishBytes = ({ job, node, output, measured }: FinishItem): number =>
   ITEM_BYTES + job.length + node.length + output.length + (measured?.exchange?.length ?? 0);
 
-/** The proposed commands whose outcome is not known yet, and what each one is for. */
+/** The proposed commands whose outcome is not known yet. */
 export class PendingProposals {
   readonly #pending = new Map<number, Proposal>();
   #last = 0;
 
   /** Proposes a command and returns the number of the proposal. */
-  propose(command: Command, proposal: Proposal, out: Effect[]): number {
+  propose(command: Command, out: Effect[], origin: Origin | null = null): number {
     this.#last += 1;
-    this.#pending.set(this.#last, proposal);
-    const request = proposal.type === 'run' ? { request: proposal.request } : {};
-    out.push({ type: 'propose', proposal: this.#last, command, ...request });
+    this.#pending.set(this.#last, { command, origin });
+    out.push({ type: 'propose', proposal: this.#last, command, origin });
     return this.#last;
   }
 
@@ -214,6 +214,6 @@ export class PendingProposals {
 
   /** Removes all pending proposals except manual runs, because their requesters are still waiting for a result. */
   forget(): void {
-    for (const [number, { type }] of this.#pending) if (type !== 'run') this.#pending.delete(number);
+    for (const [number, { origin }] of this.#pending) if (origin === null) this.#pending.delete(number);
   }
 }

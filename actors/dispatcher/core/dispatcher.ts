@@ -16,18 +16,18 @@ import {
 } from '../../../src/common/units.ts';
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
+import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { oldestLevel, release07Level } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
-import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
+import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork, LeaseRenewal, WorkerReport } from '../../executor/core/types.ts';
+import type { ProposalOutcome } from '../../log/client.ts';
 import type { RefusingNode } from '../protocol.ts';
 import type { TakeOverNodes } from '../take-over.ts';
 import {
@@ -45,16 +45,8 @@ import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from
 import { changedProgress, withEarlierStart } from './outside-runs.ts';
 import { Placement } from './placement.ts';
 import { ReportRequests } from './report-requests.ts';
-import { RollbackCheck, type StatePast } from './rollback-check.ts';
-import type {
-  DueWanted,
-  Effect,
-  OpenExecution,
-  ProposalEnd,
-  RunRequest,
-  StoredRuns,
-  WaitingWorkInput,
-} from './types.ts';
+import { RollbackCheck } from './rollback-check.ts';
+import type { DueWanted, Effect, InitialState, OpenExecution, RunRequest, StoredRuns } from './types.ts';
 
 export const limits = {
   /** If a node fails that watches Kubernetes Jobs, it takes up to this time until another node continues. */
@@ -160,11 +152,7 @@ export class DispatcherCore {
    * `storedBytes`: maximum number of output bytes that are stored for an execution. Its node may retain more for
    * processors.
    */
-  constructor(
-    chooser: Chooser,
-    storedBytes: number = outputLimits.outputBytes,
-    stored: StoredRuns = { job: () => undefined, get: () => undefined, executionsOfRun: () => [] },
-  ) {
+  constructor(chooser: Chooser, storedBytes: number, stored: StoredRuns) {
     this.#chooser = chooser;
     this.#stored = stored;
     this.#storedBytes = storedBytes;
@@ -176,23 +164,14 @@ export class DispatcherCore {
     this.#placement = new Placement(this.#nodes, this.#proposals, stored);
   }
 
-  /**
-   * Called when this node starts leading, and again if it has missed state changes. `open` and `work` are read from the
-   * state.
-   */
-  begin(
-    now: Now,
-    term: Term,
-    open: readonly ExecutionStart[],
-    work: readonly WaitingWorkInput[],
-    out: Effect[],
-    past: StatePast | null = null,
-  ): void {
+  /** Called when this node starts leading, and again if it has missed state changes. */
+  begin(now: Now, term: Term, state: InitialState, out: Effect[]): void {
+    const { open, work, rollback } = state;
     this.#forget();
-    this.#nodes.begin();
-    this.#rollback.begin(now, term, past);
+    this.#nodes.begin(state);
+    this.#rollback.begin(now, term, state);
     this.#term = term;
-    this.#placement.begin(now, work, past?.rollback?.untilMs ?? wallMs(0));
+    this.#placement.begin(now, work, rollback?.untilMs ?? wallMs(0));
     this.#leases.restart(now.monoMs);
     for (const start of open) this.#executions.add(start, true, this.#leases.awakeMs(now.monoMs));
     this.#requests.send(this.#nodes.online(), term, out);
@@ -218,11 +197,6 @@ export class DispatcherCore {
     this.#ends.clear();
     this.#reassignments.clear();
     this.#proposals.forget();
-  }
-
-  /** Sets the nodes that may not start new executions. Must be called before `begin`, which assigns waiting work. */
-  setCordoned(names: readonly NodeName[]): void {
-    this.#nodes.setCordoned(names);
   }
 
   /** Sets the tags of all nodes that membership lists, including failed ones. */
@@ -258,10 +232,10 @@ export class DispatcherCore {
     if (this.#term !== null) this.#placement.due(now, launches, missed, out);
   }
 
-  /** Starts a manual run. The result is the effect `runLaunched` or `runRefused`, with the number of the request. */
+  /** Starts a manual run. The request ends with the effect `requestEnded`. */
   run(now: Now, run: RunRequest, out: Effect[]): void {
     if (this.#term !== null) this.#placement.run(now, run, out);
-    else out.push({ type: 'runRefused', request: run.request, reason: 'not_leader' });
+    else out.push({ type: 'requestEnded', origin: run.origin, refusal: 'not_leader' });
   }
 
   /**
@@ -384,10 +358,10 @@ export class DispatcherCore {
    */
   #raiseTerm(now: Now, out: Effect[]): void {
     const seen = this.#requests.isTakingOver ? null : this.#rollback.termToExceed;
-    const note = seen === null ? null : this.#rollback.takeNote(now, scheduleLimits.dueRetryMs);
+    const note = seen === null ? null : this.#rollback.takeNote(now);
     if (seen === null || note === 'under way') return;
     if (note === null) out.push({ type: 'raiseTerm', term: seen });
-    else this.#proposals.propose({ type: 'noteRollback', ...note }, { type: 'rollback', stamp: note.stamp }, out);
+    else this.#proposals.propose({ type: 'noteRollback', ...note }, out);
   }
 
   /**
@@ -399,7 +373,7 @@ export class DispatcherCore {
       // The clock was ahead before the rollback, so the nodes have seen stamps that lie in the future. New stamps must
       // be higher than these. So the stamp counter is raised, for which an `import` command without jobs is used.
       const command = { type: 'import', nowMs: wallMsOf(now.wallNs), lastStamp: stamp, items: [] } as const;
-      this.#proposals.propose(command, { type: 'stamps' }, out);
+      this.#proposals.propose(command, out);
       return;
     }
     const seen = this.#rollback.termToExceed;
@@ -423,8 +397,9 @@ export class DispatcherCore {
       const start = this.#executions.get(id)?.start;
       return start?.node === node ? changedProgress(this.#stored, start, progress) : [];
     });
+    // The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease.
     if (items.length > 0 && this.#level >= release07Level)
-      this.#proposals.propose({ type: 'noteProgress', items }, { type: 'progress' }, out);
+      this.#proposals.propose({ type: 'noteProgress', items }, out);
   }
 
   startAcknowledged(id: ExecutionId, startedAtNs: WallNs): void {
@@ -445,11 +420,11 @@ export class DispatcherCore {
   }
 
   /** Called when a worker reports the end of an execution. The worker repeats its report until the end is committed. */
-  finished(now: Now, node: NodeName, finished: FinishedWork, out: Effect[]): void {
+  finished(now: Now, finished: FinishedWork, out: Effect[]): void {
     if (this.#term === null) return;
     const execution = this.#executions.get(finished.id);
     if (execution === undefined) {
-      out.push({ type: 'lookUpEnd', node, finished });
+      this.#finishedLate(now, finished, out);
       return;
     }
     if (execution.phase === 'ending') return;
@@ -462,11 +437,18 @@ export class DispatcherCore {
   }
 
   /**
-   * Called when an execution was recorded as lost, but its worker has reported how it really ended. Adds this end to
-   * the record. The worker repeats its report until that is committed.
+   * Called when a node reports the end of an execution that isn't open. If the execution counts as lost, its real end
+   * is added to the record, unless this has already happened. Otherwise the end is already recorded and only needs to
+   * be acknowledged.
    */
-  annotate(now: Now, lost: ExecutionRecord, finished: FinishedWork): void {
-    if (this.#term !== null) this.#ends.add(now.monoMs, annotationOf(lost, finished, now));
+  #finishedLate(now: Now, finished: FinishedWork, out: Effect[]): void {
+    const { id, job } = finished;
+    const stored = job === null ? undefined : this.#stored.execution(currentName(this.#stored, job), id);
+    const record = stored ?? this.#stored.get('attempts', lostAttemptKey(id));
+    if (record?.outcome === 'lost' && record.late === null)
+      this.#ends.add(now.monoMs, annotationOf(record, finished, now));
+    else if (record?.outcome !== 'running')
+      for (const node of this.#findWatchers(nodeOf(id))) out.push({ type: 'acknowledgeEnds', node, ids: [id] });
   }
 
   /** Called when the job's processors have returned the output to store for this execution. */
@@ -485,34 +467,26 @@ export class DispatcherCore {
     }
   }
 
-  proposalEnded(now: Now, proposal: number, end: ProposalEnd, out: Effect[]): void {
+  proposalEnded(now: Now, proposal: number, outcome: ProposalOutcome, out: Effect[]): void {
     const pending = this.#proposals.answered(proposal);
     this.#placement.proposalEnded(proposal);
     if (pending === undefined) return;
-    const isRefused = end.type === 'refused';
-    if (pending.type === 'run') {
-      const { request } = pending;
-      if (end.type === 'launched') out.push({ type: 'runLaunched', request, runStamp: end.runStamp });
-      else out.push({ type: 'runRefused', request, reason: isRefused ? end.reason : 'unknown' });
-    } else if (pending.type === 'finish') {
-      this.#isLogFull = isRefused && end.reason === 'storage_full';
+    const { command, origin } = pending;
+    const refusal = outcome.type === 'refused' ? outcome.reason : null;
+    // An unknown outcome counts as a refusal, so that the command is proposed again.
+    const isRefused = outcome.type !== 'applied' || outcome.result.type === 'refused';
+    if (origin !== null) out.push({ type: 'requestEnded', origin, refusal });
+    else if (command.type === 'finish') {
+      this.#isLogFull = refusal === 'storage_full';
       // The log refuses these items if an offline server runs an older release that can't decode all of their fields.
       // They are then proposed again without the newer fields.
-      const isTooNew = isRefused && end.reason === 'servers_too_old';
-      if (isRefused)
-        this.#ends.requeue(
-          now.monoMs,
-          isTooNew ? pending.items.map((item) => readableBy(oldestLevel, item)) : pending.items,
-        );
-    } else if (pending.type === 'reassign') {
-      if (isRefused) this.#reassignments.requeue(now.monoMs, pending.items);
-    } else if (pending.type === 'rollback') {
-      if (!isRefused) this.#rollbackNoted(now, pending.stamp, out);
-    } else if (pending.type === 'stamps') {
-      this.#rollbackNoted(now, null, out);
-    } else if (pending.type === 'assign') {
-      this.#placement.answered(now, proposal, pending, isRefused);
-    }
+      const { items } = command;
+      const readable = refusal === 'servers_too_old' ? items.map((item) => readableBy(oldestLevel, item)) : items;
+      if (isRefused) this.#ends.requeue(now.monoMs, readable);
+    } else if (command.type === 'reassign' && isRefused) this.#reassignments.requeue(now.monoMs, command.items);
+    else if (command.type === 'assign') this.#placement.assignEnded(now, proposal, command.items, isRefused);
+    else if (command.type === 'noteRollback' && !isRefused) this.#rollbackNoted(now, command.stamp, out);
+    else if (command.type === 'import') this.#rollbackNoted(now, null, out);
   }
 
   /** Does everything that is due. Must be called at `nextDeadline` and after each message. */
@@ -527,7 +501,7 @@ export class DispatcherCore {
     this.#ends.wait(awaitsLaunch ? batchLimits.sharedWriteWaitMs : endsWaitMs);
     this.#proposeEnds(now, this.#ends.take(now.monoMs), out);
     for (const items of splitIntoChunks(this.#reassignments.take(now.monoMs), reassignBytes)) {
-      this.#proposals.propose({ type: 'reassign', nowNs: now.wallNs, items }, { type: 'reassign', items }, out);
+      this.#proposals.propose({ type: 'reassign', nowNs: now.wallNs, items }, out);
     }
     this.#nodes.tick(now.monoMs);
     if (this.#executions.findSilentNodes(now.monoMs)) this.#placement.nodesChanged(now.monoMs);
@@ -553,7 +527,7 @@ export class DispatcherCore {
     const proposed = this.#isLogFull && hasLongOutputs(ends) ? ends.slice(0, 1) : ends;
     if (proposed !== ends) this.#ends.requeue(now.monoMs, ends.slice(1));
     for (const items of splitIntoChunks(proposed, finishBytes))
-      this.#proposals.propose({ type: 'finish', nowNs: now.wallNs, items }, { type: 'finish', items }, out);
+      this.#proposals.propose({ type: 'finish', nowNs: now.wallNs, items }, out);
   }
 
   /** When `tick` must be called next if no message arrives earlier. */
@@ -623,7 +597,7 @@ export class DispatcherCore {
       this.#placement.executionEnded(now, change.job);
       return;
     }
-    this.#executions.stopWanted(execution, change.reason);
+    execution.start = { ...execution.start, stop: change.reason };
     this.#stop(now, execution, out);
   }
 
@@ -646,12 +620,12 @@ export class DispatcherCore {
     this.#reassignments.add(now.monoMs, { job, stamp, node, epoch });
   }
 
-  /** Other nodes that may have watched an execution of this node, if it runs outside of the nodes. */
-  findOtherWatchers(node: NodeName): readonly NodeName[] {
+  /** The node of an execution, and the other nodes that may have watched it if it runs outside of the nodes. */
+  #findWatchers(node: NodeName): readonly NodeName[] {
     const watchers = this.#nodes
       .online()
       .filter(({ status, worker }) => status === 'reported' && worker.tags[kubernetesTag] !== undefined);
-    return watchers.map(({ name }) => name).filter((name) => name !== node);
+    return [node, ...watchers.map(({ name }) => name).filter((name) => name !== node)];
   }
 
   /**

@@ -39,7 +39,8 @@ export class NodeCapacity {
   }
 
   /** Keeps the reserved slots until the outcome of the proposal is known. */
-  proposed(proposal: number, targets: readonly Target[]): void {
+  proposed(proposal: number, items: readonly { readonly targets: readonly Target[] }[]): void {
+    const targets = items.flatMap((item) => item.targets);
     const nodes = targets.filter(({ waits }) => waits !== true).map(({ node }) => node);
     if (nodes.length > 0) this.#byProposal.set(proposal, nodes);
   }

@@ -13,6 +13,7 @@ import {
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
+import type { InitialState } from './types.ts';
 
 /**
  * After this time without contact, a node counts as unreachable. If a job could only run on unreachable nodes, none is
@@ -157,12 +158,15 @@ export class Nodes {
   }
 
   /** Called when a new term has begun. All nodes must then report again. */
-  begin(): void {
+  begin({ cordoned, untagged }: InitialState): void {
+    this.untagged = untagged;
     for (const node of this.#nodes.values()) {
       if (node.status !== 'foreign') node.status = 'unreported';
       node.refusal = null;
       node.decidedRefusal = null;
+      node.isCordoned = false;
     }
+    for (const name of cordoned) this.of(name).isCordoned = true;
   }
 
   /** Called when the link to a node was lost or restored. The node must then report again. */
@@ -203,12 +207,6 @@ export class Nodes {
   markStopping(name: NodeName, epoch: Epoch): void {
     const node = this.of(name);
     if (node.worker?.epoch === epoch) node.isStopping = true;
-  }
-
-  /** Cordons exactly these nodes. */
-  setCordoned(names: readonly NodeName[]): void {
-    for (const node of this.#nodes.values()) node.isCordoned = false;
-    for (const name of names) this.of(name).isCordoned = true;
   }
 
   /** Updates which nodes have no link to this server. Must be called before nodes are chosen. */

@@ -12,7 +12,7 @@ import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
-import type { ExecutionState, StopReason } from '../../../src/state/runs/records.ts';
+import type { ExecutionState } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { WorkerReport } from '../../executor/core/types.ts';
 import type { Nodes } from './nodes.ts';
@@ -104,7 +104,7 @@ export class OpenExecutions {
       isPossiblySent,
       reassignedEpoch: null,
       sentAtMs: null,
-      ackDeadlineMs: null,
+      firstSentAtMs: null,
       leasedAtMs,
       stopSentAtMs: null,
       startedAtNs: start.assignedAtNs,
@@ -162,7 +162,7 @@ export class OpenExecutions {
   sent(execution: OpenExecution, nowMs: MonoMs): void {
     execution.isPossiblySent = true;
     execution.sentAtMs = nowMs;
-    execution.ackDeadlineMs ??= nowMs;
+    execution.firstSentAtMs ??= nowMs;
     this.#unacknowledged.delete(execution);
     if (execution.phase === 'starting') this.#unacknowledged.add(execution);
   }
@@ -173,12 +173,8 @@ export class OpenExecutions {
    */
   unsent(execution: OpenExecution): void {
     execution.sentAtMs = null;
-    execution.ackDeadlineMs = null;
+    execution.firstSentAtMs = null;
     this.#unacknowledged.delete(execution);
-  }
-
-  stopWanted(execution: OpenExecution, reason: StopReason): void {
-    execution.start = { ...execution.start, stop: reason };
   }
 
   /** Sets when the latest stop request was sent. Null if none was sent, or if it is no longer needed. */
@@ -216,9 +212,9 @@ export class OpenExecutions {
       node.hasResponded = false;
       node.silentSinceMs = null;
     }
-    for (const { start, ackDeadlineMs } of this.#unacknowledged) {
+    for (const { start, firstSentAtMs } of this.#unacknowledged) {
       const node = this.#nodes.of(start.node);
-      const sinceMs = Math.max(ackDeadlineMs ?? nowMs, node.respondedAtMs);
+      const sinceMs = Math.max(firstSentAtMs ?? nowMs, node.respondedAtMs);
       if (node.status === 'reported' && nowMs - sinceMs >= limits.unresponsiveNodeMs)
         node.silentSinceMs = monoMs(Math.min(sinceMs, node.silentSinceMs ?? sinceMs));
     }
@@ -400,7 +396,7 @@ const rebooted = 'may have been running when its machine was restarted';
  */
 export function judgeReport(
   report: WorkerReport,
-  isUnknown: (stamp: Stamp) => boolean = () => false,
+  isUnknown: (stamp: Stamp) => boolean,
 ): (execution: OpenExecution) => Verdict {
   const running = new Set(report.running);
   const finished = new Set(report.finished);

@@ -33,10 +33,13 @@ export class PlacementRules {
   }
 
   /** Called when nodes were chosen for a job. */
-  chosen(nodes: readonly NodeName[], { name, placement }: { name: JobName; placement?: PlacementRule }): void {
-    const last = nodes.at(-1);
+  chosen(
+    nodes: readonly Pick<Worker, 'node'>[],
+    { name, placement }: { name: JobName; placement?: PlacementRule },
+  ): void {
+    const last = nodes.at(-1)?.node;
     if (placement !== 'round_robin' || last === undefined) return;
-    for (const node of nodes) this.#nodes.of(node).turnCount += 1;
+    for (const { node } of nodes) this.#nodes.of(node).turnCount += 1;
     this.#last.set(name, last);
     this.#latest = last;
   }

@@ -16,7 +16,6 @@ import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
-import type { FreedPool } from '../../../src/state/pools/pools.ts';
 import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { isCapacityWait, isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -35,7 +34,7 @@ import { dispatcherLimits } from './limits.ts';
 import { NodeCapacity } from './node-capacity.ts';
 import type { Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';
-import type { Effect, Proposal, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
+import type { Effect, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
 import { byDueTime, QueuedWork, rankOf, WaitingWork } from './waiting-work.ts';
 
 export const limits = {
@@ -183,7 +182,7 @@ export class Placement {
 
   end(out: Effect[]): void {
     this.#forget();
-    for (const { request } of this.#runs.takeAll()) out.push({ type: 'runRefused', request, reason: 'not_leader' });
+    for (const { origin } of this.#runs.takeAll()) out.push({ type: 'requestEnded', origin, refusal: 'not_leader' });
   }
 
   /** Sets the number of known workers, and the number of nodes that are likely to become workers soon. */
@@ -197,8 +196,9 @@ export class Placement {
   }
 
   due(now: Now, launches: readonly DueLaunch[], missed: readonly MissedItem[], out: Effect[]): void {
+    // The outcomes of these commands are ignored, because the scheduler repeats its requests until the state shows them.
     for (const items of splitIntoChunks(missed, missedBytes)) {
-      this.#proposals.propose({ type: 'missed', items, nowMs: wallMsOf(now.wallNs) }, { type: 'due' }, out);
+      this.#proposals.propose({ type: 'missed', items, nowMs: wallMsOf(now.wallNs) }, out);
     }
     const isLate = ({ scheduledAtMs }: DueLaunch): boolean => msUntil(scheduledAtMs, now.wallNs) < -limits.outageMs;
     if (!this.#registration.isOver && launches.some(isLate)) this.#registration.awaitAll();
@@ -211,7 +211,7 @@ export class Placement {
 
   run(now: Now, request: RunRequest, out: Effect[]): void {
     if (this.#runs.size < limits.maxPendingLaunchRequests) this.#runs.add(now.monoMs, [request]);
-    else out.push({ type: 'runRefused', request: request.request, reason: 'overloaded' });
+    else out.push({ type: 'requestEnded', origin: request.origin, refusal: 'overloaded' });
   }
 
   workOpened(now: Now, item: WaitingWorkInput): void {
@@ -235,20 +235,12 @@ export class Placement {
   }
 
   changed(now: Now, change: Change): void {
-    if (change.type === 'poolFreed') this.#poolFreed(now, change);
+    if (change.type === 'poolFreed') this.#wakeFirst(now, change.free, () => this.#queued.takeOfPool(change.pool));
     else if (change.type === 'jobDeleted') this.#jobDeleted(change.name);
     else if (change.type === 'untaggedSet') this.#nodes.untagged = change.untagged;
     else if (change.type === 'cordonSet') {
       this.#nodes.of(change.node).isCordoned = change.value !== null;
       this.nodesChanged(now.monoMs);
-    }
-  }
-
-  #poolFreed(now: Now, { pool, free }: FreedPool): void {
-    for (let left = free; left > 0; left -= 1) {
-      const item = this.#queued.takeOfPool(pool);
-      if (item === undefined) return;
-      this.#wake(now, item);
     }
   }
 
@@ -258,7 +250,7 @@ export class Placement {
 
   /** Called when the job's settings have changed. Its waiting work may be runnable now. */
   jobSet(now: Now, job: JobName): void {
-    for (const item of this.#queued.takeAllOfJob(job)) this.#wake(now, item);
+    for (const item of this.#queued.takeAllOfJob(job)) this.#work.wake(now, item);
   }
 
   workPlaced(now: Now, stamp: Stamp): void {
@@ -279,8 +271,8 @@ export class Placement {
     this.#rules.jobDeleted(from);
   }
 
-  answered(now: Now, proposal: number, { stamps }: Extract<Proposal, { type: 'assign' }>, isRefused: boolean): void {
-    for (const stamp of stamps) {
+  assignEnded(now: Now, proposal: number, items: readonly AssignItem[], isRefused: boolean): void {
+    for (const { stamp } of items) {
       if (isRefused) {
         this.#work.refused(now.monoMs, stamp, proposal);
         continue;
@@ -301,7 +293,7 @@ export class Placement {
     if (waits === null && isFirstAttempt(reason)) return;
     const isOfJob = waits !== null && waits.for !== 'pool' && waits.for !== 'node';
     this.#wakeNextOf(now, job, [isOfJob ? waits.for : 'job']);
-    if (waits?.for === 'pool' && pool !== undefined) this.#wake(now, this.#queued.takeOfPool(pool));
+    if (waits?.for === 'pool' && pool !== undefined) this.#wakeFirst(now, 1, () => this.#queued.takeOfPool(pool));
   }
 
   /** Called when the outcome of a proposal is known. Releases the slots that were reserved for it. */
@@ -322,7 +314,9 @@ export class Placement {
     if (!isPaused) this.#launch(now, due, out);
     for (const request of this.#runs.take(now.monoMs)) this.#run(now, request, out);
     if (isPaused) return;
-    for (const node of this.#queued.nodes()) this.#fill(now, node);
+    // A failed node counts as having no limit, so all work that waits for it is tried again and can get another node.
+    for (const node of this.#queued.nodes())
+      this.#wakeFirst(now, this.#capacity.freeSlots(node), () => this.#queued.takeOfNode(node));
     this.#assignDue(now, out);
   }
 
@@ -350,19 +344,12 @@ export class Placement {
     else this.#work.wake(now, next);
   }
 
-  #wake(now: Now, item: WaitingWorkInput | undefined): void {
-    if (item !== undefined) this.#work.wake(now, item);
-  }
-
-  /**
-   * Tries waiting work again, one item for each free slot of the node. A failed node counts as having no limit, so all
-   * work that waits for this node is tried again and can get another one.
-   */
-  #fill(now: Now, node: NodeName): void {
-    for (let free = this.#capacity.freeSlots(node); free > 0; free -= 1) {
-      const item = this.#queued.takeOfNode(node);
+  /** Tries the work at the front of a queue again, one item for each free slot. */
+  #wakeFirst(now: Now, freeSlots: number, takeNext: () => WaitingWorkInput | undefined): void {
+    for (let left = freeSlots; left > 0; left -= 1) {
+      const item = takeNext();
       if (item === undefined) return;
-      this.#wake(now, item);
+      this.#work.wake(now, item);
     }
   }
 
@@ -383,10 +370,7 @@ export class Placement {
     const order =
       placement === undefined ? null : (free: readonly Worker[]) => this.#rules.order(free, placement, name);
     const chosen = this.#nodes.choose(tags, rankOf, order, mayWait, most);
-    this.#rules.chosen(
-      chosen.map(({ node }) => node),
-      request,
-    );
+    this.#rules.chosen(chosen, request);
     return chosen;
   }
 
@@ -425,12 +409,9 @@ export class Placement {
     }
     for (const chunk of splitIntoChunks([...jobs.values()], launchesBytes)) {
       const items = chunk.flat().sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
-      const proposal = this.#proposals.propose({ type: 'launch', nowNs: now.wallNs, items }, { type: 'due' }, out);
+      const proposal = this.#proposals.propose({ type: 'launch', nowNs: now.wallNs, items }, out);
       this.#launches.proposed(proposal);
-      this.#capacity.proposed(
-        proposal,
-        items.flatMap(({ targets }) => targets),
-      );
+      this.#capacity.proposed(proposal, items);
     }
   }
 
@@ -439,7 +420,7 @@ export class Placement {
    * and applies the commands of a batch together.
    */
   #run(now: Now, request: RunRequest, out: Effect[]): void {
-    const { request: number, name, by, notesRefusal, input, key, nodes, series } = request;
+    const { origin, name, by, notesRefusal, input, key, nodes, series } = request;
     const only = input?.node === undefined ? nodes : [input.node];
     const targets = this.#place(only?.flatMap((node) => this.#only(node)) ?? this.#pick(request, false));
     const command: Command = {
@@ -454,9 +435,9 @@ export class Placement {
       ...(key === undefined ? {} : { key }),
       ...(series === undefined ? {} : { series }),
     };
-    const proposal = this.#proposals.propose(command, { type: 'run', request: number }, out);
+    const proposal = this.#proposals.propose(command, out, origin);
     this.#runs.proposed(proposal);
-    this.#capacity.proposed(proposal, targets);
+    this.#capacity.proposed(proposal, [{ targets }]);
   }
 
   #assignDue(now: Now, out: Effect[]): void {
@@ -498,14 +479,9 @@ export class Placement {
 
   #assign(now: Now, due: readonly AssignItem[], out: Effect[]): void {
     for (const items of splitIntoChunks(due, assignBytes)) {
-      const stamps = items.map((item) => item.stamp);
-      const command: Command = { type: 'assign', nowNs: now.wallNs, items };
-      const proposal = this.#proposals.propose(command, { type: 'assign', stamps }, out);
-      for (const stamp of stamps) this.#work.proposed(stamp, proposal);
-      this.#capacity.proposed(
-        proposal,
-        items.flatMap(({ targets }) => targets),
-      );
+      const proposal = this.#proposals.propose({ type: 'assign', nowNs: now.wallNs, items }, out);
+      for (const { stamp } of items) this.#work.proposed(stamp, proposal);
+      this.#capacity.proposed(proposal, items);
     }
   }
 

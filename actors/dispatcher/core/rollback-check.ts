@@ -9,23 +9,16 @@ import {
   stampOf,
   type Term,
   term,
-  type WallMs,
   wallMs,
   wallMsOf,
   wallNsOf,
 } from '../../../src/common/units.ts';
 import type { Rollback } from '../../../src/state/runs/records.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { SeenState } from '../../executor/core/seen-state.ts';
 import type { Nodes } from './nodes.ts';
-
-/** What the state and the log contained when this leader began. */
-export interface StatePast {
-  readonly lastStamp: Stamp;
-  readonly rollback: Rollback | null;
-  /** True if the log was restored from an old copy. */
-  readonly isOldCopy?: boolean;
-}
+import type { InitialState } from './types.ts';
 
 /**
  * A rollback record that is at most this old is reused instead of writing a new one. After a rollback, several
@@ -67,8 +60,9 @@ export class RollbackCheck {
    */
   readonly #compared = new Set<NodeName>();
   #ownTerm: Term | null = null;
-  #past: StatePast | null = null;
-  #beganAtMs: WallMs | null = null;
+  /** What the state contained when this term began. */
+  #past: Pick<InitialState, 'lastStamp' | 'rollback'> = { lastStamp: stamp(0n), rollback: null };
+  #beganAtMs = wallMs(0);
   #noteAgainMs: MonoMs | null = null;
   /**
    * The term of this leader if its state has turned out to be an old copy, otherwise null. Nodes may have followed this
@@ -90,20 +84,19 @@ export class RollbackCheck {
    * Called when this node starts leading, and again in the same term if it has missed state changes. In the second
    * case, the reports of nodes that were already compared with the state are not compared again.
    */
-  begin(now: Now, ownTerm: Term, past: StatePast | null): void {
-    const isNewTerm = ownTerm !== this.#ownTerm || this.#past === null || past === null;
+  begin(now: Now, ownTerm: Term, { lastStamp, rollback, isOldCopy }: InitialState): void {
     this.#noteAgainMs = null;
-    this.#lastStamp = past?.lastStamp ?? stamp(0n);
-    if (isNewTerm) {
+    this.#lastStamp = lastStamp;
+    if (ownTerm !== this.#ownTerm) {
       this.#compared.clear();
       this.#isBehind = false;
       this.#seenStamp = stamp(0n);
       this.#copyTerm = null;
-      this.#past = past;
+      this.#past = { lastStamp, rollback };
       this.#beganAtMs = wallMsOf(now.wallNs);
     }
     this.#ownTerm = ownTerm;
-    if (past?.isOldCopy === true) this.#copyTerm = ownTerm;
+    if (isOldCopy) this.#copyTerm = ownTerm;
   }
 
   get isInDoubt(): boolean {
@@ -117,7 +110,7 @@ export class RollbackCheck {
 
   /** True if the outcome of work with this stamp is unknown, because it may have run after the old copy was made. */
   isUnknown(of: Stamp): boolean {
-    const rollback = this.#past?.rollback ?? null;
+    const { rollback } = this.#past;
     return rollback !== null && of <= rollback.stamp;
   }
 
@@ -127,7 +120,7 @@ export class RollbackCheck {
    * reaches higher terms again.
    */
   compare(now: Now, node: NodeName, seen: SeenState | undefined, isOpen: (id: ExecutionId) => boolean): void {
-    if (seen === undefined || this.#past === null || this.#compared.has(node)) return;
+    if (seen === undefined || this.#compared.has(node)) return;
     this.#compared.add(node);
     const { lastEnded } = seen;
     const lacksEnd = lastEnded !== null && isOpen(lastEnded) && !this.isUnknown(stampOf(lastEnded));
@@ -174,13 +167,12 @@ export class RollbackCheck {
    * The rollback to record before the term is raised. Null if it is already recorded, and `under way` if the record was
    * proposed a short time ago.
    */
-  takeNote(now: Now, retryMs: number): Rollback | null | 'under way' {
-    if (this.#past === null || this.#beganAtMs === null) return null;
+  takeNote(now: Now): Rollback | null | 'under way' {
     const { lastStamp, rollback } = this.#past;
     const isNoted = rollback !== null && this.#beganAtMs - rollback.untilMs < NOTED_FOR_MS;
     if (isNoted && !this.#isBehind) return null;
     if (this.#noteAgainMs !== null && now.monoMs < this.#noteAgainMs) return 'under way';
-    this.#noteAgainMs = monoMs(now.monoMs + retryMs);
+    this.#noteAgainMs = monoMs(now.monoMs + scheduleLimits.dueRetryMs);
     // Nodes that were taken over may have run jobs of their old cluster after this leader began. So the recorded period
     // also includes the latest launch that any node has seen.
     const seenMs = Math.min(wallMsOf(now.wallNs), Number(this.#seenStamp / 1_000_000n));
@@ -192,11 +184,10 @@ export class RollbackCheck {
   }
 
   #lacksStamp({ wallNs }: Now, { lastStamp: seen }: SeenState): boolean {
-    const past = this.#past;
     // A defective node could report a stamp in the distant future. It is ignored, because otherwise all new stamps
     // would have to be higher.
-    if (past === null || seen > wallNs + BigInt(STAMP_AHEAD_MS) * 1_000_000n) return false;
+    if (seen > wallNs + BigInt(STAMP_AHEAD_MS) * 1_000_000n) return false;
     this.#seenStamp = latest(this.#seenStamp, seen);
-    return seen > past.lastStamp && !this.isUnknown(seen);
+    return seen > this.#past.lastStamp && !this.isUnknown(seen);
   }
 }

@@ -1,20 +1,28 @@
-import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
-import type { JobRecord, PlacementRule } from '../../../src/state/jobs/records.ts';
+import type { Epoch, ExecutionId, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
+import type { PlacementRule } from '../../../src/state/jobs/records.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
+import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
-import type { FinishItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
-import type { ExecutionRecord, Run, RunRef, StopReason } from '../../../src/state/runs/records.ts';
+import type { StateReader } from '../../../src/state/machine/state-reader.ts';
+import type { Rollback, StopReason } from '../../../src/state/runs/records.ts';
+import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { FinishedWork } from '../../executor/core/types.ts';
+import type { RefusalReason } from '../../log/protocol.ts';
 import type { ManualRun } from '../protocol.ts';
+
+/** A command for the log. `origin` is that of the request if the command starts a manual run, otherwise null. */
+export interface Proposal {
+  readonly command: Command;
+  readonly origin: Origin | null;
+}
 
 /**
  * An action that the actor must perform for the core. Actions are performed in the order in which they are returned.
  * The outcome of a proposal is passed to `proposalEnded`.
  */
 export type Effect =
-  /** `request`: the number of the manual run that this command starts. Absent for other commands. */
-  | { readonly type: 'propose'; readonly proposal: number; readonly command: Command; readonly request?: number }
+  | ({ readonly type: 'propose'; readonly proposal: number } & Proposal)
   | { readonly type: 'attach'; readonly node: NodeName; readonly term: Term }
   /** A node refuses to follow this leader, for a reason that it hasn't given before. */
   | { readonly type: 'attachRefused'; readonly refusal: RefusedAttach }
@@ -42,12 +50,11 @@ export type Effect =
   | { readonly type: 'stopWatching'; readonly node: NodeName; readonly ids: readonly ExecutionId[] }
   | { readonly type: 'process'; readonly start: ExecutionStart; readonly finished: FinishedWork }
   /**
-   * A node reports the end of an execution that is not open. The record of the execution shows whether to acknowledge
-   * the end or to call `annotate`.
+   * The request for a manual run is over. `refusal` is only set if the command can't reach the state machine. If the
+   * state machine refuses it, the requester sees that in its own copy of the state. If the outcome is unknown, the
+   * requester repeats its request.
    */
-  | { readonly type: 'lookUpEnd'; readonly node: NodeName; readonly finished: FinishedWork }
-  | { readonly type: 'runRefused'; readonly request: number; readonly reason: string }
-  | { readonly type: 'runLaunched'; readonly request: number; readonly runStamp: Stamp };
+  | { readonly type: 'requestEnded'; readonly origin: Origin; readonly refusal: RefusalReason | null };
 
 /** Which launches the dispatcher currently accepts from the scheduler. */
 export interface DueWanted {
@@ -59,10 +66,18 @@ export interface DueWanted {
   readonly isHeld: boolean;
 }
 
-export type ProposalEnd =
-  | { readonly type: 'done' }
-  | { readonly type: 'launched'; readonly runStamp: Stamp }
-  | { readonly type: 'refused'; readonly reason: string };
+/** What the state and the log contain when a leader begins. */
+export interface InitialState {
+  readonly open: readonly ExecutionStart[];
+  readonly work: readonly WaitingWorkInput[];
+  /** The nodes that may not start new executions. */
+  readonly cordoned: readonly NodeName[];
+  readonly untagged: UntaggedRule;
+  readonly lastStamp: Stamp;
+  readonly rollback: Rollback | null;
+  /** True if the log was restored from an old copy. */
+  readonly isOldCopy: boolean;
+}
 
 /** An execution that is open in the state, with what the dispatcher knows about it. */
 export interface OpenExecution {
@@ -78,11 +93,8 @@ export interface OpenExecution {
    */
   reassignedEpoch: Epoch | null;
   sentAtMs: MonoMs | null;
-  /**
-   * When the node should have acknowledged the start message, counted from the first time that it was sent. Null if no
-   * acknowledgement is expected.
-   */
-  ackDeadlineMs: MonoMs | null;
+  /** When the start message was first sent. Null if no acknowledgement is expected. */
+  firstSentAtMs: MonoMs | null;
   /** When the lease of the execution began, in ms of the time that the leader was awake (see `Leases`). */
   readonly leasedAtMs: number;
   /** When the stop request was last sent. Null if it was never sent, or if the node is not connected. */
@@ -103,39 +115,14 @@ export interface OpenExecution {
   isInterrupted: boolean;
 }
 
-/** The part of the state that is needed to choose nodes. */
-export interface StoredRuns {
-  job(name: JobName): JobRecord | undefined;
-  get(table: 'runs', key: string): Run | undefined;
-  executionsOfRun(run: RunRef): readonly ExecutionRecord[];
-}
+/** The part of the state that the core reads. */
+export type StoredRuns = Pick<StateReader, 'job' | 'get' | 'execution' | 'executionsOfRun'>;
 
 /** Work that has no node yet, with the job settings that are needed to choose one. */
 export type WaitingWorkInput = Omit<Extract<Change, { type: 'workOpened' }>, 'type'>;
 
-/** A request to run a job now. Its result (`runLaunched` or `runRefused`) contains the same `request` number. */
+/** A request to run a job now. It ends with the effect `requestEnded`. */
 export interface RunRequest extends ManualRun {
-  readonly request: number;
+  readonly origin: Origin;
   readonly placement?: PlacementRule;
 }
-
-/** The purpose of a pending proposal, with the data that is needed when its outcome is known. */
-export type Proposal =
-  | { readonly type: 'run'; readonly request: number }
-  /**
-   * A command that the scheduler has requested. The outcome is ignored, because the scheduler repeats its requests
-   * until the state shows their result.
-   */
-  | { readonly type: 'due' }
-  /** The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease. */
-  | { readonly type: 'progress' }
-  /**
-   * Records that the servers run on an old copy of their data. The term is raised after that, or immediately if an
-   * older server can't read the command.
-   */
-  | { readonly type: 'rollback'; readonly stamp: Stamp }
-  /** Raises the stamp counter above the stamps that nodes saw before a rollback. */
-  | { readonly type: 'stamps' }
-  | { readonly type: 'finish'; readonly items: readonly FinishItem[] }
-  | { readonly type: 'assign'; readonly stamps: readonly Stamp[] }
-  | { readonly type: 'reassign'; readonly items: readonly ReassignItem[] };

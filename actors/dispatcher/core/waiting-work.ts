@@ -244,7 +244,7 @@ export class QueuedWork {
   enqueue(input: WaitingWorkInput): void {
     const { job, node, stamp, waits } = input.work;
     assert(waits !== null, 'work in a queue must have a reason to wait');
-    this.#drop(job, stamp);
+    remove(this.#jobs, job, ({ work }) => work.stamp === stamp);
     if (waits.for === 'node' && node !== null) insert(this.#nodes, node, input);
     else if (waits.for === 'pool' && input.pool !== undefined) insert(this.#pools, input.pool, input);
     else insert(this.#jobs, job, input);
@@ -292,10 +292,6 @@ export class QueuedWork {
     this.#jobs.clear();
     this.#pools.clear();
     this.#nodes.clear();
-  }
-
-  #drop(job: JobName, stamp: Stamp): void {
-    remove(this.#jobs, job, ({ work }) => work.stamp === stamp);
   }
 }
 

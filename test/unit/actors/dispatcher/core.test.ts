@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
-import { DispatcherCore, limits as dispatcherLimits } from '../../../../actors/dispatcher/core/dispatcher.ts';
+import { type DispatcherCore, limits as dispatcherLimits } from '../../../../actors/dispatcher/core/dispatcher.ts';
 import { giveUpTimeoutMs, limits as openExecutionsLimits } from '../../../../actors/dispatcher/core/open-executions.ts';
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
@@ -26,6 +26,7 @@ import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { noProgress } from '../../../../src/state/runs/outside-progress.ts';
 import type { UnplacedWork } from '../../../../src/state/runs/records.ts';
+import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
 const N0 = nodeName('n0');
@@ -57,12 +58,16 @@ function finished(id: ExecutionId) {
   return { id, job: jobName('job1'), ...times, success: true, output, droppedBytes: 0 };
 }
 
+const originOf = (sequence: number) => ({ node: N0, actor: 'api', epoch: 1, sequence });
+const done = { type: 'applied', result: { type: 'done' } } as const;
+const launched = { type: 'applied', result: { type: 'launched', runStamp: stamp(9n) } } as const;
+
 describe('the dispatcher', () => {
   let core: DispatcherCore;
   let out: Effect[];
 
   beforeEach(() => {
-    core = new DispatcherCore({ below: () => 0 });
+    core = createDispatcherCore();
     out = [];
     core.setWorkers([{ node: N0, epoch: epoch(3), tags: {} }], [], out);
   });
@@ -80,13 +85,13 @@ describe('the dispatcher', () => {
     core.tick(at(0), out);
     expect(out).toEqual([]);
     expect(core.nextDeadline()).toBeNull();
-    core.run(at(0), { request: 1, name: jobName('job1'), tags: null }, out);
-    expect(effects('runRefused')).toMatchObject([{ request: 1, reason: 'not_leader' }]);
+    core.run(at(0), { origin: originOf(1), name: jobName('job1'), tags: null }, out);
+    expect(effects('requestEnded')).toMatchObject([{ origin: originOf(1), refusal: 'not_leader' }]);
   });
 
   it('sends a start request only to a node that has reported, and repeats the request until it is acknowledged', () => {
     const one = start(1n);
-    core.begin(at(0), term(5), [one], [], out);
+    core.begin(at(0), term(5), initialState({ open: [one] }), out);
     expect(effects('attach')).toEqual([{ type: 'attach', node: N0, term: 5 }]);
     core.tick(at(0), out);
     expect(effects('start')).toEqual([]);
@@ -109,7 +114,7 @@ describe('the dispatcher', () => {
   ])('with the command level %i, records the progress of a Kubernetes Job %i times', (level, count) => {
     const one = start(1n, { executor: 'kubernetes', executorConfig: { image: 'busybox' } });
     core.setCommandLevel(level);
-    core.begin(at(0), term(5), [one], [], out);
+    core.begin(at(0), term(5), initialState({ open: [one] }), out);
     for (const progress of [noProgress, { ...noProgress, isCreated: true }]) {
       const outside = [{ id: one.id, progress }];
       core.renewed(at(0), { node: N0, epoch: epoch(3), sentAtMs: monoMs(1), isStopping: false, outside }, out);
@@ -118,7 +123,7 @@ describe('the dispatcher', () => {
   });
 
   it('ignores a request to renew a lease if it was sent before the node restarted', () => {
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     core.reported(at(0), report(), out);
     for (const life of [2, 3])
       core.renewed(at(0), { node: N0, epoch: epoch(life), sentAtMs: monoMs(1), isStopping: false }, out);
@@ -134,7 +139,7 @@ describe('the dispatcher', () => {
       [],
       out,
     );
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     const asked = () => effects('attach').map(({ node }) => node);
     expect(asked()).toEqual(fleet);
     core.tick(at(reportRequestsLimits.attachRetryIntervalMs), out);
@@ -157,7 +162,7 @@ describe('the dispatcher', () => {
 
   it('repeats the stop request until the end of the execution is committed', () => {
     const one = start(1n);
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
     core.changed(at(0), [{ type: 'executionOpened', start: one }], out);
@@ -170,7 +175,7 @@ describe('the dispatcher', () => {
     expect(effects('stopExecution')).toEqual([]);
     core.tick(at(5_010), out);
     expect(effects('stopExecution')).toHaveLength(1);
-    core.finished(at(5_020), N0, finished(one.id), out);
+    core.finished(at(5_020), finished(one.id), out);
     core.tick(at(60_000), out);
     expect(effects('stopExecution')).toEqual([]);
     core.check();
@@ -178,7 +183,7 @@ describe('the dispatcher', () => {
 
   it('acknowledges the end of an interrupted execution when its loss is committed', () => {
     const one = start(1n);
-    core.begin(at(0), term(5), [one], [], out);
+    core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ interrupted: [{ id: one.id, startedAtNs: wallNs(20n) }] }), out);
     core.tick(at(5), out);
     expect(effects('acknowledgeEnds')).toEqual([]);
@@ -188,11 +193,11 @@ describe('the dispatcher', () => {
 
   it('notifies a silent node that its executions were recorded as lost, and then ignores their results', () => {
     const one = start(1n);
-    core.begin(at(0), term(5), [one], [], out);
+    core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ running: [one.id] }), out);
     for (let ms = 0; ms <= giveUpTimeoutMs; ms += nodeLimits.leaseRenewMs) core.tick(at(ms), out);
     expect(effects('giveUp')).toEqual([{ type: 'giveUp', node: N0, ids: [one.id] }]);
-    core.finished(at(giveUpTimeoutMs), N0, finished(one.id), out);
+    core.finished(at(giveUpTimeoutMs), finished(one.id), out);
     core.tick(at(giveUpTimeoutMs + 5), out);
     expect(effects('propose')).toMatchObject([{ command: { items: [{ outcome: 'lost' }] } }]);
   });
@@ -211,7 +216,7 @@ describe('the dispatcher', () => {
       waits: { for: 'queue', sinceMs: wallMs(WALL_MS) },
     };
     const input = { work, tags: null, retry: null };
-    core.begin(at(0), term(5), [], [input], out);
+    core.begin(at(0), term(5), initialState({ work: [input] }), out);
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
     const [early] = effects('propose');
@@ -229,7 +234,7 @@ describe('the dispatcher', () => {
       { type: 'assign', items: [{ stamp: 1n }] },
       { type: 'assign', items: [{ stamp: 1n }] },
     ]);
-    core.proposalEnded(at(3), early?.proposal ?? 0, { type: 'done' }, out);
+    core.proposalEnded(at(3), early?.proposal ?? 0, done, out);
     core.proposalEnded(at(4), second?.proposal ?? 0, { type: 'refused', reason: 'overloaded' }, out);
     core.tick(at(60_000), out);
     expect(effects('propose')).toMatchObject([{ command: { type: 'assign', items: [{ stamp: 1n }] } }]);
@@ -243,21 +248,21 @@ describe('the dispatcher', () => {
       [],
       out,
     );
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     for (const node of [failed, other]) core.reported(at(0), { ...report(), node }, out);
     const series = { first: stamp(1n), succeeded: [other] };
-    core.run(at(0), { request: 1, name: jobName('job1'), tags: null, nodes: [failed], series }, out);
+    core.run(at(0), { origin: originOf(1), name: jobName('job1'), tags: null, nodes: [failed], series }, out);
     core.tick(at(0), out);
     expect(effects('propose')).toMatchObject([{ command: { type: 'run', targets: [{ node: failed }], series } }]);
   });
 
   it('continues to use its known nodes until a restarted membership actor lists them again', () => {
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
     out.length = 0;
     core.setWorkers([], [N0], out);
-    core.run(at(1), { request: 1, name: jobName('job1'), tags: null }, out);
+    core.run(at(1), { origin: originOf(1), name: jobName('job1'), tags: null }, out);
     core.tick(at(1), out);
     expect(effects('propose')).toMatchObject([{ command: { targets: [{ node: N0, epoch: 3 }] } }]);
     core.setWorkers([{ node: N0, epoch: epoch(3), tags: {} }], [], out);
@@ -271,13 +276,13 @@ describe('the dispatcher', () => {
       core.tick(at(atMs), out);
       return effects('propose').length;
     };
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
     expect(due(0)).toBe(1);
     expect(due(1)).toBe(0);
     expect(due(2)).toBe(0);
-    core.proposalEnded(at(3), 1, { type: 'done' }, out);
+    core.proposalEnded(at(3), 1, done, out);
     core.tick(at(3), out);
     expect(effects('propose')).toMatchObject([{ command: { type: 'launch', items: [{}, {}] } }]);
     expect(due(4)).toBe(0);
@@ -288,15 +293,15 @@ describe('the dispatcher', () => {
 
   it('delays manual runs until earlier ones are committed, so that they share a disk flush', () => {
     const run = (atMs: number): number => {
-      core.run(at(atMs), { request: atMs, name: jobName('job1'), tags: null }, out);
+      core.run(at(atMs), { origin: originOf(atMs), name: jobName('job1'), tags: null }, out);
       core.tick(at(atMs), out);
       return effects('propose').length;
     };
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
     expect([run(0), run(1), run(2)]).toEqual([1, 0, 0]);
-    core.proposalEnded(at(3), 1, { type: 'launched', runStamp: stamp(9n) }, out);
+    core.proposalEnded(at(3), 1, launched, out);
     core.tick(at(3), out);
     expect(effects('propose')).toMatchObject([{ command: { type: 'run' } }, { command: { type: 'run' } }]);
     expect(run(4)).toBe(0);
@@ -306,12 +311,12 @@ describe('the dispatcher', () => {
 
   it('records results that arrive within a few milliseconds in one log entry', () => {
     const [one, two] = [start(1n), start(2n)];
-    core.begin(at(0), term(5), [one, two], [], out);
+    core.begin(at(0), term(5), initialState({ open: [one, two] }), out);
     core.reported(at(0), report({ running: [one.id, two.id] }), out);
     out.length = 0;
-    core.finished(at(10), N0, finished(one.id), out);
-    core.finished(at(12), N0, finished(two.id), out);
-    core.finished(at(13), N0, finished(two.id), out);
+    core.finished(at(10), finished(one.id), out);
+    core.finished(at(12), finished(two.id), out);
+    core.finished(at(13), finished(two.id), out);
     expect(core.nextDeadline()).toBe(at(15).monoMs);
     core.tick(at(15), out);
     const [proposal] = effects('propose');
@@ -327,9 +332,9 @@ describe('the dispatcher', () => {
 
   it('proposes long outputs one at a time while the disk is full', () => {
     const starts = [start(1n), start(2n), start(3n)];
-    core.begin(at(0), term(5), starts, [], out);
+    core.begin(at(0), term(5), initialState({ open: starts }), out);
     core.reported(at(0), report({ running: starts.map(({ id }) => id) }), out);
-    for (const { id } of starts) core.finished(at(0), N0, { ...finished(id), output: new Uint8Array(50_000) }, out);
+    for (const { id } of starts) core.finished(at(0), { ...finished(id), output: new Uint8Array(50_000) }, out);
     const proposedAt = (ms: number, end: Parameters<typeof core.proposalEnded>[2]): number => {
       out.length = 0;
       core.tick(at(ms), out);
@@ -338,7 +343,6 @@ describe('the dispatcher', () => {
       return proposal?.command.type === 'finish' ? proposal.command.items.length : 0;
     };
     const full = { type: 'refused', reason: 'storage_full' } as const;
-    const done = { type: 'done' } as const;
     expect([proposedAt(100, full), proposedAt(700, full), proposedAt(1_300, done), proposedAt(1_900, done)]).toEqual([
       3, 1, 1, 2,
     ]);
@@ -346,10 +350,10 @@ describe('the dispatcher', () => {
 
   it('runs the processors before it proposes the result of an execution', () => {
     const one = start(1n, { processors: { log: { forward: 'true' } } });
-    core.begin(at(0), term(5), [one], [], out);
+    core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ running: [one.id] }), out);
     out.length = 0;
-    core.finished(at(0), N0, finished(one.id), out);
+    core.finished(at(0), finished(one.id), out);
     expect(effects('process')).toMatchObject([{ start: { id: one.id } }]);
     core.tick(at(100), out);
     expect(effects('propose')).toEqual([]);
@@ -362,9 +366,9 @@ describe('the dispatcher', () => {
     const written = `exit status 1\n${'x'.repeat(2_000_000)}`;
     const output = Buffer.from(written);
     const one = start(1n, { processors: { files: { forward: 'true' } } });
-    core.begin(at(0), term(5), [one], [], out);
+    core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ running: [one.id] }), out);
-    core.finished(at(0), N0, { ...finished(one.id), success: false, output }, out);
+    core.finished(at(0), { ...finished(one.id), success: false, output }, out);
     out.length = 0;
     core.processed(at(100), one.id, output);
     core.tick(at(105), out);
@@ -378,9 +382,9 @@ describe('the dispatcher', () => {
   it('stores how many bytes of an output were dropped, unless a processor has replaced the output with a note', () => {
     const output = Buffer.alloc(outputLimits.outputBytes, 'x');
     const [noted, edited] = [start(1n, { processors: { fluent: {} } }), start(2n, { processors: { mask: {} } })];
-    core.begin(at(0), term(5), [noted, edited], [], out);
+    core.begin(at(0), term(5), initialState({ open: [noted, edited] }), out);
     core.reported(at(0), report({ running: [noted.id, edited.id] }), out);
-    for (const { id } of [noted, edited]) core.finished(at(0), N0, { ...finished(id), output, droppedBytes: 7 }, out);
+    for (const { id } of [noted, edited]) core.finished(at(0), { ...finished(id), output, droppedBytes: 7 }, out);
     out.length = 0;
     core.processed(at(100), noted.id, Buffer.from('Output sent to Fluent'));
     core.processed(at(100), edited.id, Buffer.alloc(outputLimits.outputBytes - 100, '*'));
@@ -393,9 +397,9 @@ describe('the dispatcher', () => {
     const droppedLines = 7;
     const processors = { log: {} };
     const [kept, changed] = [start(1n, { processors }), start(2n, { processors })];
-    core.begin(at(0), term(5), [kept, changed], [], out);
+    core.begin(at(0), term(5), initialState({ open: [kept, changed] }), out);
     core.reported(at(0), report({ running: [kept.id, changed.id] }), out);
-    for (const { id } of [kept, changed]) core.finished(at(0), N0, { ...finished(id), droppedLines }, out);
+    for (const { id } of [kept, changed]) core.finished(at(0), { ...finished(id), droppedLines }, out);
     core.processed(at(0), kept.id, Uint8Array.of(1));
     core.processed(at(0), changed.id, Uint8Array.of(2));
     out.length = 0;
@@ -408,7 +412,7 @@ describe('the dispatcher', () => {
   });
 
   it('sends nothing to a node that has left, and sets no timer for it', () => {
-    core.begin(at(0), term(5), [start(1n)], [], out);
+    core.begin(at(0), term(5), initialState({ open: [start(1n)] }), out);
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
     expect(effects('start')).toHaveLength(1);
@@ -424,9 +428,9 @@ describe('the dispatcher', () => {
 
   it('sends the result of an execution to the processors again if they restarted', () => {
     const one = start(1n, { processors: { log: {} } });
-    core.begin(at(0), term(5), [one], [], out);
+    core.begin(at(0), term(5), initialState({ open: [one] }), out);
     core.reported(at(0), report({ running: [one.id] }), out);
-    core.finished(at(0), N0, finished(one.id), out);
+    core.finished(at(0), finished(one.id), out);
     expect(effects('process')).toHaveLength(1);
     core.processorStarted(out);
     expect(effects('process')).toMatchObject([{ start: { id: one.id }, finished: { id: one.id } }]);
@@ -436,18 +440,18 @@ describe('the dispatcher', () => {
   });
 
   it('replies to a run request even if it reads the state again in the meantime, and rejects waiting requests when it stops leading', () => {
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
-    core.run(at(0), { request: 1, name: jobName('job1'), tags: null }, out);
+    core.run(at(0), { origin: originOf(1), name: jobName('job1'), tags: null }, out);
     core.tick(at(0), out);
     const [proposal] = effects('propose');
-    core.begin(at(1), term(5), [], [], out);
-    core.run(at(1), { request: 2, name: jobName('job1'), tags: null }, out);
-    core.proposalEnded(at(2), proposal?.proposal ?? 0, { type: 'launched', runStamp: stamp(9n) }, out);
-    expect(effects('runLaunched')).toMatchObject([{ request: 1, runStamp: 9n }]);
+    core.begin(at(1), term(5), initialState(), out);
+    core.run(at(1), { origin: originOf(2), name: jobName('job1'), tags: null }, out);
+    core.proposalEnded(at(2), proposal?.proposal ?? 0, launched, out);
+    expect(effects('requestEnded')).toMatchObject([{ origin: originOf(1), refusal: null }]);
     core.end(out);
-    expect(effects('runRefused')).toMatchObject([{ request: 2, reason: 'not_leader' }]);
+    expect(effects('requestEnded')).toMatchObject([{ origin: originOf(2), refusal: 'not_leader' }]);
     core.check();
   });
 
@@ -458,7 +462,7 @@ describe('the dispatcher', () => {
       tags: {},
     }));
     core.setWorkers(fleet, [], out);
-    core.begin(at(0), term(5), [], [], out);
+    core.begin(at(0), term(5), initialState(), out);
     for (const { node } of fleet) core.reported(at(1), report({ node, epoch: epoch(1) }), out);
     core.tick(at(5_000), out);
     out.length = 0;
@@ -484,7 +488,7 @@ describe('the dispatcher', () => {
   });
 
   it('holds back due launches while too many starts are pending, until half of them are acknowledged', () => {
-    core.begin(at(0), term(1), [], [], out);
+    core.begin(at(0), term(1), initialState(), out);
     core.reported(at(0), report(), out);
     const starts = Array.from({ length: dispatcherLimits.maxPendingStarts }, (_, index) => start(BigInt(index + 1)));
     const opened = starts.map((each): Change => ({ type: 'executionOpened', start: each }));
@@ -504,7 +508,7 @@ describe('the dispatcher', () => {
   });
 
   it('records results less often while many starts are pending', () => {
-    core.begin(at(0), term(1), [], [], out);
+    core.begin(at(0), term(1), initialState(), out);
     core.reported(at(0), report(), out);
     const starts = Array.from({ length: dispatcherLimits.endBatchingThreshold + 1 }, (_, index) =>
       start(BigInt(index + 1)),
@@ -518,7 +522,7 @@ describe('the dispatcher', () => {
     const [first] = starts;
     if (first === undefined) throw new Error('there are no starts');
     core.startAcknowledged(first.id, wallNs(1n));
-    core.finished(at(2), N0, finished(first.id), out);
+    core.finished(at(2), finished(first.id), out);
     core.tick(at(2), out);
     const dueMs = core.nextDeadline() ?? 0;
     expect(dueMs).toBeGreaterThan(at(2).monoMs + dispatcherLimits.endBatchDelayMs);
@@ -528,7 +532,7 @@ describe('the dispatcher', () => {
   });
 
   it('repeats a limited number of start requests per second, oldest first', () => {
-    core.begin(at(0), term(1), [], [], out);
+    core.begin(at(0), term(1), initialState(), out);
     core.reported(at(0), report(), out);
     const starts = Array.from({ length: openExecutionsLimits.maxStartResendsPerTurn + 3 }, (_, index) =>
       start(BigInt(index + 1)),

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
-import { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
+import type { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
 import { limits as placementLimits } from '../../../../actors/dispatcher/core/placement.ts';
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import { STAMP_AHEAD_MS } from '../../../../actors/dispatcher/core/rollback-check.ts';
@@ -18,6 +18,7 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
+import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';
 
 const WALL_MS = 1_705_314_030_000;
 const at = (elapsedMs: number): Now => ({
@@ -50,14 +51,14 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
   };
 
   beforeEach(() => {
-    core = new DispatcherCore({ below: () => 0 });
+    core = createDispatcherCore();
     out = [];
     core.setWorkers(
       [own, agent, other].map((node) => ({ node, epoch: epoch(1), tags: {} })),
       [],
       out,
     );
-    core.begin(at(0), term(2), [], [], out, { lastStamp: stamp(5n), rollback: null });
+    core.begin(at(0), term(2), initialState({ lastStamp: stamp(5n), rollback: null }), out);
     core.reported(at(1), reportOf(own), out);
     core.tick(at(placementLimits.registrationMs), out);
     out.length = 0;
@@ -73,12 +74,17 @@ describe('a leader of term 2 whose agents have followed a leader of term 7', () 
     refuse(3_300, 'old_term');
     const [note] = take('propose');
     const proposal = note?.type === 'propose' ? note.proposal : -1;
-    core.proposalEnded(at(3_400), proposal, { type: 'done' }, out);
+    core.proposalEnded(at(3_400), proposal, { type: 'applied', result: { type: 'done' } }, out);
     expect(take('raiseTerm')).toHaveLength(1);
-    core.begin(at(5_000), term(3), [], [], out, {
-      lastStamp: stamp(9n),
-      rollback: { untilMs: wallMs(WALL_MS), stamp: stamp(5n) },
-    });
+    core.begin(
+      at(5_000),
+      term(3),
+      initialState({
+        lastStamp: stamp(9n),
+        rollback: { untilMs: wallMs(WALL_MS), stamp: stamp(5n) },
+      }),
+      out,
+    );
     refuse(5_100, 'old_term');
     expect(take('propose', 'raiseTerm')).toEqual([{ type: 'raiseTerm', term: 7 }]);
   });

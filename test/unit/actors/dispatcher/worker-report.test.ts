@@ -13,7 +13,7 @@ const execution = (life: number, fields: Partial<OpenExecution> = {}): OpenExecu
   phase: 'starting',
   isPossiblySent: true,
   reassignedEpoch: null,
-  ackDeadlineMs: null,
+  firstSentAtMs: null,
   sentAtMs: null,
   leasedAtMs: 0,
   stopSentAtMs: null,
@@ -36,7 +36,7 @@ const report = (fields: Partial<WorkerReport> = {}): WorkerReport => ({
   ...fields,
 });
 
-const verdict = (of: OpenExecution, by: WorkerReport) => judgeReport(by)(of);
+const verdict = (of: OpenExecution, by: WorkerReport) => judgeReport(by, () => false)(of);
 
 describe('judgeReport for an execution of an earlier epoch (P2)', () => {
   it("repeats the start request if the node's journal doesn't contain the execution, because it never started", () => {

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
 import { afterEach, expect, it } from 'vitest';
-import { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
 import { limits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
 import type { DispatcherCommand } from '../../../../actors/dispatcher/protocol.ts';
@@ -15,6 +14,7 @@ import { localRef, type Ref } from '../../../../src/runtime/types.ts';
 import { clusterKeys, startAgents } from '../../../support/cluster/agents.ts';
 import type { AgentsWanted } from '../../../support/cluster/agents-process.ts';
 import { agentOf, LinkedNode, memberOf } from '../../../support/cluster/linked-node.ts';
+import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
 /** With `AGENTS=1000`, the test measures how long that number of agents takes. They run in four other processes. */
@@ -66,7 +66,7 @@ async function startElsewhere(names: readonly string[], servers: readonly Member
  * response. Resolves with the agents that have responded.
  */
 async function lead(leader: LinkedNode, agents: readonly Member[], inTerm: number): Promise<ReadonlySet<string>> {
-  const core = new DispatcherCore({ below: () => 0 });
+  const core = createDispatcherCore();
   const step = (act: (now: Now, out: Effect[]) => void): void =>
     leader.act('dispatcher', (context) => {
       const out: Effect[] = [];
@@ -86,7 +86,7 @@ async function lead(leader: LinkedNode, agents: readonly Member[], inTerm: numbe
   step((now, out) => {
     const workers = agents.map(({ name, epoch }) => ({ node: name, epoch, tags: {} }));
     core.setWorkers(workers, [], out);
-    core.begin(now, term(inTerm), [], [], out);
+    core.begin(now, term(inTerm), initialState(), out);
   });
   const again = setInterval(() => step(() => undefined), limits.attachRetryIntervalMs);
   const reported = new Set<string>();
