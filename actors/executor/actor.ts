@@ -32,7 +32,7 @@ import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { AttachRefusal, LeaderClaim, RefusedAttach } from './core/leader-fence.ts';
 import { asciiParts, MaskedRun, OutputMask } from './core/output-mask.ts';
-import type { JournalWrite, WorkerEffect, WorkerEvent, WorkerInput } from './core/types.ts';
+import type { JournalWrite, WorkerEffect, WorkerEvent, WorkerInput, WorkerSettings } from './core/types.ts';
 import { Worker } from './core/worker.ts';
 import type { Guard } from './guard.ts';
 import { Journal, type JournalFile } from './journal.ts';
@@ -45,19 +45,8 @@ export const limits = {
   journalFlushMs: 1_000,
 } as const;
 
-export interface ExecutorConfig {
+export interface ExecutorConfig extends WorkerSettings {
   readonly nodeName: NodeName;
-  /**
-   * Maximum number of output bytes to store for each execution. If the output is longer, only its end is stored.
-   * Default: `outputLimits.outputBytes`.
-   */
-  readonly outputLimitBytes: number;
-  /** Maximum number of concurrent executions. 0: unlimited. */
-  readonly maxExecutions: number;
-  /** Time between SIGTERM and SIGKILL when the node shuts down. */
-  readonly stopGraceMs: number;
-  /** During a shutdown: how long the node lets running executions continue before it stops them. */
-  readonly drainMs: number;
 }
 
 export interface ExecutorPorts {
@@ -150,18 +139,20 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       this.#isWindingDown = true;
       this.#announceStop();
       this.#step({ type: 'stop', ...(message.hurries ? { drainMs: 0 } : {}) });
-    } else this.#step(this.#inputOf(message));
+    } else if (message.type === 'watchOutput')
+      this.#step({ ...message, written: this.#handles.get(message.id)?.written?.() ?? null });
+    else this.#step(message);
   }
 
   /** Handles the request of a leader that wants this node to follow it. */
   #claimed(worker: Worker, claim: Extract<ExecutorCommand, { type: 'attach' }>): void {
-    const { term: claimed, dispatcher, clusterId } = claim;
+    const { dispatcher } = claim;
     const out: WorkerEffect[] = [];
     const verdict = worker.judge(claim, this.#now(), out);
     if (verdict === 'follow') {
       this.#refusals.clear();
-      this.#remember(claimed, dispatcher);
-      this.#step({ type: 'attach', term: claimed, ...(clusterId === undefined ? {} : { clusterId }) });
+      this.#remember(claim.term, dispatcher);
+      this.#step(claim);
     } else {
       this.#context.send(dispatcher, { type: 'attachRefused', ...verdict });
       // The worker may have created a message that checks whether the leader that this node has followed so far is
@@ -178,11 +169,6 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#refusals.add(key);
     const terms = { term: claim.term, ownTerm };
     this.#context.log.warn(refusalTexts[reason], { cluster: claim.clusterId, ownCluster: own, ...terms });
-  }
-
-  #inputOf(message: Exclude<ExecutorCommand, { type: 'windDown' | 'attach' | 'countRunning' }>): WorkerInput {
-    if (message.type !== 'watchOutput') return message;
-    return { ...message, written: this.#handles.get(message.id)?.written?.() ?? null };
   }
 
   timer(key: string): void {
@@ -235,30 +221,19 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     assert(this.#dispatchers.size <= rememberedDispatchers, 'the node must forget the dispatchers of old terms');
   }
 
-  #serve({ epoch, sameBoot, journalSince, contents }: StartedEpoch): void {
+  #serve({ contents, ...started }: StartedEpoch): void {
     if (this.#whenStopped !== null) {
       this.#close();
       return;
     }
     const { executors } = this.#ports;
-    const { nodeName, ...limiting } = this.#config;
+    const { nodeName: node, ...settings } = this.#config;
     const names = new Set(executors.keys());
     const processExecutors = new Set([...names].filter((name) => executors.get(name)?.killOrphan !== undefined));
     const outsideExecutors = new Set([...names].filter((name) => executors.get(name)?.release !== undefined));
-    this.#epoch = epoch;
-    this.#worker = new Worker(
-      {
-        node: nodeName,
-        epoch,
-        sameBoot,
-        journalSince,
-        executors: names,
-        processExecutors,
-        outsideExecutors,
-        ...limiting,
-      },
-      contents,
-    );
+    const options = { node, ...started, executors: names, processExecutors, outsideExecutors, ...settings };
+    this.#epoch = started.epoch;
+    this.#worker = new Worker(options, contents);
     this.#announce();
     if (!this.#startup.isDiskFull) this.#context.ready();
     for (const message of this.#waiting.splice(0)) this.receive(message, null);

@@ -3,8 +3,9 @@ import { type ExecutionId, epoch, jobName, stamp, term, type WallNs, wallNs } fr
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { DecodeError, decodePlain, encodeStored, FieldReader, type Plain } from '../../src/encoding/msgpack.ts';
 import { bytes, count, flag, later, long, record, withFiller } from '../../src/encoding/shapes.ts';
+import type { ProcessIdentity } from '../../src/state/jobs/executors.ts';
 import { resultDetails } from '../../src/state/runs/execution-result.ts';
-import type { JournalContents, JournalEntry, JournalWrite, WorkProcess } from './core/types.ts';
+import type { JournalContents, JournalEntry, JournalWrite } from './core/types.ts';
 
 /*
  * The journal is a sequence of frames. A frame has a head of three big-endian u32: the length of the body, the CRC-32C
@@ -149,7 +150,7 @@ function readEntry(reader: FieldReader): JournalEntry {
   return reader.remaining > 0 && reader.boolean() ? { ...fields, job, needsLease: true } : { ...fields, job };
 }
 
-function readProcess(reader: FieldReader): WorkProcess {
+function readProcess(reader: FieldReader): ProcessIdentity {
   const fields = reader.tuple('process');
   return { pid: fields.number(), startTicks: fields.number(), bootId: fields.string() };
 }

@@ -11,7 +11,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { StringMap } from '../../src/common/string-map.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import { findS3Account, outputUrl, unknownS3Account } from '../../src/notifications/s3.ts';
@@ -20,6 +20,7 @@ import type { S3Account } from '../../src/notifications/settings.ts';
 import type { Timers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { ExecutionEvents, ExecutionResult } from '../../src/state/jobs/executors.ts';
+import { encodeText } from '../../src/state/outputs/outputs.ts';
 
 const limits = {
   /** Maximum size of an output that the processor `s3` uploads, in bytes. The storage accepts no larger requests. */
@@ -76,8 +77,6 @@ const REASON_CHARACTERS = 120;
 const MAX_UPLOADS = 4;
 /** The free disk space is checked each time this much was written. */
 const CHECKED_BYTES = 16 << 20;
-
-const encoder = new TextEncoder();
 
 /**
  * Stores whole outputs in S3-compatible storage. While a job is running, its output is written to a file, so that its
@@ -141,19 +140,16 @@ export class OutputArchive {
       return events;
     }
     const path = this.#pathOf(upload);
-    const file = new OutputFile(this.#options.folder, `${path}.log`);
-    const failed = (error: unknown): void => {
-      file.close();
-      this.#log.error("an output can't be written to the disk, so only its beginning is stored in S3", {
-        job: upload.job,
-        reason: error instanceof Error ? error.message : String(error),
-      });
-    };
+    const file = new OutputFile(`${path}.log`);
     const attempt = (work: () => void): void => {
       try {
         work();
       } catch (error) {
-        failed(error);
+        file.close();
+        this.#log.error("an output can't be written to the disk, so only its beginning is stored in S3", {
+          job: upload.job,
+          reason: error instanceof Error ? error.message : String(error),
+        });
       }
     };
     const record = (): void => writeFileSync(`${path}.json`, JSON.stringify(upload));
@@ -292,18 +288,16 @@ function briefly(reason: string): string {
 }
 
 const lastLine = ({ success, error }: ExecutionResult): Uint8Array =>
-  success || error === '' ? new Uint8Array(0) : encoder.encode(`[carillon: ${error}]\n`);
+  encodeText(success || error === '' ? '' : `[carillon: ${error}]\n`);
 
 /** A file with the output of a running execution. */
 class OutputFile {
-  readonly #folder: string;
   readonly #path: string;
   #descriptor: number | null = null;
   #bytes = 0;
   #checkedBytes = 0;
 
-  constructor(folder: string, path: string) {
-    this.#folder = folder;
+  constructor(path: string) {
     this.#path = path;
   }
 
@@ -330,7 +324,7 @@ class OutputFile {
 
   #checkSpace(): void {
     this.#checkedBytes = this.#bytes;
-    const { bavail, bsize } = statfsSync(this.#folder);
+    const { bavail, bsize } = statfsSync(dirname(this.#path));
     if (bavail * bsize < limits.uploadReserveBytes) throw new Error('the disk of the data directory is almost full');
   }
 

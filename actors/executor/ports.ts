@@ -74,13 +74,17 @@ const openKubernetes = async ({ kubernetes, stopGraceMs }: ExecutorPortsConfig):
 /** Opens all other executors. If a plugin has the same name as a built-in executor, it comes later and replaces it. */
 function openOthers(config: ExecutorPortsConfig): readonly (readonly [name: string, executor: Executor])[] {
   const files = new FileWork(systemTimers);
+  const { stopGraceMs, dataDirectory } = config;
+  const nodeKey = dataDirectoryKey(dataDirectory);
   const executors: Readonly<Record<Exclude<ExecutorName, 'kubernetes'>, Executor>> = {
-    shell: openShell(config, files),
-    container: createContainerExecutor({
-      socket: config.containerSocket,
-      nodeKey: dataDirectoryKey(config.dataDirectory),
-      stopGraceMs: config.stopGraceMs,
+    shell: createShellExecutor({
+      mode: config.mode === 'spawn' ? 'spawn' : 'pool',
+      stopGraceMs,
+      scratchDirectory: join(dataDirectory, 'scratch'),
+      nodeKey,
+      files,
     }),
+    container: createContainerExecutor({ socket: config.containerSocket, nodeKey, stopGraceMs }),
     http: createHttpExecutor({ version, files }),
     ...createClientExecutors(new URL('../../src/executors/brokers/runner.js', import.meta.url)),
   };
@@ -90,13 +94,3 @@ function openOthers(config: ExecutorPortsConfig): readonly (readonly [name: stri
   );
   return [...Object.entries(executors), ...plugins];
 }
-
-const openShell = (config: ExecutorPortsConfig, files: FileWork): Executor => {
-  return createShellExecutor({
-    mode: config.mode === 'spawn' ? 'spawn' : 'pool',
-    stopGraceMs: config.stopGraceMs,
-    scratchDirectory: join(config.dataDirectory, 'scratch'),
-    nodeKey: dataDirectoryKey(config.dataDirectory),
-    files,
-  });
-};

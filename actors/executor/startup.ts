@@ -3,7 +3,7 @@ import type { Context } from '../../src/runtime/types.ts';
 import type { Executor } from '../../src/state/jobs/executors.ts';
 import { StoreFull } from '../../src/store/port.ts';
 import { executorLimits } from './core/limits.ts';
-import type { JournalContents, JournalWrite } from './core/types.ts';
+import type { JournalContents, WorkerEpoch } from './core/types.ts';
 import type { Journal } from './journal.ts';
 import type { ExecutorCommand } from './protocol.ts';
 
@@ -13,15 +13,7 @@ const limits = {
 } as const;
 
 /** The result of a completed startup: the new epoch is stored, and the processes of earlier epochs have been killed. */
-export interface StartedEpoch {
-  readonly epoch: Epoch;
-  /** True if the machine has not been rebooted since the previous epoch. */
-  readonly sameBoot: boolean;
-  /**
-   * The journal contains all executions that were started in this epoch or later. Entries of earlier epochs are missing
-   * if the journal was deleted, and may be missing after a reboot.
-   */
-  readonly journalSince: Epoch;
+export interface StartedEpoch extends WorkerEpoch {
   /** What the previous process of this node has written to the journal. */
   readonly contents: JournalContents;
 }
@@ -86,13 +78,8 @@ export class ExecutorStartup {
 
   #recordEpoch(): void {
     const { journal, bootId } = this.#ports;
-    const begun: JournalWrite = {
-      type: 'epoch',
-      epoch: this.#current.epoch,
-      bootId,
-      since: this.#current.journalSince,
-    };
-    journal.beginEpoch(begun, (error) => {
+    const { epoch, journalSince: since } = this.#current;
+    journal.beginEpoch({ type: 'epoch', epoch, bootId, since }, (error) => {
       this.#context.enter(() => {
         const isFull = error instanceof StoreFull;
         if (error === null || (isFull && this.#isStopping)) this.#arrived('epoch');

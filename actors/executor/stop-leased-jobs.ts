@@ -20,13 +20,9 @@ async function stopLeasedJobs({ dataDirectory, containerSocket, epoch }: StopOrd
   const running = await readRunning(dataDirectory, epoch);
   if (running.length === 0) return;
   const nodeKey = dataDirectoryKey(dataDirectory);
-  const [containers, others] = [true, false].map((isContainer) =>
-    running.filter(({ executor }) => (executor === 'container') === isContainer),
-  );
-  await Promise.all([
-    stopProcesses(others ?? [], nodeKey),
-    stopContainers(new Set((containers ?? []).map(({ id }) => id)), nodeKey, containerSocket),
-  ]);
+  const containers = new Set(running.filter(({ executor }) => executor === 'container').map(({ id }) => id));
+  const others = running.filter(({ id }) => !containers.has(id));
+  await Promise.all([stopProcesses(others, nodeKey), stopContainers(containers, nodeKey, containerSocket)]);
 }
 
 async function readRunning(directory: string, epoch: number): Promise<readonly JournalEntry[]> {

@@ -41,14 +41,8 @@ export interface RefusedAttach {
   readonly seen?: SeenState;
 }
 
-type Verdict =
-  | { readonly type: 'follow' }
-  /** First check whether the leader that the node has followed so far is still alive. */
-  | { readonly type: 'ask' }
-  | { readonly type: 'refuse'; readonly reason: AttachRefusal };
-
-const FOLLOW: Verdict = { type: 'follow' };
-const refuse = (reason: AttachRefusal): Verdict => ({ type: 'refuse', reason });
+/** `ask`: first check whether the leader that the node has followed so far is still alive. */
+type Verdict = 'follow' | 'ask' | AttachRefusal;
 
 /**
  * Decides which leaders a node follows. Normally, a node only follows leaders of its own cluster, and never returns to
@@ -87,19 +81,19 @@ export class LeaderFence {
 
   judge({ term, clusterId, takesOver }: LeaderClaim, nowMs: MonoMs): Verdict {
     const isOurs = clusterId === undefined || this.#clusterId === null || clusterId === this.#clusterId;
-    if (isOurs && term >= this.#term) return FOLLOW;
-    if (!isOurs && takesOver !== this.#clusterId) return refuse('other_cluster');
+    if (isOurs && term >= this.#term) return 'follow';
+    if (!isOurs && takesOver !== this.#clusterId) return 'other_cluster';
     if (this.#askedAtMs === null) {
       this.#askedAtMs = nowMs;
-      return { type: 'ask' };
+      return 'ask';
     }
     if (this.#hasAnswered) {
       this.#forgetQuestion();
-      return refuse('has_leader');
+      return 'has_leader';
     }
-    if (nowMs - this.#askedAtMs < nodeLimits.leaderSilenceMs) return refuse('undecided');
+    if (nowMs - this.#askedAtMs < nodeLimits.leaderSilenceMs) return 'undecided';
     if (!isOurs) this.#clusterId = clusterId;
-    return term >= this.#term ? FOLLOW : refuse('old_term');
+    return term >= this.#term ? 'follow' : 'old_term';
   }
 
   /**

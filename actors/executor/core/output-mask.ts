@@ -1,10 +1,11 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
-import type { ExecutionEvents, ExecutionHandle, ExecutionResult } from '../../../src/state/jobs/executors.ts';
+import type { ExecutionEvents, ExecutionHandle } from '../../../src/state/jobs/executors.ts';
+import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { secretLimits } from '../../../src/state/secrets/limits.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
+import type { Written } from './live-output.ts';
 
-const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
-const STARS = encode(HIDDEN);
+const STARS = encodeText(HIDDEN);
 const NOTHING = new Uint8Array(0);
 /**
  * The search first compares this many bytes at the beginning of a secret. Texts that are shorter than this are never
@@ -80,7 +81,7 @@ export class OutputMask {
 
   constructor(values: readonly string[]) {
     const forms = new Set(values.flatMap(formsOf));
-    this.#texts = [...forms].map(encode).filter((text) => text.length >= START_BYTES);
+    this.#texts = [...forms].map(encodeText).filter((text) => text.length >= START_BYTES);
     for (const text of this.#texts) {
       const start = startOf(text, 0);
       this.#byStart.set(start, [...(this.#byStart.get(start) ?? []), text]);
@@ -90,7 +91,7 @@ export class OutputMask {
 
   /** Masks an error message or another short text, which may quote only the beginning of a long secret. */
   text(text: string): string {
-    let shown = Buffer.from(this.whole(encode(text), { isCut: false, isOver: true }));
+    let shown = Buffer.from(this.whole(encodeText(text), { isCut: false, isOver: true }));
     for (const one of this.#texts.filter(({ length }) => length > QUOTED_BYTES)) {
       const start = one.subarray(0, QUOTED_BYTES);
       for (let at = shown.indexOf(start); at >= 0; at = shown.indexOf(start)) {
@@ -199,8 +200,6 @@ export class MaskedStream {
     return pieces.length === 1 ? (pieces[0] ?? NOTHING) : Buffer.concat(pieces);
   }
 }
-
-type Written = Pick<ExecutionResult, 'output' | 'droppedBytes'>;
 
 /**
  * Masks secrets in the values that a job passes to the jobs after it. If one of those jobs needs the secret, its own

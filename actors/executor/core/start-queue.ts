@@ -10,7 +10,6 @@ import {
 } from '../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
-import type { StartInput } from './types.ts';
 
 export const limits = {
   /**
@@ -100,8 +99,7 @@ export class StartQueue {
     this.#processExecutors = processExecutors;
   }
 
-  add(input: Omit<StartInput, 'term'>, now: Now): void {
-    const { id, scheduledAtMs, cause, attempt } = input.start;
+  add({ id, scheduledAtMs, cause, attempt }: ExecutionStart, now: Now): void {
     assert(!this.#underWay.has(id), 'an execution must only be started once');
     const untilDueMs = cause === 'schedule' && attempt === 1 ? msUntil(scheduledAtMs, now.wallNs) : 0;
     const delayMs = untilDueMs <= slightlyBehindMs ? Math.ceil(untilDueMs) : 0;

@@ -88,25 +88,16 @@ export const needsLease = ({ exclusive, limited = false }: Pick<ExecutionStart, 
 
 /** Creates the report that the dispatcher of a new leader receives. */
 export function reportOf(options: WorkerOptions, held: Iterable<TrackedExecution>, seen: SeenState): WorkerEvent {
-  const running: JournalEntry[] = [];
-  const finished: JournalEntry[] = [];
-  const interrupted: JournalEntry[] = [];
+  const running: ExecutionId[] = [];
+  const finished: ExecutionId[] = [];
+  const interrupted: Pick<JournalEntry, 'id' | 'startedAtNs'>[] = [];
   for (const { phase, entry } of held) {
-    if (isOpen(phase)) running.push(entry);
-    else if (phase === 'finished') finished.push(entry);
-    else interrupted.push(entry);
+    if (isOpen(phase)) running.push(entry.id);
+    else if (phase === 'finished') finished.push(entry.id);
+    else interrupted.push({ id: entry.id, startedAtNs: entry.startedAtNs });
   }
-  return {
-    type: 'workerReport',
-    node: options.node,
-    epoch: options.epoch,
-    sameBoot: options.sameBoot,
-    journalSince: options.journalSince,
-    running: running.map(({ id }) => id),
-    finished: finished.map(({ id }) => id),
-    interrupted: interrupted.map(({ id, startedAtNs }) => ({ id, startedAtNs })),
-    seen,
-  };
+  const { node, epoch, sameBoot, journalSince } = options;
+  return { type: 'workerReport', node, epoch, sameBoot, journalSince, running, finished, interrupted, seen };
 }
 
 /**
@@ -221,7 +212,7 @@ export class ResultRetransmission {
   }
 }
 
-type Leased = Pick<ExecutionStart, 'id' | 'job' | 'stamp' | 'cause'>;
+type Leased = Pick<ExecutionStart, 'id' | 'stamp' | 'cause'>;
 
 /**
  * Executions that may only run while the node has a lease (`needsLease`). If the leader may assume that such an execution has ended, for example
@@ -235,7 +226,7 @@ export class LeasedWork {
 
   add({ id, job, stamp, cause }: ExecutionStart): void {
     const others = this.#byJob.get(job) ?? new Map<ExecutionId, Leased>();
-    this.#byJob.set(job, others.set(id, { id, job, stamp, cause }));
+    this.#byJob.set(job, others.set(id, { id, stamp, cause }));
     this.#jobs.set(id, job);
   }
 

@@ -1,18 +1,11 @@
 import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
-import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
+import type { ExecutionResult, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import type { ResultDetails } from '../../../src/state/runs/execution-result.ts';
 import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
 import type { OutputPart, Written } from './live-output.ts';
 import type { SeenState } from './seen-state.ts';
-
-/** The main process of an execution, with the details by which the node recognises it after a restart. */
-export interface WorkProcess {
-  readonly pid: number;
-  readonly startTicks: number;
-  readonly bootId: string;
-}
 
 /**
  * An execution in the journal. If `end` is null, the execution is still running, or was running when the node stopped.
@@ -23,7 +16,7 @@ export interface JournalEntry {
   readonly job: JobName | null;
   readonly executor: string;
   readonly startedAtNs: WallNs;
-  readonly process: WorkProcess | null;
+  readonly process: ProcessIdentity | null;
   readonly end: WorkEnd | null;
   /** True if the execution may only run while the node has a lease. */
   readonly needsLease?: boolean;
@@ -59,22 +52,21 @@ export interface JournalContents {
   readonly entries: readonly JournalEntry[];
 }
 
-export interface WorkerOptions {
-  readonly node: NodeName;
-  /** The epoch of this process. It has already been stored on disk. */
+/** The current process of a node. */
+export interface WorkerEpoch {
+  /** It has already been stored on disk. */
   readonly epoch: Epoch;
   /** True if the machine has not been rebooted since the previous epoch. */
   readonly sameBoot: boolean;
-  /** The journal contains all executions that were started in this epoch or later. */
-  readonly journalSince: Epoch;
-  readonly executors: ReadonlySet<string>;
-  /** Executors that start processes and report them with `processStarted`. */
-  readonly processExecutors: ReadonlySet<string>;
   /**
-   * Executors whose executions run outside of the nodes, for example as Kubernetes Jobs. This node only watches them. If
-   * it stops, they continue, and another node watches them.
+   * The journal contains all executions that were started in this epoch or later. Entries of earlier epochs are missing
+   * if the journal was deleted, and may be missing after a reboot.
    */
-  readonly outsideExecutors: ReadonlySet<string>;
+  readonly journalSince: Epoch;
+}
+
+export interface WorkerSettings {
+  /** Maximum number of output bytes to store for each execution. If the output is longer, only its end is stored. */
   readonly outputLimitBytes: number;
   /**
    * Maximum number of concurrent executions. 0: unlimited. The leader knows this limit and sends no more executions.
@@ -86,26 +78,54 @@ export interface WorkerOptions {
   readonly drainMs: number;
 }
 
-export interface StartInput {
-  readonly type: 'start';
-  readonly term: Term;
-  readonly start: ExecutionStart;
+export interface WorkerOptions extends WorkerEpoch, WorkerSettings {
+  readonly node: NodeName;
+  readonly executors: ReadonlySet<string>;
+  /** Executors that start processes and report them with `processStarted`. */
+  readonly processExecutors: ReadonlySet<string>;
+  /**
+   * Executors whose executions run outside of the nodes, for example as Kubernetes Jobs. This node only watches them. If
+   * it stops, they continue, and another node watches them.
+   */
+  readonly outsideExecutors: ReadonlySet<string>;
 }
 
-export type WorkerInput =
-  | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string }
-  | StartInput
+/** Messages of the leader that the actor passes to the worker unchanged. */
+export type LeaderRequest =
+  /**
+   * Starts an execution. Refused if `start.epoch` is not this node's epoch or if the term is outdated. If the execution
+   * is already known, the request is acknowledged, but the execution is not started again.
+   */
+  | { readonly type: 'start'; readonly term: Term; readonly start: ExecutionStart }
+  /**
+   * Sends SIGTERM to all processes of the execution, and SIGKILL after `graceMs`. Repeated requests have no effect.
+   * Unknown IDs are ignored: if the start request arrives later, it also contains the stop request.
+   */
   | {
       readonly type: 'stopExecution';
       readonly id: ExecutionId;
       readonly graceMs: number;
       readonly reason: StopReason;
     }
+  /** The results of these executions are committed, so the node may forget the executions. */
   | { readonly type: 'committed'; readonly ids: readonly ExecutionId[] }
-  /** The leader has renewed this node's lease, which the node had requested at `sentAtMs`. */
+  /**
+   * Renews this node's lease, in response to `leaseRenewal`. Ignored if `epoch` is not this node's epoch. `sentAtMs` is
+   * copied from `leaseRenewal`. `lastStamp` is the highest stamp (launch number) that the leader has seen. By comparing
+   * it, a node can detect that the servers were restored from an old copy, even if the node itself has run no jobs.
+   */
   | { readonly type: 'leaseGranted'; readonly epoch: Epoch; readonly sentAtMs: MonoMs; readonly lastStamp?: Stamp }
-  /** The leader has recorded these executions as lost. */
-  | { readonly type: 'giveUp'; readonly ids: readonly ExecutionId[] }
+  /** Sets whether a client follows the output of all executions. Reset when a leader sends `attach`. */
+  | { readonly type: 'watchAllOutput'; readonly isWanted: boolean }
+  /**
+   * The leader has recorded these executions as lost. If one of them has not begun yet, it must not begin. If its job
+   * must not overlap, it is stopped. Other running executions continue.
+   */
+  | { readonly type: 'giveUp'; readonly ids: readonly ExecutionId[] };
+
+export type WorkerInput =
+  | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string }
+  | LeaderRequest
   /** All changes that the last `journal` effect contained are now stored in the journal. */
   | { readonly type: 'journalled' }
   /**
@@ -113,10 +133,9 @@ export type WorkerInput =
    * are open. If writing fails for any other reason, the node stops instead.
    */
   | { readonly type: 'journalFull'; readonly lacks: 'space' | 'files' }
-  | { readonly type: 'processStarted'; readonly id: ExecutionId; readonly process: WorkProcess | null }
+  | { readonly type: 'processStarted'; readonly id: ExecutionId; readonly process: ProcessIdentity | null }
   /** A client follows the output of this execution. `written`: the output so far. */
   | { readonly type: 'watchOutput'; readonly id: ExecutionId; readonly written: Written | null }
-  | { readonly type: 'watchAllOutput'; readonly isWanted: boolean }
   | { readonly type: 'output'; readonly id: ExecutionId; readonly chunk: Uint8Array }
   | { readonly type: 'progress'; readonly id: ExecutionId; readonly progress: OutsideProgress }
   | { readonly type: 'ended'; readonly id: ExecutionId; readonly result: ExecutionResult }
@@ -168,16 +187,8 @@ export type WorkerEffect =
  * The report that a node sends after `attach`. If an execution is in none of the lists, it has never started on this
  * node, unless the node received it in an epoch before `journalSince`.
  */
-export interface WorkerReport {
+export interface WorkerReport extends WorkerEpoch {
   readonly node: NodeName;
-  readonly epoch: Epoch;
-  /** True if the machine has not been rebooted since the previous epoch. */
-  readonly sameBoot: boolean;
-  /**
-   * The journal contains all executions that were started in this epoch or later. The epoch changes if the journal is
-   * new or the machine was rebooted.
-   */
-  readonly journalSince: Epoch;
   readonly running: readonly ExecutionId[];
   /** Executions that have ended, but whose results may not be committed yet. The results follow this report. */
   readonly finished: readonly ExecutionId[];

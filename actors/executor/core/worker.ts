@@ -119,29 +119,8 @@ class WorkerLease {
   }
 
   nextDeadline(): MonoMs | null {
-    const endMs = this.#askedUntilMs ?? this.#endMs;
-    if (endMs === null || this.#renewAtMs === null) return endMs ?? this.#renewAtMs;
-    return monoMs(Math.min(endMs, this.#renewAtMs));
+    return earliestOf([this.#askedUntilMs ?? this.#endMs, this.#renewAtMs]);
   }
-}
-
-/**
- * Whether the node runs as many executions as allowed. `running` counts the running executions. It is only called if
- * there is a limit, because counting thousands of them takes time.
- */
-export const isFull = ({ maxExecutions }: WorkerOptions, running: () => number): boolean =>
-  maxExecutions > 0 && running() >= maxExecutions;
-
-/** Returns why a start is refused, or null if the execution may begin. */
-function refusalOf(
-  { epoch }: WorkerOptions,
-  current: { readonly term: Term; readonly mayBegin: boolean },
-  term: Term,
-  start: ExecutionStart,
-): 'stale_term' | 'other_epoch' | 'stopping' | null {
-  if (term < current.term) return 'stale_term';
-  if (start.epoch !== epoch) return 'other_epoch';
-  return current.mayBegin ? null : 'stopping';
 }
 
 /**
@@ -252,7 +231,7 @@ export class Worker {
         this.#attach(input.term, input.clusterId ?? null, now, out);
         break;
       case 'start':
-        this.#start(input, now, out);
+        this.#start(input.term, input.start, now, out);
         break;
       case 'stopExecution':
         this.#stopExecution(input.id, input.reason, input.graceMs, out);
@@ -317,10 +296,10 @@ export class Worker {
     const verdict = this.#fence.judge(claim, now.monoMs);
     const { term, clusterId } = this.#fence;
     // If another cluster has taken over this node, its ID is recorded, so that its later leaders are accepted too.
-    if (clusterId !== before) this.#recordLeader();
-    if (verdict.type === 'follow') return verdict.type;
-    if (verdict.type === 'ask' && this.#attached) this.#renewLease(now, out);
-    const reason = verdict.type === 'ask' ? 'undecided' : verdict.reason;
+    if (clusterId !== before) this.#journal.add(this.#leaderRecord());
+    if (verdict === 'follow') return verdict;
+    if (verdict === 'ask' && this.#attached) this.#renewLease(now, out);
+    const reason = verdict === 'ask' ? 'undecided' : verdict;
     const { takesOver } = claim;
     const refusal = { node: this.#options.node, reason, term, clusterId, seen: this.#seen.state };
     return takesOver === undefined ? refusal : { ...refusal, takesOver };
@@ -375,8 +354,7 @@ export class Worker {
     this.#sendEnds(this.#resends.take(this.#executions.values(), now.monoMs), now, out);
   }
 
-  #start(input: WorkerInput & { type: 'start' }, now: Now, out: WorkerEffect[]): void {
-    const { term, start } = input;
+  #start(term: Term, start: ExecutionStart, now: Now, out: WorkerEffect[]): void {
     const known = this.#executions.get(start.id);
     // An execution that this node already knows is never refused, because a refusal would tell the leader that the
     // execution has not started.
@@ -385,8 +363,7 @@ export class Worker {
       out.push({ type: 'send', term, event: acknowledgementOf(known.entry) });
       return;
     }
-    const current = { term: this.#fence.term, mayBegin: this.#stop.canBegin(now.monoMs) };
-    const reason = refusalOf(this.#options, current, term, start);
+    const reason = this.#refusalOf(term, start, now);
     if (reason !== null) {
       const event: WorkerEvent = { type: 'startRefused', id: start.id, node: this.#options.node, reason };
       out.push({ type: 'send', term, event });
@@ -395,10 +372,19 @@ export class Worker {
     // If the node has no capacity, it doesn't respond. The dispatcher repeats the request, and by then there may be
     // capacity.
     if (this.#executions.size >= nodeLimits.executionsPerWorker || this.#lease.isLapsed(now.monoMs)) return;
-    if (start.stop === null && isFull(this.#options, () => this.runningCount)) return;
+    // Running executions are only counted if there is a limit, because counting thousands of them takes time.
+    const { maxExecutions } = this.#options;
+    if (start.stop === null && maxExecutions > 0 && this.runningCount >= maxExecutions) return;
     if (this.#needsLease(start) && !this.#mayBeginLeased(start, now, out)) return;
     this.#follow(term, null);
-    this.#accept(input, now, out);
+    this.#accept(start, now, out);
+  }
+
+  /** Returns why a start is refused, or null if the execution may begin. */
+  #refusalOf(term: Term, start: ExecutionStart, now: Now): 'stale_term' | 'other_epoch' | 'stopping' | null {
+    if (term < this.#fence.term) return 'stale_term';
+    if (start.epoch !== this.#options.epoch) return 'other_epoch';
+    return this.#stop.canBegin(now.monoMs) ? null : 'stopping';
   }
 
   /**
@@ -411,14 +397,12 @@ export class Worker {
     return conflicts.length === 0 && this.#lease.isHeld(now.monoMs);
   }
 
-  #accept(input: WorkerInput & { type: 'start' }, now: Now, out: WorkerEffect[]): void {
-    const { start } = input;
+  #accept(start: ExecutionStart, now: Now, out: WorkerEffect[]): void {
     this.#seen.stampSeen(start.stamp);
     const entry = entryOf(start, now.wallNs, this.#needsLease(start));
     const unstartable = unstartableOutput(start, this.#options.executors);
     if (unstartable !== null) {
-      this.#send(acknowledgementOf(entry), out);
-      this.#finish(entry, { success: false, output: unstartable, droppedBytes: 0 }, now, out);
+      this.#failUnstarted(entry, unstartable, now, out);
       return;
     }
     if (this.#needsLease(start)) {
@@ -426,7 +410,7 @@ export class Worker {
       this.#extendGuard(now, out);
     }
     this.#executions.set(start.id, { phase: 'journalling', entry, start, stop: start.stop });
-    this.#starts.add(input, now);
+    this.#starts.add(start, now);
   }
 
   #record(id: ExecutionId, now: Now): void {
@@ -514,14 +498,14 @@ export class Worker {
     for (const write of this.#journal.written()) {
       const held = write.type === 'entry' ? this.#executions.get(write.entry.id) : undefined;
       if (held?.phase !== 'journalling') continue;
-      this.#send(acknowledgementOf(held.entry), out);
       if (this.#lease.isLapsed(now.monoMs)) held.stop ??= 'node';
       // An execution outside of the nodes may already be running, so it can only be stopped after it is found.
       const isFound = this.#isOutside(held);
       if (held.stop !== null && !isFound) {
         const output = held.stop === 'node' ? stoppedBeforeStart : createNotStartedOutput(held.stop);
-        this.#finish(held.entry, { success: false, output, droppedBytes: 0 }, now, out);
+        this.#failUnstarted(held.entry, output, now, out);
       } else {
+        this.#send(acknowledgementOf(held.entry), out);
         const outputLimitBytes = getRetainedBytes(held.start.processors, this.#options.outputLimitBytes);
         const { entry, start, stop } = held;
         this.#executions.set(entry.id, { phase: 'running', entry, outputLimitBytes, stop });
@@ -536,10 +520,13 @@ export class Worker {
   #journalFull(output: Uint8Array, now: Now, out: WorkerEffect[]): void {
     for (const write of this.#journal.failed(now.monoMs)) {
       const held = write.type === 'entry' ? this.#executions.get(write.entry.id) : undefined;
-      if (held?.phase !== 'journalling') continue;
-      this.#send(acknowledgementOf(held.entry), out);
-      this.#finish(held.entry, { success: false, output, droppedBytes: 0 }, now, out);
+      if (held?.phase === 'journalling') this.#failUnstarted(held.entry, output, now, out);
     }
+  }
+
+  #failUnstarted(entry: JournalEntry, output: Uint8Array, now: Now, out: WorkerEffect[]): void {
+    this.#send(acknowledgementOf(entry), out);
+    this.#finish(entry, { success: false, output, droppedBytes: 0 }, now, out);
   }
 
   #processStarted(id: ExecutionId, process: JournalEntry['process'], now: Now): void {
@@ -664,15 +651,11 @@ export class Worker {
   /** Follows a leader. If its term is new, there is no contact with its dispatcher yet. */
   #follow(term: Term, clusterId: string | null): void {
     const isLater = term > this.#fence.term;
-    if (this.#fence.follow(term, clusterId)) this.#recordLeader();
+    if (this.#fence.follow(term, clusterId)) this.#journal.add(this.#leaderRecord());
     if (!isLater) return;
     this.#attached = false;
     this.#lease.leaderUnknown();
     this.#live.unwatch();
-  }
-
-  #recordLeader(): void {
-    this.#journal.add(this.#leaderRecord());
   }
 
   #leaderRecord(): JournalWrite {

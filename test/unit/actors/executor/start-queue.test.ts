@@ -64,7 +64,7 @@ describe('a start request that arrives before the job is due', () => {
   function waited(beforeMs: number, fields: { cause?: 'manual'; attempt?: number } = {}): number {
     const queue = new StartQueue(new Set());
     const start = { ...executionStart(1n), scheduledAtMs: dueMs, cause: 'schedule', attempt: 1, ...fields } as const;
-    queue.add({ type: 'start', start }, timeBefore(beforeMs));
+    queue.add(start, timeBefore(beforeMs));
     const beginAtMs = queue.nextDeadline() ?? timeBefore(beforeMs).monoMs;
     if (queue.nextDeadline() !== null)
       expect(queue.takeNext({ ...timeBefore(beforeMs), monoMs: monoMs(beginAtMs - 1) })).toEqual([]);
