@@ -5,7 +5,6 @@ import { isNameOfUtc } from '../../src/schedule/zone-table.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
-import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import type { DefaultTimezone } from '../../src/state/settings/records.ts';
 import { findCorrection, NextRunCorrections } from './core/next-run-corrections.ts';
@@ -53,7 +52,7 @@ export class DefaultZone {
   }
 
   jobRead(job: JobRecord, schedules: ScheduleInterner, nowMs: WallMs): void {
-    if (this.#findCorrection(job, schedules, nowMs) !== null) this.#corrections.add(job.name);
+    if (findCorrection(job, schedules, this.#current, nowMs) !== null) this.#corrections.add(job.name);
   }
 
   /**
@@ -64,7 +63,7 @@ export class DefaultZone {
     if (this.#current === null) return this.#takeOwnZone(atMs);
     const items = this.#corrections.takeDue(atMs, (name: JobName) => {
       const job = this.#reader.job(name);
-      return job === undefined ? null : this.#findCorrection(job, schedules, nowMs);
+      return job === undefined ? null : findCorrection(job, schedules, this.#current, nowMs);
     });
     return items.length === 0 ? null : { type: 'correctNextRuns', items };
   }
@@ -74,16 +73,10 @@ export class DefaultZone {
     return this.#corrections.nextDeadline();
   }
 
-  /** The command is dropped while any server in the cluster is too old for it, so it is repeated. */
+  /** The command can get lost, so it is repeated. */
   #takeOwnZone(atMs: MonoMs): MaintenanceCommand | null {
     if (atMs < this.#proposeAtMs) return null;
     this.#proposeAtMs = atMs + scheduleLimits.dueRetryMs;
     return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };
-  }
-
-  #findCorrection(job: JobRecord, schedules: ScheduleInterner, nowMs: WallMs): RewindItem | null {
-    const zone = this.#current;
-    if (zone === null || job.scheduleRevision > zone.index) return null;
-    return findCorrection(job, schedules.compile(job, job.name), zone, nowMs);
   }
 }

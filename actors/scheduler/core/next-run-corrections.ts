@@ -8,7 +8,7 @@ import {
   wallMsOfInstant,
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
-import { type CompileResult, getNextRun } from '../../../src/schedule/schedule.ts';
+import { getNextRun, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RewindItem } from '../../../src/state/schedules/command-fields.ts';
@@ -19,11 +19,12 @@ import { schedulerLimits } from './limits.ts';
 /** Returns the corrected next run of a job. Null if the stored one is correct in the default time zone. */
 export function findCorrection(
   job: JobRecord,
-  compiled: CompileResult,
-  zone: DefaultTimezone,
+  schedules: ScheduleInterner,
+  zone: DefaultTimezone | null,
   nowMs: WallMs,
 ): RewindItem | null {
-  if (job.scheduleRevision > zone.index || !jobSchedule(job).active) return null;
+  if (zone === null || job.scheduleRevision > zone.index || !jobSchedule(job).active) return null;
+  const compiled = schedules.compile(job, job.name);
   if (!compiled.ok || compiled.usesDefaultZone !== true) return null;
   const storedMs = wallMsOfInstant(job.next);
   // A job that is due now needs no correction, because its launch stores the next run anyway.
