@@ -8,7 +8,7 @@ import type { NotifierCommand } from '../notifier/protocol.ts';
 import type { ProcessorRun } from '../tracer/protocol.ts';
 import type { ProcessorCommand } from './protocol.ts';
 import type { NotifyChat } from './sending.ts';
-import type { ProcessedExecution, Processor } from './types.ts';
+import type { Processor } from './types.ts';
 
 export const limits = {
   /**
@@ -33,12 +33,15 @@ export interface ProcessorConfig {
 }
 
 export interface ProcessorPorts {
-  /** Returns all processors, by the name that jobs use. Processors report their errors to `log`. */
-  readonly processors: (log: Logger, notifyChat: NotifyChat) => ReadonlyMap<string, Processor>;
-  /** Waits for messages that processors are still sending. Calls `done` when all have been delivered or have failed. */
-  readonly drain?: (done: () => void) => void;
-  /** Writes the buffered output of processors such as `log` to stdout and stderr. */
-  readonly flush: () => void;
+  /** Creates the processors. They report their errors to `log`. */
+  readonly open: (log: Logger, notifyChat: NotifyChat) => Processors;
+}
+
+interface Processors {
+  /** All processors, by the name that jobs use. */
+  readonly byName: ReadonlyMap<string, Processor>;
+  /** Prints buffered output. Calls `done` when the messages that are still being sent are delivered or have failed. */
+  readonly close: (done: () => void) => void;
 }
 
 /** The output of one execution while the job's processors handle it. */
@@ -47,26 +50,8 @@ interface Pipeline {
   /** Names of the processors that have not been called yet. */
   readonly names: string[];
   output: Uint8Array;
-  /**
-   * Number of processors called so far. It identifies the current call, so that a late response of an earlier processor
-   * can be ignored.
-   */
-  step: number;
-  /** The processor that is currently working. */
+  /** The current call of a processor. Late responses to earlier calls are ignored. */
   called: { readonly name: string; readonly startedAtNs: WallNs } | null;
-}
-
-/**
- * Returns how much is missing at the beginning of `given`, the output for the next processor. Another processor may have
- * replaced the `current` output, for example by the path of a file. Then nothing is missing.
- */
-function missingBytes(
-  { output, droppedBytes = 0 }: ProcessorCommand,
-  current: Uint8Array,
-  given: Uint8Array,
-): Pick<ProcessedExecution, 'droppedBytes'> {
-  const missing = droppedBytes + output.length - given.length;
-  return current === output && missing > 0 ? { droppedBytes: missing } : {};
 }
 
 /**
@@ -81,9 +66,7 @@ function missingBytes(
 class ProcessorActor implements Actor<ProcessorCommand> {
   readonly #context: Context<ProcessorCommand>;
   readonly #config: ProcessorConfig;
-  readonly #processors: ReadonlyMap<string, Processor>;
-  readonly #flush: () => void;
-  readonly #drain: (done: () => void) => void;
+  readonly #processors: Processors;
   readonly #active = new Map<string, Pipeline>();
   readonly #waiting: ProcessorCommand[] = [];
   #waitingBytes = 0;
@@ -93,11 +76,9 @@ class ProcessorActor implements Actor<ProcessorCommand> {
   constructor(context: Context<ProcessorCommand>, config: ProcessorConfig, ports: ProcessorPorts) {
     this.#context = context;
     this.#config = config;
-    this.#processors = ports.processors(context.log, (recipient, run) =>
+    this.#processors = ports.open(context.log, (recipient, run) =>
       context.send(localRef<NotifierCommand>('notifier'), { type: 'reportRun', recipient, run }),
     );
-    this.#flush = ports.flush;
-    this.#drain = ports.drain ?? ((done) => done());
     context.ready();
   }
 
@@ -152,7 +133,7 @@ class ProcessorActor implements Actor<ProcessorCommand> {
     this.#lastKey += 1;
     const key = String(this.#lastKey);
     const names = Object.keys(command.processors).sort(compareBytewise);
-    const pipeline: Pipeline = { command, names, output: command.output, step: 0, called: null };
+    const pipeline: Pipeline = { command, names, output: command.output, called: null };
     this.#active.set(key, pipeline);
     this.#advance(key, pipeline);
   }
@@ -169,16 +150,15 @@ class ProcessorActor implements Actor<ProcessorCommand> {
 
   /** Calls a processor. Returns false if it doesn't exist or has failed, so that the next one can be called. */
   #call(name: string, key: string, pipeline: Pipeline): boolean {
-    const { command } = pipeline;
-    const { job, processors } = command;
-    const processor = this.#processors.get(name);
+    const { type: _, answerTo: _answerTo, processors, ...attempt } = pipeline.command;
+    const { job, output: original, droppedBytes = 0 } = attempt;
+    const processor = this.#processors.byName.get(name);
     if (processor === undefined) {
       this.#context.log.error('Processor not found', { processor: name, job });
       return false;
     }
-    pipeline.step += 1;
-    pipeline.called = { name, startedAtNs: this.#context.wallNowNs() };
-    const { step } = pipeline;
+    const call = { name, startedAtNs: this.#context.wallNowNs() };
+    pipeline.called = call;
     const given = this.#partFor(name, pipeline.output);
     if (given.length >= outputLimits.outputLimitBytes) {
       this.#context.log.warn('the output is too long, so the processor only gets the end of it', {
@@ -186,25 +166,15 @@ class ProcessorActor implements Actor<ProcessorCommand> {
         job,
       });
     }
-    const execution: ProcessedExecution = {
-      executionId: command.id,
-      jobName: job,
-      success: command.success,
-      output: given,
-      ...missingBytes(command, pipeline.output, given),
-      nodeName: command.node,
-      runStamp: command.runStamp,
-      attempt: command.attempt,
-      scheduledAtMs: command.scheduledAtMs,
-      startedAtNs: command.startedAtNs,
-      finishedAtNs: command.finishedAtNs,
-    };
+    // Another processor may have replaced the output, for example by the path of a file. Then nothing is missing.
+    const missingBytes = pipeline.output === original ? droppedBytes + original.length - given.length : 0;
+    const execution = { ...attempt, output: given, droppedBytes: missingBytes };
     const config = { ...processors[name], reporting_node: this.#config.nodeName };
     this.#context.arm(key, monoMs(this.#context.monoNow() + (processor.timeoutMs ?? outputLimits.processorMs)));
     try {
       processor.process(execution, config, (output) => {
         this.#context.enter(() => {
-          if (!this.#active.has(key) || pipeline.step !== step) return;
+          if (!this.#active.has(key) || pipeline.called !== call) return;
           if (output !== given) pipeline.output = output;
           this.#trace(pipeline, null);
           this.#advance(key, pipeline);
@@ -252,8 +222,7 @@ class ProcessorActor implements Actor<ProcessorCommand> {
     if (this.#whenIdle === null || this.#active.size > 0 || this.#waiting.length > 0) return;
     const done = this.#whenIdle;
     this.#whenIdle = null;
-    this.#flush();
-    this.#drain(() => this.#context.enter(done));
+    this.#processors.close(() => this.#context.enter(done));
   }
 }
 

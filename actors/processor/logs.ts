@@ -2,13 +2,15 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import type { StringMap } from '../../src/common/string-map.ts';
 import { FileWork } from '../../src/platform/file-work.ts';
 import { system } from '../../src/platform/system.ts';
-import { systemTimers, type Timers } from '../../src/platform/timers.ts';
+import { systemTimers } from '../../src/platform/timers.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
-import { outputFile } from '../../src/state/outputs/outputs.ts';
-import { encodeText, isForwarded, type ProcessedExecution, type Processor } from './types.ts';
+import { encodeText, outputFile } from '../../src/state/outputs/outputs.ts';
+import type { ProcessedExecution } from './protocol.ts';
+import { isForwarded, type Processor } from './types.ts';
 
 export type WriteBlock = (block: Uint8Array) => void;
 
@@ -30,12 +32,12 @@ const withGap = ({ output, droppedBytes = 0 }: ProcessedExecution): Uint8Array =
 export function createLogProcessor({ log, stdout, stderr }: LogProcessorOptions): Processor {
   return {
     process: (execution, config, done) => {
-      const { jobName, executionId, success } = execution;
+      const { job, id, success } = execution;
       const write = success ? stdout : stderr;
       // The output is written in one piece, so that the outputs of different executions don't mix.
       write(
         Buffer.concat([
-          encodeText(`----- BEGIN OUTPUT job=${jobName} execution=${executionId} -----\n`),
+          encodeText(`----- BEGIN OUTPUT job=${job} execution=${id} -----\n`),
           withGap(execution),
           encodeText('\n----- END OUTPUT -----\n'),
         ]),
@@ -49,13 +51,10 @@ export function createLogProcessor({ log, stdout, stderr }: LogProcessorOptions)
  * The processor `files` writes `<log_dir>/<execution id>.log` and stores the path of the file as the output. If the
  * file can't be written, the output itself is stored. (Dkron stores the path even then, and the output is lost.)
  */
-export function createFilesProcessor(log: Logger, timers: Timers = systemTimers): Processor {
-  const files = new FileWork(timers);
-  const write = async (
-    execution: ProcessedExecution,
-    config: Readonly<Record<string, string>>,
-  ): Promise<Uint8Array> => {
-    const path = outputFile(config, execution.executionId);
+export function createFilesProcessor(log: Logger): Processor {
+  const files = new FileWork(systemTimers);
+  const write = async (execution: ProcessedExecution, config: StringMap): Promise<Uint8Array> => {
+    const path = outputFile(config, execution.id);
     const folder = dirname(path);
     try {
       await files.run(folder, async () => {
@@ -64,7 +63,7 @@ export function createFilesProcessor(log: Logger, timers: Timers = systemTimers)
       });
     } catch (error) {
       log.error("the output can't be written to its file, so it is stored instead", {
-        job: execution.jobName,
+        job: execution.job,
         path,
         reason: error instanceof Error ? error.message : String(error),
       });
@@ -89,12 +88,6 @@ interface SyslogProcessorOptions {
   /** The socket of the system log, or null if it is unknown. Default: `/dev/log` on Linux, otherwise null. */
   readonly socket?: string | null;
 }
-
-/**
- * If this socket doesn't exist, `logger` from util-linux drops all messages and still reports success, so its existence
- * is checked first.
- */
-const defaultSocket = system.logSocket;
 
 /** The same severity, facility and tag as in Dkron, so that existing log rules still work. */
 const programArguments = ['-p', 'cron.info', '-t', '[dkron]'];
@@ -122,7 +115,7 @@ function argumentsOf(program: string): readonly string[] {
  * there is no system log, the output stays unchanged, as in Dkron.
  */
 export function createSyslogProcessor(options: SyslogProcessorOptions): Processor {
-  const { log, program = 'logger', socket = defaultSocket } = options;
+  const { log, program = 'logger', socket = system.logSocket } = options;
   return {
     process: (execution, config, done) => {
       sendToLogger({ program, socket }, withGap(execution), (failure) => {
@@ -132,7 +125,7 @@ export function createSyslogProcessor(options: SyslogProcessorOptions): Processo
           return;
         }
         log.error("the output can't be sent to the system log, so it is stored instead", {
-          job: execution.jobName,
+          job: execution.job,
           reason: failure,
         });
         done(execution.output);
@@ -147,6 +140,7 @@ function sendToLogger(
   output: Uint8Array,
   done: (failure: string | null) => void,
 ): void {
+  // Without the socket, `logger` from util-linux drops all messages and still reports success.
   if (socket !== null && !existsSync(socket)) {
     setImmediate(() => done(`${socket} does not exist`));
     return;

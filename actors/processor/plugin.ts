@@ -1,19 +1,21 @@
+import type { StringMap } from '../../src/common/string-map.ts';
 import { pluginLimits } from '../../src/executors/plugins/limits.ts';
 import type { PluginRunner, PluginSettings } from '../../src/executors/plugins/types.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
-import type { ProcessedExecution, Processor } from './types.ts';
+import type { ProcessedExecution } from './protocol.ts';
+import type { Processor } from './types.ts';
 
 export interface PluginProcessorOptions {
   readonly name: string;
   readonly settings: PluginSettings;
   readonly log: Logger;
   /** Loads the plugin. Called before the first output is processed. */
-  readonly load: (settings: PluginSettings) => Promise<PluginRunner>;
+  readonly load: () => Promise<PluginRunner>;
 }
 
 /** Returns the output as text. If the output isn't valid UTF-8, its exact bytes are added in Base64. */
-function outputOf(output: Uint8Array): Readonly<Record<string, string>> {
+function outputOf(output: Uint8Array): StringMap {
   const text = Buffer.from(output).toString();
   return Buffer.from(text).equals(output)
     ? { output: text }
@@ -28,19 +30,21 @@ const timeOf = (ns: bigint): string => new Date(Number(ns / 1_000_000n)).toISOSt
  */
 export function createPluginProcessor({ name, settings, log, load }: PluginProcessorOptions): Processor {
   let runner: Promise<PluginRunner> | null = null;
+  const logFailure = (job: string, reason: string): void =>
+    log.error('a processor failed, so the output is stored without its changes', { processor: name, job, reason });
   const call = async (
     execution: ProcessedExecution,
-    config: Readonly<Record<string, string>>,
+    config: StringMap,
     done: (output: Uint8Array) => void,
   ): Promise<void> => {
-    runner ??= load(settings);
-    const { executionId, jobName, nodeName, runStamp, attempt, scheduledAtMs, success, output } = execution;
+    runner ??= load();
+    const { job, node, runStamp, attempt, scheduledAtMs, success, output } = execution;
     const { reporting_node, ...own } = config;
     const message = {
-      job: jobName,
-      execution: executionId,
+      job,
+      execution: execution.id,
       group: String(runStamp),
-      node: nodeName,
+      node,
       reporting_node,
       attempt,
       scheduled_at: new Date(scheduledAtMs).toISOString(),
@@ -51,30 +55,20 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
       config: own,
     };
     const ended = (result: Parameters<Parameters<PluginRunner['run']>[1]['ended']>[0]): void => {
-      if (!result.success) {
-        log.error('a processor failed, so the output is stored without its changes', {
-          processor: name,
-          job: jobName,
-          reason: result.error,
-        });
-      }
+      if (!result.success) logFailure(job, result.error);
       done(result.success && result.hasOutput ? result.output : output);
     };
     // The ID of the execution already identifies the processes of the job itself, so the plugin's processes need a
     // different one.
-    const id = `${executionId}:${name}`;
+    const id = `${execution.id}:${name}`;
     const outputLimitBytes = Math.max(output.length, outputLimits.outputBytes);
-    (await runner).run({ id, jobName, scheduledAtMs, attempt, message, outputLimitBytes }, { ended });
+    (await runner).run({ id, jobName: job, scheduledAtMs, attempt, message, outputLimitBytes }, { ended });
   };
   return {
     timeoutMs: timeoutOf(settings),
     process: (execution, config, done) => {
       call(execution, config, done).catch((error: unknown) => {
-        log.error('a processor failed, so the output is stored without its changes', {
-          processor: name,
-          job: execution.jobName,
-          reason: error instanceof Error ? error.message : String(error),
-        });
+        logFailure(execution.job, error instanceof Error ? error.message : String(error));
         done(execution.output);
       });
     },

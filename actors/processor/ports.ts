@@ -4,7 +4,6 @@ import { senders } from '../../src/notifications/senders.ts';
 import { Printer } from '../../src/platform/printer.ts';
 import { systemTimers } from '../../src/platform/timers.ts';
 import type { PortsContext } from '../../src/runtime/threads/module.ts';
-import type { Logger } from '../../src/runtime/types.ts';
 import type { ProcessorConfig, ProcessorPorts } from './actor.ts';
 import { createPluginProcessor } from './plugin.ts';
 import { createProcessors } from './processors.ts';
@@ -34,48 +33,38 @@ export function openPorts(
 ): ProcessorPorts {
   const stdout = new Printer(1, { formatLostLines });
   const stderr = new Printer(2, { formatLostLines });
-  let outbox: Outbox | null = null;
-  const processors: ProcessorPorts['processors'] = (log, notifyChat) => {
-    outbox = new Outbox({
+  const print = {
+    stdout: (block: Uint8Array) => stdout.print(block),
+    stderr: (block: Uint8Array) => stderr.print(block),
+  };
+  const open: ProcessorPorts['open'] = (log, notifyChat) => {
+    const outbox = new Outbox({
       log,
       count: (name) => metrics.count(name, 1),
       timers: systemTimers,
       nowMs: () => performance.now(),
     });
-    const print = {
-      stdout: (block: Uint8Array) => stdout.print(block),
-      stderr: (block: Uint8Array) => stderr.print(block),
-    };
-    return new Map([
-      ...createProcessors({ log, ...print, outbox, senders, accounts, publicUrl, notifyChat }),
-      ...pluginProcessors(plugins, log),
-    ]);
-  };
-  return {
-    processors,
-    flush: () => {
+    const byName = new Map(createProcessors({ log, ...print, outbox, senders, accounts, publicUrl, notifyChat }));
+    for (const [name, settings] of Object.entries(plugins)) {
+      const load = async () => (await import('./plugin-runner.ts')).createProcessorRunner(settings, scripts);
+      byName.set(name, createPluginProcessor({ name, settings, log, load }));
+    }
+    const close = (done: () => void): void => {
       stdout.flush();
       stderr.flush();
-    },
-    drain: (done) => drain(outbox, done),
+      drain(outbox, done);
+    };
+    return { byName, close };
   };
+  return { open };
 }
 
-const pluginProcessors = (plugins: PluginTable, log: Logger): ReturnType<ProcessorPorts['processors']> =>
-  new Map(
-    Object.entries(plugins).map(([name, settings]) => {
-      const load = async () => (await import('./plugin-runner.ts')).createProcessorRunner(settings, scripts);
-      return [name, createPluginProcessor({ name, settings, log, load })];
-    }),
-  );
-
-function drain(outbox: Outbox | null, done: () => void): void {
+function drain(outbox: Outbox, done: () => void): void {
   let isOver = false;
   const end = (): void => {
     if (!isOver) done();
     isOver = true;
   };
   systemTimers.after(DRAIN_MS, end);
-  if (outbox === null) end();
-  else outbox.whenIdle(end);
+  outbox.whenIdle(end);
 }

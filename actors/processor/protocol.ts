@@ -2,13 +2,13 @@ import type { StringMap } from '../../src/common/string-map.ts';
 import type { ExecutionId, JobName, NodeName, Stamp, WallMs, WallNs } from '../../src/common/units.ts';
 import type { Ref } from '../../src/runtime/types.ts';
 
-/** Messages that `processor` accepts. Each contains the output of a finished attempt. */
-export type ProcessorCommand = {
-  readonly type: 'process';
+/** A finished attempt, as it is passed to processors. */
+export interface ProcessedExecution {
   readonly id: ExecutionId;
   readonly job: JobName;
   readonly node: NodeName;
   readonly success: boolean;
+  /** Identifies the launch. All its executions have the same value. */
   readonly runStamp: Stamp;
   readonly attempt: number;
   readonly scheduledAtMs: WallMs;
@@ -17,6 +17,11 @@ export type ProcessorCommand = {
   readonly output: Uint8Array;
   /** Number of bytes that are missing at the beginning of the output, because it was too long. */
   readonly droppedBytes?: number;
+}
+
+/** Messages that `processor` accepts. Each contains the output of a finished attempt. */
+export type ProcessorCommand = ProcessedExecution & {
+  readonly type: 'process';
   readonly processors: Readonly<Record<string, StringMap>>;
   readonly answerTo: Ref<ProcessorEvent>;
 };

@@ -1,4 +1,4 @@
-import { jobName, nodeName, stamp, wallNs } from '../../src/common/units.ts';
+import type { StringMap } from '../../src/common/string-map.ts';
 import { parseGoBool } from '../../src/encoding/go-text.ts';
 import type { FluentServer } from '../../src/notifications/fluent.ts';
 import { formatGoTime, GoTime } from '../../src/notifications/go-time.ts';
@@ -11,9 +11,9 @@ import { originOf, type Senders } from '../../src/notifications/senders.ts';
 import type { ElasticCluster, MailAccount, SlackTeam } from '../../src/notifications/settings.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { Recipient } from '../../src/state/notifications/recipients.ts';
-import { encodeText, isForwarded, type ProcessedExecution, type Processor } from './types.ts';
-
-type Config = Readonly<Record<string, string>>;
+import { encodeText } from '../../src/state/outputs/outputs.ts';
+import type { ProcessedExecution } from './protocol.ts';
+import { isForwarded, type Processor } from './types.ts';
 
 /** The servers and accounts that processors use to send messages. */
 export interface SendingAccounts {
@@ -66,11 +66,11 @@ const POSTPONED_MS = 5_000;
 export function createSendingProcessor(
   name: string,
   { log, outbox }: SendingOptions,
-  plan: (execution: ProcessedExecution, config: Config) => SendPlan,
+  plan: (execution: ProcessedExecution, config: StringMap) => SendPlan,
 ): Processor {
   return {
     process: (execution, config, done) => {
-      const { output, jobName: job } = execution;
+      const { output, job } = execution;
       const planned = plan(execution, config);
       if (planned === null || 'problem' in planned) {
         if (planned !== null) log.error("a processor can't be used", { processor: name, job, reason: planned.problem });
@@ -106,20 +106,20 @@ const isTrue = (text = ''): boolean => {
   return parsed.ok && parsed.value;
 };
 
-export const textOf = (output: Uint8Array): string => Buffer.from(output).toString();
+const textOf = (output: Uint8Array): string => Buffer.from(output).toString();
 
 /** Successful executions are only reported if `onSuccess` is set. */
-export const isWanted = ({ success }: ProcessedExecution, config: Config): boolean =>
+export const isWanted = ({ success }: ProcessedExecution, config: StringMap): boolean =>
   !success || isTrue(config.onSuccess);
 
 export const runOf = (execution: ProcessedExecution): NotifiedExecution => ({
-  id: execution.executionId,
-  job: jobName(execution.jobName),
-  node: nodeName(execution.nodeName),
-  runStamp: stamp(execution.runStamp),
+  id: execution.id,
+  job: execution.job,
+  node: execution.node,
+  runStamp: execution.runStamp,
   attempt: execution.attempt,
-  startedAtNs: wallNs(execution.startedAtNs),
-  finishedAtNs: wallNs(execution.finishedAtNs),
+  startedAtNs: execution.startedAtNs,
+  finishedAtNs: execution.finishedAtNs,
   outcome: execution.success ? 'success' : 'failed',
   output: textOf(execution.output),
   executions: [],
@@ -129,7 +129,7 @@ const notificationOf = (execution: ProcessedExecution): Notification =>
   execution.success ? runNotification('success', runOf(execution)) : failureNotification(runOf(execution));
 
 /** Processors don't know the job's settings, such as its time zone. */
-const labelOf = ({ jobName: title }: ProcessedExecution): JobLabel => ({ title, times: null });
+const labelOf = ({ job: title }: ProcessedExecution): JobLabel => ({ title, times: null });
 
 export function createEmailProcessor(options: SendingOptions): Processor {
   const { accounts, senders, publicUrl } = options;
@@ -164,7 +164,7 @@ export function createFluentProcessor(options: SendingOptions): Processor {
   const { accounts, senders, log } = options;
   return createSendingProcessor('fluent', options, (execution, config) => {
     const { fluent } = accounts;
-    const record = { host: execution.nodeName, job_name: execution.jobName, message: textOf(execution.output) };
+    const record = { host: execution.node, job_name: execution.job, message: textOf(execution.output) };
     const note = isForwarded(config, execution, 'fluent', log) ? null : 'Output sent to Fluent';
     const address = `fluent ${fluent.host}:${fluent.port}`;
     return { messages: [{ address, send: () => senders.fluent(fluent, record) }], note };
@@ -202,15 +202,12 @@ export function createElasticsearchProcessor(options: SendingOptions): Processor
   });
 }
 
-function elasticDocument(
-  { executionId, jobName, nodeName, success, output }: ProcessedExecution,
-  config: Config,
-): string {
+function elasticDocument({ id, job, node, success, output }: ProcessedExecution, config: StringMap): string {
   return JSON.stringify({
     '@timestamp': new Date().toISOString(),
-    job_name: jobName,
-    execution: executionId,
-    node_name: nodeName,
+    job_name: job,
+    execution: id,
+    node_name: node,
     reporting_node: config.reporting_node,
     success,
     output: textOf(output),

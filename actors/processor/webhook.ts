@@ -1,13 +1,13 @@
+import type { StringMap } from '../../src/common/string-map.ts';
 import { nodeName } from '../../src/common/units.ts';
 import { notificationJson, templateData } from '../../src/notifications/notifications.ts';
 import { originOf } from '../../src/notifications/senders.ts';
 import { headersOf } from '../../src/notifications/settings.ts';
 import { compileTemplate, TemplateError } from '../../src/notifications/template.ts';
 import { hidden } from '../../src/state/secrets/job-secrets.ts';
+import type { ProcessedExecution } from './protocol.ts';
 import { createSendingProcessor, isWanted, runOf, type SendingOptions } from './sending.ts';
-import type { ProcessedExecution, Processor } from './types.ts';
-
-type Config = Readonly<Record<string, string>>;
+import type { Processor } from './types.ts';
 
 /**
  * The processor `webhook` sends a POST request. Its body is JSON with the details of the execution, or the result of
@@ -45,7 +45,7 @@ function writtenHeaders(json: string, problems: string[]): readonly string[] {
   return [];
 }
 
-function bodyOf(execution: ProcessedExecution, config: Config, problems: string[]): string {
+function bodyOf(execution: ProcessedExecution, config: StringMap, problems: string[]): string {
   const { payload = '', reporting_node = '' } = config;
   const { success } = execution;
   const run = runOf(execution);

@@ -169,7 +169,9 @@ export class OneNode {
         };
       }
       case 'processor':
-        return { processors: () => new Map([['simulated', shouting(world)]]), flush: () => {} };
+        return {
+          open: () => ({ byName: new Map([['simulated', shouting(world)]]), close: (done: () => void) => done() }),
+        };
       case 'monitor':
         return {
           store,

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { limits, processorActor } from '../../../../actors/processor/actor.ts';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
-import type { ProcessorCommand, ProcessorEvent } from '../../../../actors/processor/protocol.ts';
-import type { ProcessedExecution, Processor } from '../../../../actors/processor/types.ts';
+import type { ProcessedExecution, ProcessorCommand, ProcessorEvent } from '../../../../actors/processor/protocol.ts';
+import type { Processor } from '../../../../actors/processor/types.ts';
 import {
   type ExecutionId,
   executionId,
@@ -72,7 +72,7 @@ function startActor(processors: Record<string, Processor>): ActorHarness<Process
   harness.start(
     processorActor,
     { nodeName: nodeName('leader') },
-    { processors: () => new Map(Object.entries(processors)), flush: () => {} },
+    { open: () => ({ byName: new Map(Object.entries(processors)), close: (done) => done() }) },
   );
   expect(harness.isReady).toBe(true);
   return harness;
@@ -94,11 +94,12 @@ describe('the output of a run', () => {
     expect(log.calls).toEqual([
       {
         execution: {
-          executionId: idOf(1),
-          jobName: 'job1',
+          id: idOf(1),
+          job: 'job1',
           success: true,
           output: bytes('hi\n'),
-          nodeName: 'n0',
+          droppedBytes: 0,
+          node: 'n0',
           runStamp: 7n,
           attempt: 1,
           scheduledAtMs: 1,
@@ -245,8 +246,10 @@ describe('output processing recorded from Dkron', () => {
       processorActor,
       { nodeName: nodeName('n0') },
       {
-        processors: (log) => createProcessors({ ...sendingOptions(log), stdout: write, stderr: write }),
-        flush: () => {},
+        open: (log) => ({
+          byName: createProcessors({ ...sendingOptions(log), stdout: write, stderr: write }),
+          close: (done) => done(),
+        }),
       },
     );
     const recordedFolder = '/tmp/golden-files';

@@ -5,7 +5,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createFilesProcessor, createLogProcessor, createSyslogProcessor } from '../../../../actors/processor/logs.ts';
 import { createPluginProcessor } from '../../../../actors/processor/plugin.ts';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
-import type { ProcessedExecution, Processor } from '../../../../actors/processor/types.ts';
+import type { ProcessedExecution } from '../../../../actors/processor/protocol.ts';
+import type { Processor } from '../../../../actors/processor/types.ts';
+import { type ExecutionId, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
 import type { PluginRunner } from '../../../../src/executors/plugins/types.ts';
 import { processorNames } from '../../../../src/state/jobs/executors.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -15,16 +17,16 @@ const bytes = (content: string): Uint8Array => Buffer.from(content);
 const text = (content: Uint8Array): string => Buffer.from(content).toString();
 
 const execution = (changes: Partial<ProcessedExecution> = {}): ProcessedExecution => ({
-  executionId: '1795244843641123576-n0',
-  jobName: 'job1',
+  id: '1795244843641123576-n0' as ExecutionId,
+  job: jobName('job1'),
   success: true,
   output: bytes('hi\n'),
-  nodeName: 'n0',
-  runStamp: 1n,
+  node: nodeName('n0'),
+  runStamp: stamp(1n),
   attempt: 1,
-  scheduledAtMs: 0,
-  startedAtNs: 1n,
-  finishedAtNs: 2n,
+  scheduledAtMs: wallMs(0),
+  startedAtNs: wallNs(1n),
+  finishedAtNs: wallNs(2n),
   ...changes,
 });
 
@@ -120,7 +122,7 @@ describe('the files processor', () => {
 
   it('the files processor writes to its folder, even if the execution ID contains slashes', async () => {
     const path = `${folder}/1-.._.._x.log`;
-    expect(await run(processor(), { log_dir: folder, forward: '0' }, { executionId: '1-../../x' })).toBe(path);
+    expect(await run(processor(), { log_dir: folder, forward: '0' }, { id: '1-../../x' as ExecutionId })).toBe(path);
     expect(readFileSync(path, 'utf8')).toBe('hi\n');
   });
 });
@@ -195,8 +197,8 @@ it('a processor plugin gets an ID of the launch that is the same for all attempt
     log: harness.context.log,
     load: async () => runner,
   });
-  expect(await run(processor, {}, { executionId: '1795244849999999999-n0', runStamp: 1795244843641123576n })).toBe(
-    'hi\n',
-  );
+  expect(
+    await run(processor, {}, { id: '1795244849999999999-n0' as ExecutionId, runStamp: stamp(1795244843641123576n) }),
+  ).toBe('hi\n');
   expect(messages).toMatchObject([{ execution: '1795244849999999999-n0', group: '1795244843641123576' }]);
 });

@@ -2,22 +2,24 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { decodeMulti, encode } from '@msgpack/msgpack';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
-import type { ProcessedExecution, Processor } from '../../../../actors/processor/types.ts';
+import type { ProcessedExecution } from '../../../../actors/processor/protocol.ts';
+import type { Processor } from '../../../../actors/processor/types.ts';
+import { type ExecutionId, jobName, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
 import { sendFluent } from '../../../../src/notifications/fluent.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { RecordingSenders, sendingOptions } from '../../../support/fakes/sending.ts';
 
 const failed: ProcessedExecution = {
-  executionId: '1795244843641123576-n0',
-  jobName: 'job1',
+  id: '1795244843641123576-n0' as ExecutionId,
+  job: jobName('job1'),
   success: false,
   output: Buffer.from('exit status 1\n<no>\n'),
-  nodeName: 'n0',
-  runStamp: 1_795_244_843_641_123_576n,
+  node: nodeName('n0'),
+  runStamp: stamp(1_795_244_843_641_123_576n),
   attempt: 1,
-  scheduledAtMs: 1_795_244_843_641,
-  startedAtNs: 1_795_244_843_641_123_576n,
-  finishedAtNs: 1_795_244_844_641_123_576n,
+  scheduledAtMs: wallMs(1_795_244_843_641),
+  startedAtNs: wallNs(1_795_244_843_641_123_576n),
+  finishedAtNs: wallNs(1_795_244_844_641_123_576n),
 };
 
 let harness: ActorHarness<never>;
