@@ -121,6 +121,10 @@ export class RunsWithoutNodes {
     if (this.#jobs.has(job) && !this.#work.nodesChanged(nowMs, job)) this.#jobs.delete(job);
   }
 
+  jobRenamed(from: JobName, to: JobName): void {
+    if (this.#jobs.delete(from)) this.#jobs.add(to);
+  }
+
   clear(): void {
     this.#jobs.clear();
   }

@@ -268,6 +268,7 @@ export class Placement {
   jobRenamed(from: JobName, to: JobName): void {
     this.#work.jobRenamed(from, to);
     this.#queued.jobRenamed(from, to);
+    this.#heldUp.jobRenamed(from, to);
     this.#rules.jobDeleted(from);
   }
 
