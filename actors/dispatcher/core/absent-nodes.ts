@@ -39,7 +39,7 @@ export function nodeUntilMs(now: Now, { work, late, needsItsNode }: WaitingWorkI
 }
 
 /**
- * Selects the scheduled runes that must not start any more, and returns their stamps. There are two kinds:
+ * Selects the scheduled runs that must not start any more, and returns their stamps. There are two kinds:
  *
  * - Many launches of a job may have been due while a node was absent. Only the latest of them run, and the job's
  *   `catchup` setting limits their number. Launches that already had to wait for something else were accepted before,
@@ -119,6 +119,10 @@ export class RunsWithoutNodes {
   /** Called when an execution has ended. Work that waits for offline nodes may now be all that is left of its run. */
   executionEnded(nowMs: MonoMs, job: JobName): void {
     if (this.#jobs.has(job) && !this.#work.nodesChanged(nowMs, job)) this.#jobs.delete(job);
+  }
+
+  jobRenamed(from: JobName, to: JobName): void {
+    if (this.#jobs.delete(from)) this.#jobs.add(to);
   }
 
   clear(): void {
