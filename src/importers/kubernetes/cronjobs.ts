@@ -43,8 +43,7 @@ function jobNameOf(id: string): string {
     : `${namespace}-${name}`;
 }
 
-/** Default of `backoffLimit`. */
-const defaultRetries = 6;
+const defaultBackoffLimit = 6;
 /** Kubernetes starts a missed run however late it is, so the window is longer than any usual outage. */
 const longWindow = '720h';
 
@@ -58,16 +57,16 @@ function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJ
   const timing = scheduleOf(spec);
   const template = templateOf(job.at('template'));
   refuseSeveralPods(job);
-  const retries = job.at('backoffLimit').count() ?? defaultRetries;
+  const backoffLimit = job.at('backoffLimit').count() ?? defaultBackoffLimit;
   const deadline = job.at('activeDeadlineSeconds').count();
-  if (deadline !== null && retries > 0)
+  if (deadline !== null && backoffLimit > 0)
     throw new Refusal(
       'its activeDeadlineSeconds limits all attempts together, but a timeout applies to each: set backoffLimit to 0, or move the deadline into the spec of the pod',
     );
   const window = spec.at('startingDeadlineSeconds').count();
   if (window === 0)
     throw new Refusal('Kubernetes never starts it, because startingDeadlineSeconds is 0: set "suspend" instead');
-  if (retries > 0) checkRestarts(job.at('template', 'spec'));
+  const retries = retriesOf(job.at('template', 'spec'), backoffLimit);
   const successes = spec.at('successfulJobsHistoryLimit').count() ?? 3;
   const failures = spec.at('failedJobsHistoryLimit').count() ?? 1;
   const labels = cronJob.at('metadata', 'labels');
@@ -166,9 +165,19 @@ function concurrencyOf(policy: TrackedValue, deadlineSeconds: number | null): st
   );
 }
 
+/** With `OnFailure`, the Job fails as soon as the restarts reach the limit, so the last restart is no full attempt. */
+function retriesOf(pod: TrackedValue, backoffLimit: number): number {
+  const policy = pod.at('restartPolicy').text();
+  if (policy !== 'Never' && policy !== 'OnFailure')
+    throw new Refusal('Kubernetes rejects it, because its pod has no valid restartPolicy: set Never or OnFailure');
+  if (policy === 'Never') return backoffLimit;
+  if (backoffLimit > 0) checkRestarts(pod);
+  pod.note('with OnFailure, Kubernetes deletes the pod when its last restart begins, so Carillon omits this attempt');
+  return Math.max(0, backoffLimit - 1);
+}
+
 /** With `OnFailure`, Kubernetes only restarts the failed container. In Carillon, each retry gets a new pod. */
 function checkRestarts(pod: TrackedValue): void {
-  if (pod.at('restartPolicy').text() !== 'OnFailure') return;
   const containers = [...pod.at('initContainers').items(), ...pod.at('containers').items()];
   if (containers.filter((one) => one.at('restartPolicy').text() !== 'Always').length > 1)
     throw new Refusal(

@@ -25,7 +25,7 @@ spec:
       backoffLimit: 2
       template:
         spec:
-          restartPolicy: OnFailure
+          restartPolicy: Never
           containers:
             - name: backup
               image: postgres:17
@@ -154,6 +154,17 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
   });
 
   it.each([
+    ['', 5],
+    ['backoffLimit: 3', 2],
+    ['backoffLimit: 1', undefined],
+    ['backoffLimit: 0', undefined],
+  ])('with OnFailure and %j, omits the restart that Kubernetes stops', async (limit, retries) => {
+    const { jobs, error } = await imported(simple('a', '', limit).replace('Never', 'OnFailure'));
+    expect(jobs.map((job) => job.retries)).toEqual([retries]);
+    expect(error).toContain('Carillon omits this attempt');
+  });
+
+  it.each([
     ['OnFailure', 'volumes: [{ name: v, emptyDir: {} }]', 1, /each retry gets a new pod/],
     ['OnFailure', 'initContainers: [{ name: i, image: i }]', 0, /would also repeat the other containers/],
     ['OnFailure', 'initContainers: [{ name: i, image: i, restartPolicy: Always }]', 1, /^(?!.*retry)/s],
@@ -208,6 +219,8 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
     ['a deadline of 0', simple('a', 'startingDeadlineSeconds: 0'), /Kubernetes never starts it/],
     ['a pending deletion', simple('a, deletionTimestamp: "2026-01-01T00:00:00Z"'), /it is being deleted/],
     ['an owner', simple('a, ownerReferences: [{ kind: Backup, name: b }]'), /another object owns it/],
+    ['no restart policy', simple('a').replace('restartPolicy: Never,', ''), /no valid restartPolicy/],
+    ['endless restarts', simple('a').replace('Never', 'Always'), /no valid restartPolicy/],
     ['no pods', simple('a', '', 'parallelism: 0'), /it starts no pods/],
     ['a key at the wrong level', simple('a', 'backoffLimit: 0'), /no counterpart for spec.backoffLimit/],
     ['a misspelled policy', simple('a', 'concurrencyPolicy: Forbidden'), /must be Allow, Forbid or Replace/],
