@@ -27,9 +27,10 @@ export function readPlace(job: TrackedValue, host: string): Place {
     .every(Boolean);
   const isSelected = job.at('nodesSelectedByDefault').flag(true);
   job.at('excludeFilterUncheck').harmless('it only affects the form in Rundeck');
-  if (/\$\{/.test(filter + excluded))
+  const [variable] = /\$\{[^}]*\}?/.exec(`${filter} ${excluded}`) ?? [];
+  if (variable !== undefined)
     throw new Refusal(
-      'its nodes depend on an option, but the tags of a job are fixed: write the nodes into the filter',
+      `its nodes depend on ${variable}, but the tags of a job are fixed: write the nodes into the filter`,
     );
   if (!hasPrecedence && filters.at('exclude').isSet)
     throw new Refusal('its included nodes take precedence over the excluded ones: write a single filter');

@@ -1,7 +1,7 @@
 import { hasBashSyntax } from '../cronicle/script-config.ts';
 import { shellQuoted } from '../crontab/foreign-bytes.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
-import { hasReference, hasRemovedQuotes, type Variables } from './variables.ts';
+import { hasReference, hasRemovedQuotes, refuseUnknownReference, type Variables } from './variables.ts';
 
 /** A step of a job, as a text for `/bin/sh`. */
 export interface Step {
@@ -39,6 +39,7 @@ function commandOf(step: TrackedValue, variables: Variables): string {
   if (exec.trim() === '') return scriptCommand(step, script, file, variables);
   if (exec.trim().includes('\n'))
     throw new Refusal('a command has several lines, which Rundeck joins to a single one: make it a script step');
+  refuseUnknownReference(exec);
   const command = variables.command(exec.trim());
   if (windowsShell.test(command) && variables.exports(command, false).length > 0)
     throw new Refusal(

@@ -45,6 +45,17 @@ function refuseScriptToken(command: string): void {
     throw new Refusal(`a command contains ${found[0]}, which Rundeck only replaces in scripts: write \${${found[1]}}`);
 }
 
+const knownReference = new RegExp(`^${reference.source}$`);
+
+/** In a command step, Rundeck 5.2 and later remove unknown references, even `${HOME}`. Rundeck 5.0 keeps them. */
+export function refuseUnknownReference(command: string): void {
+  const found = command.match(/\$\{[^\s}]+\}/g)?.find((one) => !knownReference.test(one));
+  if (found !== undefined)
+    throw new Refusal(
+      `a command contains ${found}, which newer releases of Rundeck do not pass to the shell: write the variable without braces, or make it a script step`,
+    );
+}
+
 /** A value in these places would become part of the code of another program. */
 const beforeCode =
   /(?:^|[\s/])(?:eval|(?:(?:ba|da|k|z)?sh|su|python[\d.]*|perl|ruby|node)\s(?:[^;|&]*\s)?-\w*[ce])\s+$/;

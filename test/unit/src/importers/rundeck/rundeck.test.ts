@@ -278,9 +278,17 @@ describe('options of Rundeck', () => {
     [{ script: '$Name = "@option.db@"\nRestart-Service $Name' }, 'for Windows'],
     [{ exec: 'grep "a b" log' }, 'removes the quotes'],
     [{ exec: 'dump @option.db@' }, 'only replaces in scripts'],
+    [{ exec: 'du ${HOME}/cache' }, 'contains ${HOME}, which newer releases'],
+    [{ exec: 'du ${option.db}/${PART:-all}' }, 'contains ${PART:-all}'],
+    [{ exec: 'ls', errorhandler: { exec: 'echo ${USER}' } }, 'contains ${USER}'],
     [{ exec: 'ls', retries: 3 }, 'no counterpart for sequence.commands[1].retries'],
   ])('refuses %j', async (step, reason) => {
     expect(await importJob([step])).toMatchObject(refusal(reason));
+  });
+
+  it.each([{ exec: 'du $HOME/cache' }, { script: 'du ${HOME}/cache' }])('keeps the variable in %j', async (step) => {
+    const { jobs } = await importJob([step]);
+    expect(jobs[0].executor_config.command).toContain(step.exec ?? step.script);
   });
 
   it.each([
@@ -400,7 +408,8 @@ describe('nodes of Rundeck', () => {
   });
 
   it.each([
-    [{ filter: '${option.db}' }, {}, 'depend on an option'],
+    [{ filter: '${option.db}' }, {}, 'depend on ${option.db}'],
+    [{ filter: 'tags: ${globals.region}' }, {}, 'depend on ${globals.region}'],
     [{ filter: '.*' }, { orchestrator: { type: 'subset' } }, 'an orchestrator'],
     [{ filter: '.*' }, { nodesSelectedByDefault: false }, 'users choose its nodes'],
     [{}, { notification: { onfailure: { plugin: { type: 'Slack' } } } }, 'notifies through a plugin'],
