@@ -73,6 +73,7 @@ async function moveFleetAndBack(host: CronHost, commands: string): Promise<void>
       terminal.type('y\r');
     }
     expect((await terminal.ended).code, terminal.written).toBe(0);
+    expect(terminal.written).toMatch(/30 2 \* \* \* +At 02:30, every day .* Next: /);
     expect(terminal.written).toContain('2 lines of 1 host moved to Carillon');
     expect(terminal.written).toContain('2 lines of 1 host returned to cron');
   });
