@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { chownSync, copyFileSync, mkdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
@@ -52,12 +52,13 @@ describe.runIf(canSquash)('a job whose working directory only its user may enter
   });
 });
 
-const unprivileged = ['setpriv', `--reuid=${nobodyId}`, `--regid=${nobodyId}`, '--clear-groups'];
+/** The clone or Node.js may be in the home directory of root, so the user gets the right to read all files. */
+const readsAll = ['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'];
+const unprivileged = ['setpriv', `--reuid=${nobodyId}`, `--regid=${nobodyId}`, '--clear-groups', ...readsAll];
 /** Runs the node as the user `nobody`, who becomes the owner of the node's folder. */
 const asNobody = ['sh', '-c', `chown ${nobodyId}:${nobodyId} . && exec ${unprivileged.join(' ')} "$@"`, 'sh'];
-const program = resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');
 const canRunAsNobody =
-  process.getuid?.() === 0 && spawnSync('setpriv', [...unprivileged.slice(1), 'test', '-r', program]).status === 0;
+  process.getuid?.() === 0 && spawnSync('setpriv', [...unprivileged.slice(1), process.execPath, '-v']).status === 0;
 
 describe.runIf(canRunAsNobody)('an agent that does not run as root', () => {
   it('an agent without root privileges runs jobs whose `su` names its own user and group, but no jobs of other users', async () => {
