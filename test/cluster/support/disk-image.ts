@@ -82,7 +82,8 @@ export class DiskImage {
 
   dispose(): void {
     this.unmount();
-    run('umount', this.#folder);
+    // Only the disk must be released at once. Another process may still be using the folder around it.
+    run('umount', '--lazy', this.#folder);
     rmSync(this.#folder, { recursive: true });
   }
 
