@@ -3,6 +3,7 @@ import path from 'node:path';
 import type { Plugin } from 'vite';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { moduleCacheFolder } from './test/runner/module-cache.mjs';
 import { chooseSeed } from './test/runner/seed.mjs';
 import { notInSample, testFiles } from './test/runner/test-files.mjs';
 import { isSample } from './test/support/sample.ts';
@@ -93,7 +94,7 @@ export default defineConfig({
       return { extends: true, plugins, test: { name, include, ...options } };
     }),
     // All projects, and later runs, share the transformed modules.
-    experimental: { fsModuleCache: true },
+    experimental: { fsModuleCache: true, fsModuleCachePath: moduleCacheFolder(import.meta.dirname) },
     setupFiles: ['test/support/processor-time.ts', 'test/support/seed-properties.ts'],
     testTimeout: 30_000,
     hookTimeout: 60_000,

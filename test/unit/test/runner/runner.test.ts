@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, unlinkSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { moduleCacheFolder } from '../../../runner/module-cache.mjs';
 import { row } from '../../../runner/results.mjs';
 import { guarantees, mutantFolder } from '../../../runner/test-files.mjs';
 import { repository } from '../../../support/repository/source-tree.ts';
@@ -87,6 +88,26 @@ describe('npm test', { timeout: 120_000 }, () => {
 
   it('rejects a seed that is not a number', () => {
     expect(npmTest('--seed', 'x')).toMatchObject({ status: 1, stdout: expect.stringContaining("digits, not 'x'") });
+  });
+
+  it('leaves the cached modules of other test runs alone after packages were installed', () => {
+    const modules = path.join(project.path, 'node_modules');
+    unlinkSync(modules);
+    mkdirSync(modules);
+    symlinkSync(path.join(repository, 'node_modules/vitest'), path.join(modules, 'vitest'));
+    project.write(
+      'vitest.config.mjs',
+      `import { moduleCacheFolder } from './test/runner/module-cache.mjs';
+      const experimental = { fsModuleCache: true, fsModuleCachePath: moduleCacheFolder(import.meta.dirname) };
+      export default { test: { globals: true, experimental } };`,
+    );
+    writeTest('test/unit/a.test.ts', 0);
+    project.write('node_modules/.package-lock.json', '{"packages":{}}');
+    expect(npmTest().status).toBe(0);
+    const folder = moduleCacheFolder(project.path);
+    const cached = readdirSync(folder);
+    project.write('node_modules/.package-lock.json', '{"packages":{"other":{}}}');
+    expect([npmTest().status, readdirSync(folder)]).toEqual([0, cached]);
   });
 
   it('gives its seed to all properties', () => {
