@@ -310,7 +310,7 @@ class ApiActor implements Actor<ApiCommand> {
     });
     this.#timers = new Timers(context);
     this.#access = new TokenRequirement(context, this.#state.access, config, ports.newSecret);
-    this.#proposer = new Proposer(context, config.nodeName, { mayForward: true });
+    this.#proposer = new Proposer(context, config.nodeName, { mayForward: true, state: this.#state });
     this.#consistency = new Consistency(context, this.#timers, this.#appliedIndex);
     this.#cluster = new KnownCluster(
       context,

@@ -43,7 +43,7 @@ class FleetActor implements Actor<FleetCommand> {
   constructor(context: Context<FleetCommand>, { nodeName }: FleetConfig, ports: FleetPorts) {
     this.#context = context;
     this.#reader = new StateReader(ports.store.open('state', 'read'));
-    this.#proposer = new Proposer(context, nodeName, { mayForward: true });
+    this.#proposer = new Proposer(context, nodeName, { mayForward: true, state: this.#reader });
     this.#fleet = new Fleet({
       context,
       nodeName,

@@ -1,9 +1,12 @@
 import { type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { type Context, localRef, type Ref } from '../../src/runtime/types.ts';
+import { hasNoRules } from '../../src/state/machine/command-levels.ts';
 import type { CommandResult, Origin } from '../../src/state/machine/command-results.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { encodeEntry, levelOf, rowOf } from '../../src/state/machine/log-entries.ts';
+import type { TableReader } from '../../src/state/machine/overlay.ts';
+import { EMPTY_META } from '../../src/state/machine/state-meta.ts';
 import type { DispatcherCommand, ManualRun } from '../dispatcher/protocol.ts';
 import type { ProposalApplied } from '../state/protocol.ts';
 import type { LeadershipEvent, LogCommand, LogRefusal, RefusalReason } from './protocol.ts';
@@ -48,6 +51,11 @@ interface ProposerOptions {
    * if the proposer belongs to the leader: its commands are only valid as long as that leader leads.
    */
   readonly mayForward: boolean;
+  /**
+   * If the state is given, commands wait until a new cluster has adopted its first rules, as they wait for a leader. A
+   * job that was saved before would have no ID.
+   */
+  readonly state?: Pick<TableReader, 'single'>;
 }
 
 /** After this time without a reply, the outcome of a command is reported as unknown. */
@@ -77,6 +85,8 @@ export class Proposer {
   readonly #context: ProposerContext;
   readonly #node: NodeName;
   readonly #mayForward: boolean;
+  /** Null once the cluster has rules. */
+  #newState: Pick<TableReader, 'single'> | null;
   /** The last known leader, even if it no longer leads. */
   #leader: { readonly term: number; readonly leader: NodeName } | null = null;
   #isLeaderless = true;
@@ -101,6 +111,7 @@ export class Proposer {
   constructor(context: ProposerContext, node: NodeName, options: ProposerOptions = { mayForward: false }) {
     this.#context = context;
     this.#mayForward = options.mayForward;
+    this.#newState = options.state ?? null;
     this.#node = node;
     this.#epoch = context.wallNow() * 1024 + context.random.below(1024);
     this.#sequence = context.random.below(2 ** 30);
@@ -281,7 +292,15 @@ export class Proposer {
     pending.sendCount += 1;
     pending.sentAtMs = this.#context.monoNow();
     pending.isWaiting = false;
-    if (!pending.send()) this.#refused(pending, sequence, 'not_leader');
+    if (this.#awaitsRules() || !pending.send()) this.#refused(pending, sequence, 'not_leader');
+  }
+
+  #awaitsRules(): boolean {
+    const state = this.#newState;
+    if (state === null) return false;
+    if (hasNoRules((state.single('counters') ?? EMPTY_META).origin, state.single('ruleLevel') ?? 0)) return true;
+    this.#newState = null;
+    return false;
   }
 
   /**

@@ -27,7 +27,7 @@ const RANDOM_LOGS_PER_SEED = 100;
 const RANDOM_ENTRIES = 250;
 
 /** The logs for `previous-rules.test.ts` and `upgrade.test.ts`. Each of them has shown a difference. */
-const recordedSeeds = [3, 10, 17, 37, 53, 55, 131];
+const recordedSeeds = [3, 10, 17, 37, 53, 55, 131, 4];
 
 function entriesOf(storm: Storm | FleetStorm): Entries {
   storm.run();

@@ -14,6 +14,7 @@ import {
 import { pooledText } from '../../encoding/msgpack.ts';
 import type { Store, StoreWrite } from '../../store/port.ts';
 import type { JobDefinition } from '../jobs/records.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { keyText, singleKey } from '../machine/keys.ts';
 import { Overlay } from '../machine/overlay.ts';
 import type { StateMeta } from '../machine/state-meta.ts';
@@ -174,10 +175,13 @@ class Step {
         .put(name, minutes.map((stats) => ({ ...stats, skipped: 0, missed: 0 })).reduce(withMinute, []));
   }
 
-  /** Releases before 0.5 don't store the permanent IDs of jobs. */
+  /**
+   * Releases before 0.5 don't store the permanent IDs of jobs. In a state of the previous release, only the log may use
+   * up stamps, because servers of that release apply it too.
+   */
   #identify(name: JobName): void {
     const ids = this.#overlay.table('jobIds');
-    if (ids.get(name) !== undefined) return;
+    if (ids.get(name) !== undefined || (this.#reader.single('ruleLevel') ?? 0) >= oldestLevel) return;
     this.#meta = { ...this.#meta, lastStamp: stamp(this.#meta.lastStamp + 1n) };
     ids.put(name, idOfStamp(this.#meta.lastStamp));
   }

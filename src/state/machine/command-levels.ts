@@ -18,3 +18,6 @@ export const release07Level = 9;
  */
 export const hasUnknownRules = (origin: number | null, ruleLevel: number): boolean =>
   origin !== 0 && ruleLevel < oldestLevel;
+
+/** Whether the cluster is new, and its first leader hasn't adopted any rules yet. */
+export const hasNoRules = (origin: number | null, ruleLevel: number): boolean => origin === 0 && ruleLevel === 0;

@@ -16,6 +16,7 @@ import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
 import { settingCommands } from '../settings/commands.ts';
 import { variableCommands } from '../variables/commands.ts';
+import { release07Level } from './command-levels.ts';
 import { DONE } from './command-results.ts';
 import { command } from './command-row.ts';
 
@@ -57,11 +58,11 @@ export const commands = {
     isRequested: false,
     apply(ledger, { level }) {
       ledger.adoptRules(level);
+      if (level >= release07Level) ledger.identifyRemainingJobs();
       return DONE;
     },
   }),
-  /** Earlier releases have converted their data with these commands. Their logs can still contain them. */
-  recordPastResults: command({ code: 48, fields: record({}), purpose: 'end', isRequested: false, apply: () => DONE }),
+  /** Earlier releases have converted their data with this command. Their logs can still contain it. */
   continueBackfill: command({ code: 46, fields: record({}), purpose: 'end', isRequested: false, apply: () => DONE }),
 
   ...jobCommands,

@@ -3,10 +3,12 @@ import type { StringMap } from '../../common/string-map.ts';
 import {
   idOfStamp,
   type JobName,
+  jobName,
   type Stamp,
   stamp,
   type WallMs,
   type WallNs,
+  wallMs,
   wallNs,
   wallNsOf,
 } from '../../common/units.ts';
@@ -28,7 +30,7 @@ import { RunLedger } from '../runs/run-ledger.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { findVariables, withGivenVariables, withVariables } from '../variables/variables.ts';
-import { hasUnknownRules, release07Level } from './command-levels.ts';
+import { hasNoRules, hasUnknownRules, release07Level } from './command-levels.ts';
 import type { CommandResult } from './command-results.ts';
 import { stateMachineLimits } from './limits.ts';
 import { Overlay, type OverlayChanges, type OverlayTable, type RecordChange, type TableReader } from './overlay.ts';
@@ -244,12 +246,21 @@ export class Ledger {
   }
 
   /**
-   * Gives a job its permanent ID, unless it has one. `former` is its ID if it was deleted and is restored now.
+   * Gives a job its permanent ID, unless it has one. `former` is its ID if it was deleted and is restored now. A job
+   * that release 0.6 has accepted before the cluster had rules only gets its ID from the command `identifyJobs`.
    */
   identifyJob(name: JobName, nowMs: WallMs, former?: string): void {
     const ids = this.overlay.table('jobIds');
-    if (ids.get(name) !== undefined) return;
+    if (hasNoRules(this.#origin, this.#ruleLevel) || ids.get(name) !== undefined) return;
     ids.put(name, former ?? idOfStamp(this.allotStamp(wallNsOf(nowMs))));
+  }
+
+  /** Completes the work of `identifyJobs`, if the leaders of release 0.6 haven't. */
+  identifyRemainingJobs(): void {
+    this.#progress.visit('', (name) => {
+      this.identifyJob(jobName(name), wallMs(0));
+      return true;
+    });
   }
 
   /** Returns the current name of a job that was renamed, and otherwise the name itself. */

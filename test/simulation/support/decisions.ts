@@ -6,11 +6,12 @@ import type { Reason } from '../../../src/state/runs/reasons.ts';
 import type { MemoryStore } from '../../support/fakes/memory-store.ts';
 import { type Applied, type Entries, Replica } from './replica.ts';
 
-/** The names that fields have in the code of the previous release, and in this one. */
+/** The names that fields and commands have in the code of the previous release, and in this one. */
 const currentNames: Readonly<Record<string, string>> = {
   group: 'runStamp',
   openLaunches: 'openRuns',
   launchesWaiting: 'runsWaiting',
+  recordPastResults: 'identifyJobs',
 };
 
 /** The fields of results, changes, jobs and reruns that show what was decided. */
@@ -52,7 +53,7 @@ export function decisionsOf({ reader, index }: Replica, applied: Applied | null)
   const changes = applied.changes.filter((change) => !('dropped' in change) && change.type !== 'problemChanged');
   const jobs = index % ENTRIES_PER_STATE === 0 ? reader.jobsAfter('', Number.MAX_SAFE_INTEGER) : [];
   const state = jobs.length === 0 ? [] : [...jobs, ...reader.list('reruns'), ...reader.list('work')];
-  const stamps = `${command.type}, last stamp ${reader.meta().lastStamp}`;
+  const stamps = `${currentNames[command.type] ?? command.type}, last stamp ${reader.meta().lastStamp}`;
   return [stamps, ...[result, ...changes, ...state].map(describe)];
 }
 

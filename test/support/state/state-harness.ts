@@ -18,7 +18,7 @@ import { applyCommand } from '../../../src/state/machine/apply.ts';
 import { encodeChanges } from '../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import { verifyingReader } from '../../../src/state/machine/checksums.ts';
-import { commandLevel } from '../../../src/state/machine/command-levels.ts';
+import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult, Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { needsConversion } from '../../../src/state/machine/keys.ts';
@@ -78,13 +78,17 @@ export class StateHarness {
   #index: number;
   #sequence: number;
 
-  /** `store` can contain the state of an earlier harness, or of an earlier release. */
+  /** `store` can contain the state of an earlier harness, or of an earlier release. An empty one gets the previous rules. */
   constructor(store = new MemoryStore()) {
     this.store = store;
     while (needsConversion(store)) store.publish(convertNext(store, 1).writes);
     this.reader = new StateReader(store);
     this.#ledger = new Ledger(verifyingReader(this.store));
     this.#index = this.reader.appliedIndex();
+    if (this.#index === 0) {
+      this.#ledger.adoptRules(oldestLevel);
+      store.publish(stateWrites(this.#ledger.drain(), logIndex(0)));
+    }
     // Commands with the numbers of earlier ones would count as repetitions.
     this.#sequence = this.#index;
   }

@@ -6,7 +6,10 @@ import { jobName, logIndex, nodeName, term, wallNs } from '../../../../src/commo
 import type { Command } from '../../../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
 import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
+import { MemoryStore } from '../../../support/fakes/memory-store.ts';
+import { StateHarness } from '../../../support/state/state-harness.ts';
 
 type Accepts = ProposalApplied | LogRefusal;
 type Propose = Extract<LogCommand, { type: 'propose' }>;
@@ -18,6 +21,7 @@ describe('a proposer', () => {
   let proposer: Proposer;
   let outcomes: ProposalOutcome[];
   let mayForward = false;
+  let state: StateReader | undefined;
 
   const start = (): void => {
     owner = new ActorHarness<Accepts>('api');
@@ -26,7 +30,7 @@ describe('a proposer', () => {
       {
         mailbox: { capacity: 1, overflow: { policy: 'credit' } },
         start: (context) => {
-          proposer = new Proposer(context, nodeName('n0'), { mayForward });
+          proposer = new Proposer(context, nodeName('n0'), { mayForward, ...(state && { state }) });
           return { receive: (message) => proposer.receive(message), timer: (key) => void proposer.timer(key) };
         },
       },
@@ -36,7 +40,7 @@ describe('a proposer', () => {
   };
 
   beforeEach(() => {
-    mayForward = false;
+    [mayForward, state] = [false, undefined];
     start();
   });
 
@@ -128,6 +132,18 @@ describe('a proposer', () => {
     for (const each of again) refuse(each);
     owner.advance(31_000);
     expect(outcomes).toEqual([{ type: 'unknown' }]);
+  });
+
+  it('in a new cluster, only sends a command once the first rules are adopted', () => {
+    const store = new MemoryStore();
+    [mayForward, state] = [true, new StateReader(store)];
+    start();
+    propose();
+    owner.advance(1_000);
+    expect([sent(), outcomes]).toEqual([[], []]);
+    new StateHarness(store).adoptRules();
+    owner.advance(100);
+    expect(sent()).toHaveLength(1);
   });
 
   it('if the leader rejects a command because a server has an old release, repeats it, but gives up if this node knows of such a server too', () => {

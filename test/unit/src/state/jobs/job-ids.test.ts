@@ -1,20 +1,21 @@
 import { expect, it } from 'vitest';
-import { readReleased } from '../../../../support/state/released-records.ts';
-import { StateHarness } from '../../../../support/state/state-harness.ts';
+import { nodeName } from '../../../../../src/common/units.ts';
+import { commandLevel, oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
+import type { Command } from '../../../../../src/state/machine/commands.ts';
+import { encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
+import { Replica } from '../../../../simulation/support/replica.ts';
+import { submitted, T0 } from '../../../../support/state/state-harness.ts';
 
-const idOf = ({ reader }: StateHarness, name: string): string | undefined => reader.get('jobIds', name);
-
-it('a job keeps its permanent ID when it changes, and a new job with its name gets another one', () => {
-  // The first release has no IDs, so the conversion assigns them.
-  const harness = new StateHarness(readReleased('released-records.txt').store);
-  harness.setJob('a');
-  const ids = ['old', 'a'].map((name) => idOf(harness, name));
-  expect(new Set(ids).size).toBe(2);
-  for (const id of ids) expect(id).toMatch(/^[0-9a-z]{12}$/);
-  harness.setJob('a', { owner: 'ann' });
-  expect(idOf(harness, 'a')).toBe(ids[1]);
-  harness.apply({ type: 'deleteJob', name: harness.job('a').name });
-  expect(idOf(harness, 'a')).toBeUndefined();
-  harness.setJob('a');
-  expect(idOf(harness, 'a')).not.toBe(ids[1]);
+it.each<Command>([
+  { type: 'identifyJobs', after: '', nowMs: T0 },
+  { type: 'adoptRules', level: commandLevel },
+])('gives IDs to the jobs that release 0.6 has saved before it had rules, with $type', (last) => {
+  const replica = new Replica();
+  const apply = (command: Command) =>
+    replica.apply(encodeEntry({ node: nodeName('s0'), actor: 'api', epoch: 1, sequence: replica.index + 1 }, command));
+  for (const name of ['a', 'b']) apply({ type: 'setJob', nowMs: T0, job: submitted(name), next: null });
+  apply({ type: 'adoptRules', level: oldestLevel });
+  expect(replica.reader.list('jobIds')).toEqual([]);
+  apply(last);
+  expect(new Set(replica.reader.list('jobIds')).size).toBe(2);
 });

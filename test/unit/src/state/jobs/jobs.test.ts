@@ -93,12 +93,13 @@ describe('deleting a job', () => {
     harness.launch('parent', 10, []);
     harness.apply({ type: 'deleteJob', name: jobName('child') });
     harness.apply({ type: 'deleteJob', name: jobName('parent') });
+    const singles = 3;
     const remembered = 5;
     const minutesOfAllJobs = 1;
     const outcomes = harness.reader.list('history').length + harness.reader.list('historyCleanup').length;
     // The problem of the missed run, its job, two entries in the index, and the number of resolved problems.
     const resolvedProblem = 5;
-    expect(harness.store.size).toBe(2 + remembered + minutesOfAllJobs + outcomes + resolvedProblem);
+    expect(harness.store.size).toBe(singles + remembered + minutesOfAllJobs + outcomes + resolvedProblem);
     expect(harness.reader.list('history', 'parent\0')).toHaveLength(1);
   });
 });

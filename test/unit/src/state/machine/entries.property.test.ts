@@ -326,7 +326,7 @@ describe('log entries', () => {
       deleteWebhook: 45,
       continueBackfill: 46,
       adoptRules: 47,
-      recordPastResults: 48,
+      identifyJobs: 48,
       beginCrontabSwitch: 49,
       endCrontabSwitch: 50,
       renameJob: 60,

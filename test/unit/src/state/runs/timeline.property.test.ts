@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { jobName, logIndex, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { currentName } from '../../../../../src/state/jobs/former-names.ts';
 import { applyCommand } from '../../../../../src/state/machine/apply.ts';
+import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
@@ -102,6 +103,7 @@ class World extends StateHarness {
 function applyInBatches(commands: readonly Command[], size: number): MemoryStore {
   const store = new MemoryStore();
   const ledger = new Ledger(new StateReader(store));
+  ledger.adoptRules(oldestLevel);
   for (const [at, command] of commands.entries()) {
     const index = logIndex(at + 1);
     applyCommand(ledger, index, { node: NODE, actor: 'api', epoch: 1, sequence: index }, command, []);
