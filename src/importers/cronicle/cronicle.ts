@@ -185,13 +185,6 @@ function afterOf(event: TrackedValue, { events }: Export): JsonObject | null {
   return { jobs: parents.map((parent) => parent.id), when: 'any', on: first.on };
 }
 
-/** How Cronicle chooses one of several servers, and the corresponding `placement`. */
-const placements: ReadonlyMap<string, string> = new Map([
-  ['round_robin', 'round_robin'],
-  ['least_cpu', 'least_loaded'],
-  ['least_mem', 'least_loaded'],
-]);
-
 function placeOf(event: TrackedValue, { groups, servers }: Export): JsonObject {
   const target = event.at('target').text();
   const isOnAll = event.at('multiplex').flag();
@@ -208,11 +201,11 @@ function placeOf(event: TrackedValue, { groups, servers }: Export): JsonObject {
   if (isOnAll && isStaggered)
     throw new Refusal('its servers start it at different times: remove the stagger, and set "rollout" in the job');
   if (isOnAll) return { tags: { group: target } };
-  const placement = placements.get(algorithm);
-  if (placement === undefined && algorithm !== 'random')
-    throw new Refusal(`Carillon can't choose its server with ${algorithm}: select a single server, or "Random"`);
-  if (placement === 'least_loaded') event.note('the load of a node is the number of its executions');
-  return { tags: { group: `${target}:1` }, placement };
+  if (algorithm !== 'random' && algorithm !== 'round_robin')
+    throw new Refusal(
+      `Carillon can't choose its server with ${algorithm}: select a single server, "Random" or "Round Robin"`,
+    );
+  return { tags: { group: `${target}:1` }, placement: algorithm === 'random' ? null : algorithm };
 }
 
 function isMember(server: string, expression: string): boolean {

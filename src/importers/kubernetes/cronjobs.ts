@@ -185,7 +185,9 @@ function checkRestarts(pod: TrackedValue): void {
     );
   const volumes = pod.at('volumes').items();
   if (volumes.some(({ keys }) => keys.includes('emptyDir') || keys.includes('ephemeral')))
-    pod.note('each retry gets a new pod, so its temporary volumes are empty. Kubernetes only restarts the container');
+    throw new Refusal(
+      'Kubernetes restarts its container with the files in its temporary volumes, but a retry gets a new pod without them: set restartPolicy to Never',
+    );
 }
 
 /** The default of Kubernetes. It is written into the template, because the default of Carillon is `--stop-grace`. */

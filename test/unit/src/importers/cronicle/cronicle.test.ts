@@ -207,6 +207,7 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     [{ max_children: 3, queue: 1, queue_max: 5 }, 'and its queue is full'],
     [{ target: 'all', multiplex: 1, stagger: 30 }, 'remove the stagger'],
     [{ target: 'all', algo: 'prefer_last' }, 'with prefer_last'],
+    [{ target: 'all', algo: 'least_cpu' }, 'with least_cpu'],
     [{ debug_sudo: 1 }, 'runs as another user'],
     [{ ticks: '12:30' }, 'extra ticks'],
     [{ timing: false, repeat: 30 }, 'starts again'],

@@ -165,7 +165,8 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
   });
 
   it.each([
-    ['OnFailure', 'volumes: [{ name: v, emptyDir: {} }]', 1, /each retry gets a new pod/],
+    ['OnFailure', 'volumes: [{ name: v, emptyDir: {} }]', 0, /a retry gets a new pod without them/],
+    ['Never', 'volumes: [{ name: v, emptyDir: {} }]', 1, /^(?!.*retry)/s],
     ['OnFailure', 'initContainers: [{ name: i, image: i }]', 0, /would also repeat the other containers/],
     ['OnFailure', 'initContainers: [{ name: i, image: i, restartPolicy: Always }]', 1, /^(?!.*retry)/s],
     ['Never', 'initContainers: [{ name: i, image: i }]', 1, /^(?!.*retry)/s],
