@@ -55,6 +55,12 @@ describe.concurrent('the result of a Kubernetes job', { ...needs(...kubernetesPr
     until(`the run waits for ${why}`, () => run.progress.waitingFor.includes(why));
   const jobPath = ({ name }: KubernetesRun, namespace = 'default') =>
     `/apis/batch/v1/namespaces/${namespace}/jobs/${name}`;
+  /** Waits until the Job has one of these conditions, and returns it. */
+  const conditionOf = (run: KubernetesRun, ...types: readonly string[]) =>
+    until(`the Job has the condition ${types.join(' or ')}`, async () => {
+      const conditions: { type: string }[] = (await cluster.request('GET', jobPath(run))).status.conditions ?? [];
+      return conditions.find(({ type }) => types.includes(type))?.type;
+    });
   const podPath = async (run: KubernetesRun) => `/api/v1/namespaces/default/pods/${await runs.podOf(run)}`;
   const patch = (target: string, body: object) =>
     cluster.request('PATCH', target, body, 'application/merge-patch+json');
@@ -171,6 +177,15 @@ describe.concurrent('the result of a Kubernetes job', { ...needs(...kubernetesPr
       act: async (run) => cluster.request('DELETE', await podPath(run), { gracePeriodSeconds: 0 }),
       error: /its pod was deleted$/,
     },
+    'is removed together with its unreachable node': {
+      config: endless,
+      // This is what the garbage collector does with the pods of a deleted node.
+      act: async (run) => {
+        cluster.kubelet.abandon(await runs.podOf(run));
+        await cluster.request('DELETE', await podPath(run), { gracePeriodSeconds: 0 });
+      },
+      error: /its pod was deleted$/,
+    },
     'has a missing image': { config: { image: 'missing' }, error: imageError },
     'has a sidecar with a missing image': {
       config: pod({ initContainers: [{ ...sidecar('true'), image: 'missing' }], containers: [work] }),
@@ -202,11 +217,7 @@ describe.concurrent('the result of a Kubernetes job', { ...needs(...kubernetesPr
     const run = runs.start(executor, one.config);
     if (one.act !== undefined) await working(run).then(() => one.act?.(run));
     const { success, error } = await run.ended;
-    const final = await until('the Job has ended', async () => {
-      const conditions: { type: string }[] = (await cluster.request('GET', jobPath(run))).status.conditions ?? [];
-      return conditions.find(({ type }) => type === 'Complete' || type === 'Failed');
-    });
-    expect(success, error).toBe(final.type === 'Complete');
+    expect(success, error).toBe((await conditionOf(run, 'Complete', 'Failed')) === 'Complete');
     expect(error).toEqual(typeof one.error === 'string' ? one.error : expect.stringMatching(one.error));
     // On a busy machine, a run may report that it waits.
     if (one.output !== undefined) expect(run.output.replace(/^\[carillon: waiting.*\n/gm, '')).toBe(one.output);
@@ -344,17 +355,35 @@ describe.concurrent('the result of a Kubernetes job', { ...needs(...kubernetesPr
     expect(run.progress.isStopRefused).toBe(true);
   });
 
-  it.for(['stopped', 'deleted'])(
-    'says that a pod on an unreachable node may still run if it is %s',
+  it.for(['is stopped', 'is deleted', 'exceeds the timeout'])(
+    'is the failure that the Job controller has decided on if a pod on an unreachable node %s, and says that it may still run',
     async (how, { expect }) => {
-      const run = runs.start(runs.open({ confirmMs: 500 }), endless);
+      const config = how === 'exceeds the timeout' ? { ...endless, timeout: '20s' } : endless;
+      const run = runs.start(runs.open({ confirmMs: 500 }), config);
       await working(run);
       cluster.kubelet.abandon(await runs.podOf(run));
-      if (how === 'stopped') run.stop(0);
-      else await cluster.request('DELETE', await podPath(run));
-      expect((await run.ended).error).toMatch(
-        /^kubernetes: its pod may still run: .* Check the Kubernetes node node1$/,
-      );
+      if (how === 'is stopped') run.stop(0);
+      if (how === 'is deleted') await cluster.request('DELETE', await podPath(run));
+      const { success, error } = await run.ended;
+      expect(error).toMatch(/^kubernetes: its pod may still run: .* Check the Kubernetes node node1$/);
+      // The controller only adds the condition `Failed` when the pod has ended.
+      expect([success, await conditionOf(run, 'Complete', 'FailureTarget')]).toEqual([false, 'FailureTarget']);
+    },
+  );
+
+  it.for([0, 3])(
+    'is that of the Job controller if the pod exits with %i while its node is unreachable',
+    async (code, { expect }) => {
+      const { command, open } = gate(`unreachable-${code}`);
+      const run = runs.start(executor, { image: 'busybox', command: `${command}; echo done; exit ${code}` });
+      await working(run);
+      const name = await runs.podOf(run);
+      cluster.kubelet.abandon(name);
+      open();
+      await until('the work is done', () => run.output.includes('done\n'));
+      await cluster.kubelet.resume(name);
+      const outcome = [(await run.ended).success, await conditionOf(run, 'Complete', 'Failed')];
+      expect(outcome).toEqual(code === 0 ? [true, 'Complete'] : [false, 'Failed']);
     },
   );
 

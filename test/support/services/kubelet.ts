@@ -124,6 +124,12 @@ export class Kubelet {
     this.#abandoned.add(podName);
   }
 
+  /** Undoes `abandon`, and reports what has happened to the pod in the meantime. */
+  async resume(podName: string): Promise<void> {
+    this.#abandoned.delete(podName);
+    for (const pod of this.#pods.values()) if (pod.object.metadata.name === podName) await this.#report(pod);
+  }
+
   /** Ends the responses that follow the logs of this pod with an error, which the kubelet writes without a time. */
   failLogs(podName: string, message: string): void {
     for (const { object, containers } of this.#pods.values())
