@@ -5,7 +5,13 @@ import type { Command } from 'commander';
 import { resolvePath } from '../../config/file.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { fileFormat, formatKey, sectionKeys, sections } from '../../state/jobs/definition/file-format.ts';
+import {
+  fileFormat,
+  formatKey,
+  type SectionKey,
+  sectionKeys,
+  sections,
+} from '../../state/jobs/definition/file-format.ts';
 import { jobFileSchemaText } from '../../state/jobs/definition/file-schema.ts';
 import {
   findPasswords,
@@ -19,7 +25,8 @@ import { CliError, type CliHost } from '../program/types.ts';
 import type { Setting } from './apply/file-settings.ts';
 import { contentOfText } from './apply/job-files.ts';
 import { jobYaml, yamlOf } from './apply/job-yaml.ts';
-import { storedSettings, withoutSecrets } from './apply/settings-plan.ts';
+import { withoutSecrets } from './apply/settings-plan.ts';
+import { storedSettings } from './apply/stored-settings.ts';
 
 /** No job can have these names, because they contain dots. `apply` ignores files whose names begin with a dot. */
 const settingsFile = 'cluster.settings.yaml';
@@ -61,9 +68,14 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
       (job) => textOf(job, 'name').startsWith(prefix) && (owner === undefined || textOf(job, 'owner') === owner),
     );
     const isWhole = owner === undefined && prefix === '';
-    const settings = isWhole ? await storedSettings(client, sectionKeys) : [];
     writing(folder, () => mkdirSync(directory, { recursive: true }));
-    const ofSettings = settingsFileOf(directory, secrets ? settings : settings.map((one) => withoutSecrets(one)));
+    const exported = isWhole ? sectionsToExport(join(directory, settingsFile)) : [];
+    const settings = await storedSettings(client, exported);
+    const ofSettings = settingsFileOf(
+      directory,
+      exported,
+      secrets ? settings : settings.map((one) => withoutSecrets(one)),
+    );
     const hasSettings = settings.length > 0 || (isWhole && ofSettings.before !== null);
     if (hasSettings && ofSettings.isForeign)
       throw new CliError(`${visible(ofSettings.file)} contains more than settings, so it isn't overwritten`);
@@ -139,13 +151,18 @@ function fileOf(directory: string, job: JsonObject): JobFile {
   );
 }
 
-function settingsFileOf(directory: string, settings: readonly Setting[]): JobFile {
-  const filled = sectionKeys.flatMap((key) => {
-    const { only } = sections[key];
+function sectionsToExport(file: string): readonly SectionKey[] {
+  const before = readIfExists(file) ?? '';
+  return sectionKeys.filter((key) => !sections[key].isOptIn || holds(before, (found) => found.sections.includes(key)));
+}
+
+function settingsFileOf(directory: string, keys: readonly SectionKey[], settings: readonly Setting[]): JobFile {
+  const filled = keys.flatMap((key) => {
+    const { only, isOptIn } = sections[key];
     const entries = settings
       .filter(({ section }) => section === key)
       .map(({ name, values }) => [name, only === undefined ? values : values[only]]);
-    return entries.length === 0 ? [] : [[key, Object.fromEntries(entries)]];
+    return entries.length === 0 && !isOptIn ? [] : [[key, Object.fromEntries(entries)]];
   });
   const yaml = yamlOf({ [formatKey]: fileFormat, ...Object.fromEntries(filled) });
   return compared(join(directory, settingsFile), yaml, ({ jobs, warnings }) => jobs.length + warnings.length === 0);

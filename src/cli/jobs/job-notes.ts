@@ -101,7 +101,7 @@ export async function warningsOf(
   // If the server's calendars can't be read, the jobs are checked as if they used none. Otherwise, the calendars would
   // seem to be empty, which would cause wrong warnings.
   const submitted = calendars === null ? all.map((job) => ({ ...job, calendars: null })) : all;
-  const { timezone, hasMailServer, ...settings } = await settingsOf(client);
+  const { timezone, hasMailServer, ...settings } = await settingsOf(client, planned);
   const mailed = submitted.filter((job) => findMailRecipients(job).length > 0);
   const nodes = await liveNodes(client);
   const context = {
@@ -198,13 +198,17 @@ interface KnownSettings extends Pick<WarningContext, 'untagged' | 'hasMailServer
 }
 
 /**
- * Returns the server's settings. Some servers, such as those of Dkron, don't support this request. For these, returns
+ * Returns the server's settings after the planned changes. Some servers, such as those of Dkron, don't support this request. For these, returns
  * the defaults.
  */
-async function settingsOf(client: ApiClient): Promise<KnownSettings> {
+async function settingsOf(client: ApiClient, planned: readonly Setting[]): Promise<KnownSettings> {
   const answer = await client.send({ method: 'GET', path: 'v1/settings', about: 'settings' });
   if (answer.status !== 200) return { timezone: 'UTC' };
-  const { untagged_jobs: untagged, mail_server: hasMailServer, timezone } = objectIn(answer);
+  const changed = planned
+    .filter(({ section }) => section === 'cluster')
+    .map(({ name, values }) => [name, values.value]);
+  const settings: JsonObject = { ...objectIn(answer), ...Object.fromEntries(changed) };
+  const { untagged_jobs: untagged, mail_server: hasMailServer, timezone } = settings;
   const rule = untaggedRules.find((known) => known === untagged);
   return {
     timezone: typeof timezone === 'string' ? timezone : 'UTC',

@@ -34,7 +34,8 @@ import {
   type SettingStep,
 } from './plan.ts';
 import { rehearsePlan } from './rehearsals.ts';
-import { planSettings, refuseUsedDeletions, storedSettings } from './settings-plan.ts';
+import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
+import { storedSettings, storeSetting } from './stored-settings.ts';
 
 interface DiffOptions extends ApiOptions {
   readonly file?: string;
@@ -184,6 +185,7 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
     const jobs = files.jobs.map(({ job }) => job);
     const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
     refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
+    if (!dryRun && !client.hasToken) refuseLockout(plan.settings);
     await refuseFormerNames(plan, client);
     const rehearsals = await rehearsePlan(plan, client);
     showPlan(plan, rehearsals, yes ? { ...options, yes } : options, host);
@@ -373,7 +375,7 @@ function failOnRefused(plan: Plan, refused: readonly Refused[]): void {
   throw new CliError(problems, exitCodes.refused);
 }
 
-const isDeletion = ({ body }: SettingStep): boolean => body === null;
+const isDeletion = (step: SettingStep): boolean => step.isDeletion;
 
 /** A job or setting that the server has rejected. */
 interface Refused {
@@ -391,7 +393,7 @@ async function executePlan(plan: Plan, client: ApiClient, progress: Progress): P
   const result = (): readonly Refused[] => [...refused].map(([name, message]) => ({ name, message }));
   const changeSettings = async (steps: readonly SettingStep[]): Promise<void> => {
     for (const step of steps) {
-      const message = await changeSetting(step, client, progress);
+      const message = await change(progress, () => storeSetting(client, step));
       if (message !== null) refused.set(step.name, message);
       progress.advance();
     }
@@ -428,15 +430,6 @@ async function executePlan(plan: Plan, client: ApiClient, progress: Progress): P
   if (refused.size === 0) await changeSettings(plan.settings.filter(isDeletion).reverse());
   return result();
 }
-
-const changeSetting = (
-  { name, path, body }: SettingStep,
-  client: ApiClient,
-  progress: Progress,
-): Promise<string | null> =>
-  change(progress, () =>
-    client.send(body === null ? { method: 'DELETE', path, about: name } : { method: 'PUT', path, body, about: name }),
-  );
 
 const renameJob = (former: string, name: string, client: ApiClient, progress: Progress): Promise<string | null> =>
   change(progress, () => {

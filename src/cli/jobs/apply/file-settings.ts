@@ -1,11 +1,11 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { InvalidValue, readJson, type Schema } from '../../../encoding/json-schema.ts';
 import { dayOfDate } from '../../../schedule/calendars.ts';
-import { type SectionKey, sections } from '../../../state/jobs/definition/file-format.ts';
+import { grantPattern, type SectionKey, sections } from '../../../state/jobs/definition/file-format.ts';
 import { isJobName } from '../../../state/jobs/definition/job-rules.ts';
 import { isWebhookName, readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
 
-/** A variable, pool, calendar, webhook or summary. */
+/** An entry of a section, such as a variable or a pool. */
 export interface Setting {
   readonly section: SectionKey;
   readonly name: string;
@@ -40,9 +40,13 @@ export function readSection(section: SectionKey, given: unknown, problems: strin
 }
 
 function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
-  const { settings, only } = sections[section];
-  if (!(section === 'webhooks' || section === 'summaries' ? isWebhookName(name) : isJobName(name)))
-    throw new InvalidValue('name', 'the name must consist of lower-case letters, digits, - and _');
+  const { settings, only, entries } = sections[section];
+  if (entries !== undefined) {
+    const schema = Object.hasOwn(entries, name) ? entries[name] : undefined;
+    if (schema === undefined) throw new InvalidValue('name', `expected one of ${Object.keys(entries).join(', ')}`);
+    return settingOf(section, name, { value: readJson(schema, entry, name) });
+  }
+  checkName(section, name);
   // The keys of a calendar's map are dates, unless it has the key `days`.
   const isLong = isJsonObject(entry) && (section !== 'calendars' || 'days' in entry);
   if (only === undefined && !isLong) throw new InvalidValue('', 'expected a map of keys and values');
@@ -51,6 +55,14 @@ function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
   const setting = settingOf(section, name, readJson(settings, Object.fromEntries(typed)));
   checkValues(setting.values);
   return setting;
+}
+
+function checkName(section: SectionKey, name: string): void {
+  if (section === 'login_groups') {
+    if (name === '' || name !== name.trim())
+      throw new InvalidValue('name', 'the name must not be empty, or begin or end with a space');
+  } else if (!(section === 'webhooks' || section === 'summaries' ? isWebhookName(name) : isJobName(name)))
+    throw new InvalidValue('name', 'the name must consist of lower-case letters, digits, - and _');
 }
 
 /** YAML is read as text, so that a variable such as `1.10` stays the same. This converts values to their types. */
@@ -63,7 +75,9 @@ function asType(value: unknown, schema: Schema = {}): unknown {
 }
 
 /** Finds errors that don't depend on the cluster, so that they are reported before anything is changed. */
-function checkValues({ days, to, at, since }: JsonObject): void {
+function checkValues({ days, to, at, since, roles }: JsonObject): void {
+  if (Array.isArray(roles) && (roles.length === 0 || !roles.every((role) => new RegExp(grantPattern).test(role))))
+    throw new InvalidValue('roles', 'expected a role such as viewer, or one for some jobs, such as operator:billing-');
   const date = Object.keys(isJsonObject(days) ? days : {}).find((one) => dayOfDate(one) === null);
   if (date !== undefined) throw new InvalidValue('days', `${JSON.stringify(date)} is not a date such as 2026-12-25`);
   for (const [key, time] of Object.entries({ at, since })) {

@@ -13,6 +13,7 @@ import { parentsIn } from '../../client/api-client.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { lineDifferences } from '../../show/line-differences.ts';
 import type { Paint } from '../../show/table.ts';
+import type { Setting } from './file-settings.ts';
 import type { FiledJob, JobFiles } from './job-files.ts';
 import { planRenames } from './renames.ts';
 import {
@@ -84,15 +85,14 @@ export interface PlannedWrite {
   readonly body: string;
 }
 
-/** A variable, pool, calendar, webhook or summary that will be created, changed or deleted. */
+/** A setting that will be created, changed or deleted. */
 export interface SettingStep {
   /** For example `pool database`. */
   readonly name: string;
-  readonly path: string;
+  readonly setting: Setting;
   /** Null if it is created or deleted. */
   readonly changes: readonly Change[] | null;
-  /** Body of the request. Null if it is deleted. */
-  readonly body: string | null;
+  readonly isDeletion: boolean;
 }
 
 export interface Plan {
@@ -472,13 +472,13 @@ function stepsOf({ settings, formerNames, writes, prunes }: Plan): {
     jobs.set(name, [rename, ...(jobs.get(name) ?? [])]);
   }
   const all = [
-    ...settings.filter(({ body }) => body !== null),
+    ...settings.filter(({ isDeletion }) => !isDeletion),
     ...[...jobs].map(([name, changes]) => ({ name, changes })),
   ];
   return {
     created: all.filter(({ changes }) => changes === null),
     changed: all.filter(({ changes }) => changes !== null),
-    pruned: [...prunes.flat(), ...settings.filter(({ body }) => body === null).map(({ name }) => name)],
+    pruned: [...prunes.flat(), ...settings.filter(({ isDeletion }) => isDeletion).map(({ name }) => name)],
   };
 }
 

@@ -2,26 +2,13 @@ import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-ob
 import { visible } from '../../../encoding/visible-text.ts';
 import { hideWebhookSecrets } from '../../../notifications/named-webhooks.ts';
 import { webhookRecipes } from '../../../notifications/webhook-recipes.ts';
-import { type SectionKey, sectionKeys } from '../../../state/jobs/definition/file-format.ts';
+import { sectionKeys, sections } from '../../../state/jobs/definition/file-format.ts';
 import { findPlaceholders } from '../../../state/jobs/params.ts';
 import { hideRecipient } from '../../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../state/secrets/masked-command.ts';
-import { type ApiClient, objectsIn } from '../../client/api-client.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { type FiledSetting, type Setting, settingOf, titleOf } from './file-settings.ts';
 import type { Change, SettingStep } from './plan.ts';
-
-/** Requests the stored entries of these sections. */
-export async function storedSettings(client: ApiClient, wanted: Iterable<SectionKey>): Promise<readonly Setting[]> {
-  const stored: Setting[] = [];
-  for (const section of wanted) {
-    const path: string = `v1/${section}`;
-    const entries: readonly JsonObject[] = objectsIn(await client.ask({ method: 'GET', path, about: section }));
-    // Pools without a size are only listed because a job names them.
-    for (const entry of entries) if (entry.size !== null) stored.push(settingOf(section, textOf(entry, 'name'), entry));
-  }
-  return stored;
-}
 
 const recipeTexts = new Set(webhookRecipes.flatMap(({ url, headers, body }) => [url, body, ...headers]));
 
@@ -105,32 +92,33 @@ export function planSettings({ filed, stored, prunes }: SettingsInput): Settings
     if (files.has(title)) problems.push(`${file}: ${title} is also defined in ${files.get(title)}`);
     else if (after === null)
       problems.push(`${file}: ${title}: replace ${HIDDEN} by the real value, which isn't stored`);
-    else if (before === undefined) steps.push(stepOf(after, null, after.values));
+    else if (before === undefined) steps.push(stepOf(after, null));
     else if (!isSame(before, after)) {
       const looksSame = isSame(
         before,
         withoutSecrets(after, () => false),
       );
-      if (!looksSame) steps.push(stepOf(after, changesOf(before, after), after.values));
+      if (!looksSame) steps.push(stepOf(after, changesOf(before, after)));
       else
         notes += `Note: ${visible(title)} counts as unchanged, because only admins can compare its URLs and templates\n`;
     }
     files.set(title, file);
   }
   if (problems.length > 0) throw new CliError(problems, exitCodes.refused);
-  const pruned = prunes ? stored.toSorted(bySection).filter((setting) => !files.has(titleOf(setting))) : [];
+  const deletable = prunes ? stored.filter(({ section }) => sections[section].entries === undefined) : [];
+  const pruned = deletable.toSorted(bySection).filter((setting) => !files.has(titleOf(setting)));
   return {
-    steps: [...steps, ...pruned.map((setting) => stepOf(setting, null, null))],
+    steps: [...steps, ...pruned.map((setting) => stepOf(setting, null, true))],
     unchanged: filed.length - steps.length,
     notes,
   };
 }
 
-const stepOf = (setting: Setting, changes: readonly Change[] | null, values: JsonObject | null): SettingStep => ({
+const stepOf = (setting: Setting, changes: readonly Change[] | null, isDeletion = false): SettingStep => ({
   name: titleOf(setting),
-  path: `v1/${setting.section}/${encodeURIComponent(setting.name)}`,
+  setting,
   changes,
-  body: values === null ? null : JSON.stringify(values),
+  isDeletion,
 });
 
 /** Returns the values as JSON, by path. Each day of a calendar is a separate value. */
@@ -154,7 +142,7 @@ function changesOf(stored: Setting, wanted: Setting): readonly Change[] {
 
 /** Throws if the plan deletes a pool or a variable that one of these jobs uses. A pool would silently lose its limit. */
 export function refuseUsedDeletions(steps: readonly SettingStep[], jobs: readonly JsonObject[]): void {
-  const deleted = new Set(steps.filter(({ body }) => body === null).map(({ name }) => name));
+  const deleted = new Set(steps.filter(({ isDeletion }) => isDeletion).map(({ name }) => name));
   if (deleted.size === 0) return;
   const problems = jobs.flatMap((job) => {
     const settings = JSON.stringify([job.params, job.executor_config]);
@@ -170,4 +158,13 @@ export function refuseUsedDeletions(steps: readonly SettingStep[], jobs: readonl
       );
   });
   if (problems.length > 0) throw new CliError(['nothing was changed', ...problems], exitCodes.refused);
+}
+
+/** Throws if the plan requires tokens everywhere. A caller without a token would be locked out before the jobs are saved. */
+export function refuseLockout(steps: readonly SettingStep[]): void {
+  if (steps.some(({ setting }) => setting.section === 'cluster' && setting.values.value === 'everywhere'))
+    throw new CliError(
+      "nothing was changed, because you have no token, and would lose access: first run 'carillon tokens require --everywhere'",
+      exitCodes.refused,
+    );
 }

@@ -3,11 +3,14 @@ import {
   integer,
   listOf,
   objectOf,
+  oneOf,
   optional,
   type Schema,
   stringMap,
   text,
 } from '../../../encoding/json-schema.ts';
+import { roles, tokenRules } from '../../access/records.ts';
+import { untaggedRules } from '../../settings/records.ts';
 
 /** The key with which a job in a file names its former name. It isn't stored. */
 export const renamedFromKey = 'renamed_from';
@@ -19,7 +22,7 @@ export const renamedFromKey = 'renamed_from';
 export const formatKey = 'format';
 export const fileFormat = 'carillon/v1';
 
-export const sectionKeys = ['vars', 'pools', 'calendars', 'webhooks', 'summaries'] as const;
+export const sectionKeys = ['cluster', 'vars', 'pools', 'calendars', 'webhooks', 'summaries', 'login_groups'] as const;
 export type SectionKey = (typeof sectionKeys)[number];
 
 export const isSectionKey = (key: string): key is SectionKey => sectionKeys.some((known) => known === key);
@@ -31,10 +34,27 @@ interface Section {
   readonly settings: Schema<Readonly<Record<string, unknown>>>;
   /** If there is only one setting, its key. Then an entry can also consist of just the value. */
   readonly only?: string;
+  /** If the section has a fixed set of entries, the value of each. They can't be deleted. */
+  readonly entries?: Readonly<Record<string, Schema>>;
+  /**
+   * Whether an export leaves the section out, unless the file already has it. Otherwise, copying jobs to another cluster
+   * would change who has access to it, or what its other jobs do.
+   */
+  readonly isOptIn?: true;
 }
+
+/** A role, which may be limited to jobs with a prefix, as in `operator:billing-`. */
+export const grantPattern = `^(${roles.join('|')})(?::(.+))?$`;
 
 /** The sections of a file. Each is a map from names to entries. */
 export const sections: Readonly<Record<SectionKey, Section>> = {
+  cluster: {
+    noun: 'setting',
+    only: 'value',
+    settings: objectOf({ value: text }),
+    entries: { timezone: text, untagged_jobs: oneOf(untaggedRules), tokens: oneOf(tokenRules) },
+    isOptIn: true,
+  },
   vars: { noun: 'variable', only: 'value', settings: objectOf({ value: text }) },
   pools: { noun: 'pool', only: 'size', settings: objectOf({ size: { ...integer(1), example: '5' } }) },
   calendars: { noun: 'calendar', only: 'days', settings: objectOf({ days: either(listOf(text), stringMap) }) },
@@ -51,5 +71,11 @@ export const sections: Readonly<Record<SectionKey, Section>> = {
       owner: optional(text),
       to: listOf(text),
     }),
+  },
+  login_groups: {
+    noun: 'login group',
+    only: 'roles',
+    settings: objectOf({ roles: listOf({ ...text, pattern: grantPattern }) }),
+    isOptIn: true,
   },
 };

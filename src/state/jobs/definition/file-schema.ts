@@ -130,9 +130,11 @@ function jobSchema(): JsonObject {
 }
 
 /** Converts the schema of a setting, which describes it after numbers and booleans were read as text. */
-function writtenSchema({ type, items, oneOf, properties, required = [], minimum }: Schema): JsonObject {
+function writtenSchema(schema: Schema): JsonObject {
+  const { type, items, oneOf, properties, required = [], minimum, pattern } = schema;
+  if (pattern !== undefined || schema.enum !== undefined) return { type, pattern, enum: schema.enum };
   if (oneOf !== undefined) return anyOf(...oneOf.map(writtenSchema));
-  if (items !== undefined) return anyOf(listOf(ref('text')), ref('text'));
+  if (items !== undefined) return anyOf(listOf(writtenSchema(items)), writtenSchema(items));
   if (properties !== undefined)
     return { ...closed(each(Object.keys(properties), (key) => writtenSchema(properties[key] ?? {}))), required };
   if (type === 'object') return mapOf(anyOf(ref('text'), unset));
@@ -141,9 +143,10 @@ function writtenSchema({ type, items, oneOf, properties, required = [], minimum 
 
 function documentSchema(): JsonObject {
   const entries = sectionKeys.map((key) => {
-    const { noun, settings, only = '' } = sections[key];
+    const { noun, settings, only = '', entries: fixed } = sections[key];
+    if (fixed !== undefined) return [key, anyOf(writtenSchema({ properties: fixed }), unset)];
     const forms = [settings, settings.properties?.[only] ?? []].flat().map(writtenSchema);
-    return [key, described(mapOf(anyOf(...forms)), `the settings of each ${noun}, by name`)];
+    return [key, described(anyOf(mapOf(anyOf(...forms)), unset), `the settings of each ${noun}, by name`)];
   });
   return {
     type: 'object',

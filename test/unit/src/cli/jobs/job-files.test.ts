@@ -118,6 +118,9 @@ describe('the JSON Schema', () => {
     '{name: a, url: u, cwd: /}',
     '{jobs: [{schedule: "@daily"}]}',
     '{format: carillon/v1, pools: {db: many}}',
+    '{format: carillon/v1, cluster: {zone: UTC}}',
+    '{format: carillon/v1, cluster: {untagged_jobs: some}}',
+    '{format: carillon/v1, login_groups: {staff: boss}}',
   ])('rejects %s', (text) => expect(isValid(parse(text))).toBe(false));
 });
 
@@ -243,6 +246,54 @@ jobs:
       '- summary morning\n~ variable version\n    value: "1.10" → "2"\n0 to create, 1 to change, 1 to delete, 0 unchanged\nApplied\n',
     );
     expect((await apply('{format: carillon/v1, calendars: {off: [2099-02-30]}}')).error).toContain('is not a date');
+  });
+
+  const access = `format: carillon/v1
+cluster: {timezone: Europe/Berlin, untagged_jobs: one}
+login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
+`;
+  const get = async (path: string): Promise<unknown> => await (await fetch(`${api.url}/v1/${path}`)).json();
+
+  it('applies the settings of the cluster, and never prunes them', async () => {
+    expect((await apply(access)).out).toContain('~ setting timezone\n    value: "UTC" → "Europe/Berlin"\n');
+    expect((await apply('{format: carillon/v1, cluster: {}}', '--prune')).out).toContain('0 to delete');
+    expect(await get('settings')).toMatchObject({ timezone: 'Europe/Berlin', untagged_jobs: 'one' });
+  });
+
+  it('changes only the login groups in the file, unless it prunes', async () => {
+    const rows = async () => ((await get('login/groups')) as object[]).map((row) => Object.values(row).join());
+    await apply(access);
+    expect(await rows()).toEqual(['Billing Team,operator,billing-', 'Billing Team,viewer,', '*,viewer,']);
+    const fewer = '{format: carillon/v1, login_groups: {Billing Team: runner}}';
+    await apply(fewer);
+    expect(await rows()).toEqual(['Billing Team,runner,', '*,viewer,']);
+    expect((await apply(fewer, '--prune')).out).toContain('- login group *\n');
+    expect(await rows()).toEqual(['Billing Team,runner,']);
+  });
+
+  it.each([
+    ['cluster: {zone: UTC}', 'expected one of timezone, untagged_jobs, tokens'],
+    ['cluster: {untagged_jobs: some}', 'untagged_jobs must be'],
+    ['cluster: {timezone: Berlin}', 'setting timezone: '],
+    ['cluster: {tokens: everywhere}', 'you have no token, and would lose access'],
+    ['login_groups: {staff: boss}', 'expected a role such as viewer'],
+    ['login_groups: {staff: []}', 'expected a role such as viewer'],
+  ])('refuses %s', async (section, message) => {
+    expect((await apply(`{format: carillon/v1, ${section}}`)).error).toContain(message);
+  });
+
+  it('only exports the settings of the cluster and the login groups into a file that has these sections', async () => {
+    await apply(`${access}pools: {db: 2}`);
+    const exported = async () => {
+      await run('jobs export out');
+      return parse(readFileSync(join(folder.path, 'out/cluster.settings.yaml'), 'utf8'));
+    };
+    expect(Object.keys(await exported())).toEqual(['format', 'pools']);
+    folder.write('out/cluster.settings.yaml', 'format: carillon/v1\ncluster:\nlogin_groups:\n');
+    const file = await exported();
+    expect(file).toMatchObject({ cluster: { timezone: 'Europe/Berlin' }, login_groups: { '*': ['viewer'] } });
+    expect(isValid(file)).toBe(true);
+    expect((await run('jobs diff out --prune --exit-code')).exitCode).toBe(0);
   });
 
   it('exports files without passwords that match the schema, and that apply finds unchanged', async () => {
