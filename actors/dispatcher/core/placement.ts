@@ -59,6 +59,8 @@ export const limits = {
    * to the log.
    */
   maxPendingLaunchRequests: 16_384,
+  /** Number of jobs that keep a node busy starting them while the rest of a burst is recorded. */
+  firstLaunchesPerNode: 16,
 } as const;
 
 /**
@@ -156,6 +158,8 @@ export class Placement {
   readonly #stored: StoredRuns;
   readonly #heldUp: RunsWithoutNodes;
   #beganAtMs = monoMs(0);
+  /** The due time of the last burst that was split. */
+  #burstAtMs = wallMs(0);
   /** Launches that were due until then may have run, because the servers were restored from an older copy. */
   #unknownUntilMs = wallMs(0);
 
@@ -312,7 +316,7 @@ export class Placement {
     const due = this.#launches.take(now.monoMs);
     const isPaused = this.isPaused || this.#nodes.areAllStopping;
     // While launches are paused, due ones are dropped here. The scheduler sends them again until they are recorded.
-    if (!isPaused) this.#launch(now, due, out);
+    if (!isPaused) this.#launch(now, this.#splitBurst(now, due), out);
     for (const request of this.#runs.take(now.monoMs)) this.#run(now, request, out);
     if (isPaused) return;
     // A failed node counts as having no limit, so all work that waits for it is tried again and can get another node.
@@ -378,6 +382,22 @@ export class Placement {
   #only(node: NodeName): readonly Target[] {
     const worker = this.#nodes.available(node);
     return worker === undefined ? [] : [{ node, epoch: worker.epoch }];
+  }
+
+  /**
+   * If many jobs are due at the same time, returns the first few, and leaves the others for the next batch. The state
+   * needs about 15 ms for 100 launches, and the nodes would be idle until it has applied all of them.
+   */
+  #splitBurst(now: Now, due: readonly DueLaunch[]): readonly DueLaunch[] {
+    const atMs = due[0]?.scheduledAtMs ?? this.#burstAtMs;
+    if (atMs === this.#burstAtMs || due.length <= 2 * limits.firstLaunchesPerNode) return due;
+    const count = limits.firstLaunchesPerNode * Math.max(1, this.#nodes.online().length);
+    // With several due times, the launches of one job could be separated.
+    if (due.length <= 2 * count || due.some(({ scheduledAtMs }) => scheduledAtMs !== atMs)) return due;
+    this.#burstAtMs = atMs;
+    const sorted = due.toSorted(byPriority);
+    this.#launches.add(now.monoMs, sorted.slice(count));
+    return sorted.slice(0, count);
   }
 
   /**

@@ -291,6 +291,32 @@ describe('the dispatcher', () => {
     expect(effects('propose')).toHaveLength(1);
   });
 
+  it.each([
+    ['a burst, those with a high priority first', 100, 0, [16, 84]],
+    ['a few jobs together', 32, 0, [32]],
+    ['jobs with different due times together', 100, 1, [100]],
+  ])('launches %s', (_, count, stepMs, sizes) => {
+    const launches = Array.from({ length: count }, (_, number) => ({
+      name: jobName(`job${number}`),
+      scheduleRevision: 1,
+      next: null,
+      tags: null,
+      scheduledAtMs: wallMs(WALL_MS - number * stepMs),
+      ...(number === count - 1 ? { priority: 'high' as const } : {}),
+    }));
+    core.begin(at(0), term(5), initialState(), out);
+    core.reported(at(0), report(), out);
+    core.due(at(0), launches, [], out);
+    const batches = sizes.map((_, before) => {
+      core.tick(at(before), out);
+      const names = effects('propose').flatMap(({ command }) => (command.type === 'launch' ? command.items : []));
+      core.proposalEnded(at(before), before + 1, done, out);
+      return names.map(({ name }) => name);
+    });
+    expect(batches.map(({ length }) => length)).toEqual(sizes);
+    expect([batches[0]?.[0], new Set(batches.flat()).size]).toEqual([`job${count - 1}`, count]);
+  });
+
   it('delays manual runs until earlier ones are committed, so that they share a disk flush', () => {
     const run = (atMs: number): number => {
       core.run(at(atMs), { origin: originOf(atMs), name: jobName('job1'), tags: null }, out);
