@@ -227,7 +227,8 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       this.#plannedStarts.nextInMs(atMs),
       this.#rules.nextInMs(),
     );
-    const sleepMs = Math.min(LONGEST_SLEEP_MS, dueInMs, this.#ledTerm === null ? LONGEST_SLEEP_MS : leaderInMs);
+    // A follower launches nothing, so it doesn't wake up for due times.
+    const sleepMs = this.#ledTerm === null ? LONGEST_SLEEP_MS : Math.min(LONGEST_SLEEP_MS, dueInMs, leaderInMs);
     this.#context.arm(TIMER, monoMs(atMs + Math.max(1, sleepMs, waitMs)));
   }
 
