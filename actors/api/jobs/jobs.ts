@@ -503,11 +503,20 @@ export function findWarnings(
   const hasSecret = (name: string): boolean => isJobName(name) && state.get('secrets', name) !== undefined;
   const hasWebhook = (name: string): boolean => state.get('webhooks', name) !== undefined;
   const hasVariable = (name: string): boolean => isJobName(name) && state.get('variables', name) !== undefined;
-  const known = { nodes, hasSize, calendarDays, hasSecret, hasVariable, hasWebhook, hasMailServer };
-  return [
-    ...unknownKeyWarnings(unknownKeys, job.executor),
-    ...jobWarnings(job, { rules, nowMs: nowMs(), untagged: () => untaggedRule(services), ...known }),
-  ];
+  const untagged = () => untaggedRule(services);
+  const context = {
+    rules,
+    nowMs: nowMs(),
+    nodes,
+    untagged,
+    hasSize,
+    calendarDays,
+    hasSecret,
+    hasVariable,
+    hasWebhook,
+    hasMailServer,
+  };
+  return [...unknownKeyWarnings(unknownKeys, job.executor), ...jobWarnings(job, context)];
 }
 
 /** Runs a job after its creation (`runoncreate`). The client already has its response, so a failure is only logged. */

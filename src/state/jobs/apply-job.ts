@@ -34,17 +34,18 @@ import { definitionChecksum } from './job-changes.ts';
 import { jobRecordOf } from './job-fields.ts';
 import type { JobDefinition, JobRecord, Progress, SubmittedJob } from './records.ts';
 
-const noRuns = {
-  openRuns: 0,
-  runsWaiting: 0,
-  executionsWaiting: 0,
-  executionsWaitingForNode: 0,
-  executionsWaitingForPool: 0,
-  executionsRunning: 0,
-  notesKept: 0,
-  highWaterMs: wallMs(0),
-  recordedAhead: [],
-} satisfies Partial<Progress>;
+/** Returns the fields that a new definition doesn't change. */
+const countersOf = (stored: Progress | undefined) => ({
+  openRuns: stored?.openRuns ?? 0,
+  runsWaiting: stored?.runsWaiting ?? 0,
+  executionsWaiting: stored?.executionsWaiting ?? 0,
+  executionsWaitingForNode: stored?.executionsWaitingForNode ?? 0,
+  executionsWaitingForPool: stored?.executionsWaitingForPool ?? 0,
+  executionsRunning: stored?.executionsRunning ?? 0,
+  notesKept: stored?.notesKept ?? 0,
+  highWaterMs: stored?.highWaterMs ?? wallMs(0),
+  recordedAhead: stored?.recordedAhead ?? [],
+});
 
 /** Creates or replaces a job. Computed fields are merged as in Dkron. */
 export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], index: LogIndex): CommandResult {
@@ -60,14 +61,16 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const isRestored = command.jobId !== undefined || submitted.successCount + submitted.errorCount > 0;
   const isNew = stored === undefined && !isRestored;
   if (isNew) ledger.runs.history.forget(submitted.name);
-  const computed = {
-    ...(stored ?? noRuns),
-    ...mergedFields(submitted, stored),
-    ...timingFields(command, index, stored),
-    executionsKept: keptOf(ledger, submitted, stored),
-    failuresInRow: submitted.pauseAfterFailures === null ? 0 : (stored?.failuresInRow ?? 0),
-    quarantine: null,
-  };
+  const computed = Object.assign(
+    countersOf(stored),
+    mergedFields(submitted, stored),
+    timingFields(command, index, stored),
+    {
+      executionsKept: keptOf(ledger, submitted, stored),
+      failuresInRow: submitted.pauseAfterFailures === null ? 0 : (stored?.failuresInRow ?? 0),
+      quarantine: null,
+    },
+  );
   const job = jobRecordOf(submitted, computed, computed);
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;

@@ -238,6 +238,16 @@ export class Ledger {
     return stored;
   }
 
+  /** Like `putJob` with a changed copy of the job. Each launch does this five times, so the settings aren't compared. */
+  changeProgress(job: JobRecord, changes: Partial<Progress>): JobRecord {
+    const changed = changedJob(job, changes);
+    if (job !== this.#jobs.get(job.name) || brokenJobInvariant(changed) !== null) return this.putJob(changed);
+    this.pools.jobChanged(job, changed);
+    this.#progress.put(job.name, changed, job);
+    this.#jobs.set(job.name, changed);
+    return changed;
+  }
+
   /** Returns the jobs that were quarantined since the last call. */
   takeQuarantined(): JobName[] {
     const names = [...this.#quarantined];
@@ -396,13 +406,12 @@ export class Ledger {
     if (job === undefined) return;
     const by = (causes: readonly WaitCause[]): number =>
       (after !== null && causes.includes(after.for) ? 1 : 0) - (before !== null && causes.includes(before.for) ? 1 : 0);
-    const changed = changedJob(job, {
+    this.changeProgress(job, {
       runsWaiting: job.runsWaiting + by(['queue', 'replace']),
       executionsWaiting: job.executionsWaiting + by(['job']),
       executionsWaitingForNode: job.executionsWaitingForNode + by(['node']),
       executionsWaitingForPool: job.executionsWaitingForPool + by(['pool']),
     });
-    this.putJob(changed);
   }
 }
 

@@ -10,8 +10,7 @@ import {
   wallMsOf,
 } from '../../common/units.ts';
 import { applyDeleteJob, stopExecution } from '../jobs/apply-job.ts';
-import { changedJob } from '../jobs/job-fields.ts';
-import type { JobRecord } from '../jobs/records.ts';
+import type { JobRecord, Progress } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
@@ -73,10 +72,14 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
     result === null ? null : ledger.hasRules(release07Level) ? statusOfResult(result) : statusAsBefore(open);
   const isTrial = isTrialRun(run);
   const keepsStatus = status === null || isTrial;
-  const job = changedJob(stored, { openRuns: stored.openRuns - 1, status: keepsStatus ? stored.status : status });
+  const job = ledger.changeProgress(stored, {
+    openRuns: stored.openRuns - 1,
+    status: keepsStatus ? stored.status : status,
+    failuresInRow: failuresAfter(stored, result, isTrial),
+  });
   ledger.reruns.runEnded(ledger.hasRules(release07Level) ? run : stepAsBefore(open), job.openRuns === 0, atNs);
   ledger.stats.add(statsOfRun(run));
-  restartInterval(ledger, ledger.putJob(countFailure(job, result, isTrial)), wallMsOf(atNs), out);
+  restartInterval(ledger, job, wallMsOf(atNs), out);
   const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
   out.push({
     type: 'launchEnded',
@@ -101,10 +104,11 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
 }
 
 /** Counts the failed runs in a row. Runs that were stopped or replaced don't count. */
-const countFailure = (job: JobRecord, result: RunResult | null, isTrial: boolean): JobRecord =>
-  job.pauseAfterFailures === null || result === null || isTrial || isStoppedResult(result)
-    ? job
-    : changedJob(job, { failuresInRow: result === 'succeeded' ? 0 : job.failuresInRow + 1 });
+function failuresAfter(job: JobRecord, result: RunResult | null, isTrial: boolean): number {
+  if (job.pauseAfterFailures === null || result === null || isTrial || isStoppedResult(result))
+    return job.failuresInRow;
+  return result === 'succeeded' ? 0 : job.failuresInRow + 1;
+}
 
 interface ChildStart extends PauseRule {
   readonly atNs: WallNs;
@@ -251,8 +255,7 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
   ledger.runs.putExecution(ended);
   ledger.stats.add(statsOfExecution(ended, wallMsOf(nowNs)));
-  const counted = countEnd(job, item);
-  ledger.putJob(counted);
+  const counted = ledger.changeProgress(job, countEnd(job, item));
   if (item.outcome === 'success') addSuccess(ledger.runs, job, record);
   const again = nextAttempt(ledger, counted, ended, item, nowNs);
   out.push({
@@ -352,12 +355,12 @@ function isRepeated(ledger: Ledger, lost: ExecutionRecord): boolean {
   return [...attempts, ...waiting].some(({ repeats }) => repeats === executionId(lost.stamp, lost.node));
 }
 
-/** Updates the counters of a job after an execution has ended. */
-function countEnd(job: JobRecord, item: FinishItem): JobRecord {
+/** Returns the counters of a job after an execution has ended. */
+function countEnd(job: JobRecord, item: FinishItem): Partial<Progress> {
   const executionsRunning = job.executionsRunning - 1;
-  if (item.outcome === 'success') return changedJob(job, { executionsRunning, ...successOf(job, item) });
+  if (item.outcome === 'success') return { executionsRunning, ...successOf(job, item) };
   const lastError = later(job.lastError, instantOfNs(item.finishedAtNs));
-  return changedJob(job, { executionsRunning, errorCount: job.errorCount + 1, lastError });
+  return { executionsRunning, errorCount: job.errorCount + 1, lastError };
 }
 
 const successOf = (job: JobRecord, { finishedAtNs }: FinishItem): Pick<JobRecord, 'successCount' | 'lastSuccess'> => ({

@@ -11,7 +11,6 @@ import {
   ZERO_INSTANT,
 } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
-import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
@@ -89,13 +88,12 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   if (stored === null || item.scheduledAtMs <= (ledger.rollback?.untilMs ?? 0)) return;
   // Whether this launch can start is only known when it is due. Its leader will then propose it again.
   if (isExclusive(stored) && stored.openRuns > 0 && item.scheduledAtMs > wallMsOf(nowNs)) return;
-  const job = changedJob(stored, {
+  const job = ledger.changeProgress(stored, {
     highWaterMs: raiseHighWater(stored, item.scheduledAtMs),
     next: item.next ?? ZERO_INSTANT,
     recordedAhead: dropPassedRanges(stored.recordedAhead, item.scheduledAtMs),
     skipsNext: stored.skipsNext && item.scheduledAtMs <= stored.movedUntilMs,
   });
-  ledger.putJob(job);
   const { name, scheduledAtMs, targets } = item;
   const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
   if (scheduledAtMs <= job.movedUntilMs || stored.skipsNext) {
@@ -223,7 +221,7 @@ function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: 
   const kept = { executionsKept, executionsRunning, retention };
   const drops = hasSurplusExecutions(kept) || (ledger.hasRules(release07Level) && isTurnToDrop(job));
   const dropped = drops ? dropSurplus(ledger, job.name, kept) : 0;
-  ledger.putJob(changedJob(job, { executionsKept: executionsKept - dropped, executionsRunning }));
+  ledger.changeProgress(job, { executionsKept: executionsKept - dropped, executionsRunning });
   const start = executionStart(job, record, ledger.pools.of(job));
   const change = { type: 'executionOpened', start } as const;
   out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
@@ -391,8 +389,7 @@ export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): Com
     const schedule = currentSchedule(stored, ledger.timezone);
     const dueTimes: DueTimes = { fromMs, toMs, count, gapsMs, schedule };
     const highWaterMs = raiseHighWater(stored, toMs);
-    const job = changedJob(stored, { highWaterMs, next: next ?? ZERO_INSTANT, skipsNext: false });
-    ledger.putJob(job);
+    const job = ledger.changeProgress(stored, { highWaterMs, next: next ?? ZERO_INSTANT, skipsNext: false });
     if (stored.skipsNext && count === 1) {
       recordSkippedRun(ledger, name, fromMs, because('skipped_by_user'), out);
       continue;

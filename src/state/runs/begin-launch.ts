@@ -1,5 +1,4 @@
 import { type JobName, type Stamp, stamp, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
-import { changedJob } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release07Level } from '../machine/command-levels.ts';
@@ -101,7 +100,7 @@ export function beginRun(
   const run = set.length === 0 ? plain : { ...plain, ...Object.fromEntries(set) };
   ledger.runs.put(run);
   if (isPlanned(run)) ledger.runs.plans.begun(run);
-  restartInterval(ledger, ledger.putJob(changedJob(job, { openRuns: job.openRuns + 1 })), wallMsOf(given.nowNs), out);
+  restartInterval(ledger, ledger.changeProgress(job, { openRuns: job.openRuns + 1 }), wallMsOf(given.nowNs), out);
   dropEarlierEnds(ledger, job, run);
   out.push({ type: 'launchBegan', job: job.name, runStamp, cause, scheduledAtMs });
 }

@@ -13,6 +13,7 @@ type CheckedJob = Pick<
 
 /** Warns about placeholders that aren't replaced. `hasVariable`: undefined if the variables aren't known. */
 export function placeholderWarnings(job: CheckedJob, hasVariable?: (name: string) => boolean): readonly string[] {
+  if (!/\$\{|\{\{/.test(JSON.stringify([job.executorConfig, job.params, job.processors, job.notify?.to]))) return [];
   const mode = job.executorConfig?.[placeholderModeKey];
   const affected = mode === undefined || hasStrictPlaceholders(job.executorConfig) ? null : findStrictPlaceholder(job);
   // The other warnings describe the strict mode.

@@ -72,9 +72,9 @@ export function findAwsSchedule(fields: readonly string[]): string | null {
 function* findQuartzDays([second, minute, hour, day, month, weekday]: Fields): Generator<string> {
   const names =
     day === '?' && /\d/.test(weekday.replace(/[/#]\d+/g, '')) ? convertField(weekday, 'dayOfWeek', 1) : null;
-  const here = describeWeekdays(weekday);
-  const there = describeWeekdays(names ?? '');
-  if (names === null || here === null || there === null) return;
+  if (names === null) return;
+  const [here, there] = [describeWeekdays(weekday), describeWeekdays(names)];
+  if (here === null || there === null) return;
   const written = [second, minute, hour, day, month, names].join(' ');
   yield `${weekday} means ${here}, because 0 is Sunday. In Quartz and AWS, 1 is Sunday, so it means ${there}. For these days, write ${JSON.stringify(written)}`;
 }
