@@ -19,7 +19,7 @@ import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import type { SecretKeys } from '../../src/security/secret-keys.ts';
 import { CertificateWatch, type KeyPairPaths, type LoadedKeyPair } from '../../src/security/tls-files.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
-import type { StateReads } from '../../src/state/machine/reads.ts';
+import type { StateReads } from '../../src/state/machine/state-reader.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
 import { StoredCalendars, StoredDefaultZone } from '../../src/state/schedules/schedule-sources.ts';
 import type { JobSecrets } from '../../src/state/secrets/job-secrets.ts';

@@ -17,18 +17,17 @@ import { isJobIntact } from '../../src/state/machine/checksums.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
-import { neededTags } from '../../src/state/nodes/targets.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { deletedJob, executionStart } from '../../src/state/runs/apply-launch.ts';
+import { waitingWorkOf } from '../../src/state/runs/begin-launch.ts';
 import { dateOfRun, fillRunDates } from '../../src/state/runs/fill-run-dates.ts';
-import { boundToNode, placementOf, poolOf, retryPauses } from '../../src/state/runs/launch-rules.ts';
+import { placementOf } from '../../src/state/runs/launch-rules.ts';
+import type { AttachRefusal, BusyExecution, RefusedAttach } from '../../src/state/runs/node-messages.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
 import { hasRunDates } from '../../src/state/runs/run-dates.ts';
 import { resolvePlaceholders } from '../../src/state/runs/run-placeholders.ts';
-import { lateLaunches } from '../../src/state/schedules/catchup.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import { type Store, type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
-import type { AttachRefusal, RefusedAttach } from '../executor/core/leader-fence.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
 import { Proposer } from '../log/client.ts';
 import type { LeadershipEvent, LogCommand, LogRefusal } from '../log/protocol.ts';
@@ -38,10 +37,10 @@ import type { SchedulerCommand } from '../scheduler/protocol.ts';
 import type { StateCommand, StateEvent } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { DispatcherCore } from './core/dispatcher.ts';
-import type { DueWanted, Effect, OpenExecution, WaitingWorkInput } from './core/types.ts';
+import type { DueWanted, Effect, OpenExecution } from './core/types.ts';
 import { findWorkers } from './find-workers.ts';
 import { OutputSubscriptions } from './output-subscriptions.ts';
-import type { BusyExecution, DispatcherCommand } from './protocol.ts';
+import type { DispatcherCommand } from './protocol.ts';
 import { QuorumCheck } from './quorum-check.ts';
 import { SecretDelivery } from './secret-delivery.ts';
 import { TakeOver } from './take-over.ts';
@@ -365,14 +364,11 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       this.#context.stopNode(exitCodes.stateDiffers, withRecoverAdvice(reason));
       return;
     }
-    const work: WaitingWorkInput[] = [];
-    this.#reader.eachWork((item) => {
-      const job = this.#reader.job(item.job);
-      const late = lateLaunches(job?.catchup ?? null);
-      const wishes = { tags: job === undefined ? null : neededTags(job), retry: retryPauses(job?.retry ?? null) };
-      const bound = boundToNode(job, item, this.#reader.get('runs', keyOfRun(item.job, item.runStamp)));
-      work.push({ work: item, ...wishes, ...placementOf(job), ...poolOf(job), ...bound, late });
-    });
+    const work = this.#reader
+      .list('work')
+      .map((item) =>
+        waitingWorkOf(item, this.#reader.job(item.job), this.#reader.get('runs', keyOfRun(item.job, item.runStamp))),
+      );
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));
     this.#begunTerm = term;
     const { lastStamp, rollback } = this.#reader.meta();

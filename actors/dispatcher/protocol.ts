@@ -1,12 +1,12 @@
 import type { StringMap } from '../../src/common/string-map.ts';
-import type { ExecutionId, JobName, NodeName, Stamp, WallNs } from '../../src/common/units.ts';
+import type { ExecutionId, JobName, NodeName } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import type { MissedItem } from '../../src/state/runs/command-fields.ts';
+import type { BusyExecution, OutputPart, RefusingNode } from '../../src/state/runs/node-messages.ts';
 import type { RunInput, RunSeries } from '../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../src/state/schedules/schedule-changes.ts';
-import type { OutputPart } from '../executor/core/live-output.ts';
 import type { ExecutorEvent } from '../executor/protocol.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
 import type { MembersEvent } from '../membership/protocol.ts';
@@ -54,26 +54,6 @@ export type DispatcherCommand =
   | LogRefusal
   | ExecutorEvent
   | ProcessorEvent;
-
-/** A live node that refuses to run jobs for this cluster. */
-export interface RefusingNode {
-  readonly node: NodeName;
-  /** `other_cluster`: the node belongs to another cluster. `has_leader`: that cluster also has a live leader. */
-  readonly reason: 'other_cluster' | 'has_leader';
-  /** The cluster that the node belongs to. */
-  readonly clusterId: string;
-}
-
-/** A running execution with the latest piece of its output, as in Dkron's /v1/busy. */
-export interface BusyExecution {
-  readonly id: ExecutionId;
-  readonly job: JobName;
-  readonly node: NodeName;
-  readonly runStamp: Stamp;
-  readonly attempt: number;
-  readonly startedAtNs: WallNs;
-  readonly latestOutput: Uint8Array;
-}
 
 /**
  * Subscriptions to the output of running executions. They end when they are cancelled, or when the subscriber or the

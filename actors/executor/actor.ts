@@ -27,12 +27,13 @@ import { fillEnvironment, fillPlaceholders, findPlaceholders, hasPlaceholders } 
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
+import type { AttachRefusal, RefusedAttach, WorkerEvent } from '../../src/state/runs/node-messages.ts';
 import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
 import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
-import type { AttachRefusal, LeaderClaim, RefusedAttach } from './core/leader-fence.ts';
+import type { LeaderClaim } from './core/leader-fence.ts';
 import { asciiParts, MaskedRun, OutputMask } from './core/output-mask.ts';
-import type { JournalWrite, WorkerEffect, WorkerEvent, WorkerInput, WorkerSettings } from './core/types.ts';
+import type { JournalWrite, WorkerEffect, WorkerInput, WorkerSettings } from './core/types.ts';
 import { Worker } from './core/worker.ts';
 import type { Guard } from './guard.ts';
 import { Journal, type JournalFile } from './journal.ts';

@@ -13,7 +13,7 @@ import { dataFileOf, hasStore, journalFileOf } from '../../src/store/store-check
 import type { JournalWrite } from './core/types.ts';
 import type { Done, JournalFile } from './journal.ts';
 import { report } from './journal-file.ts';
-import { encodeFrame, readWrite } from './journal-format.ts';
+import { encodeFrame, journalWrite } from './journal-format.ts';
 
 /*
  * Releases up to 0.6 stored the journal in the LMDB store `work`, and the changes of the last second in the files
@@ -132,7 +132,7 @@ function openRecord(value: Uint8Array): FieldReader {
 const writeOf = (key: Uint8Array, value: Uint8Array | null): JournalWrite =>
   value === null
     ? { type: 'forget', id: Buffer.from(key.subarray(1)).toString() as ExecutionId }
-    : readWrite(key[0] ?? 0, openRecord(value));
+    : journalWrite.read([key[0], ...openRecord(value).rest()], '');
 
 /**
  * Adds the changes of a file to `writes`, up to an incomplete or damaged frame. Returns false in the second case. A frame

@@ -1,9 +1,21 @@
-import { assertNever } from '../../src/common/assert.ts';
-import { type ExecutionId, epoch, jobName, stamp, term, type WallNs, wallNs } from '../../src/common/units.ts';
+import type { Epoch, ExecutionId, JobName, Stamp, Term, WallNs } from '../../src/common/units.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
-import { DecodeError, decodePlain, encodeStored, FieldReader, type Plain } from '../../src/encoding/msgpack.ts';
-import { bytes, count, flag, later, long, record, withFiller } from '../../src/encoding/shapes.ts';
-import type { ProcessIdentity } from '../../src/state/jobs/executors.ts';
+import { decodePlain, encodeStored } from '../../src/encoding/msgpack.ts';
+import {
+  added,
+  amount,
+  bytes,
+  count,
+  flag,
+  later,
+  long,
+  nullable,
+  record,
+  type Shape,
+  tagged,
+  text,
+  withFiller,
+} from '../../src/encoding/shapes.ts';
 import { resultDetails } from '../../src/state/runs/execution-result.ts';
 import type { JournalContents, JournalEntry, JournalWrite } from './core/types.ts';
 
@@ -15,8 +27,6 @@ import type { JournalContents, JournalEntry, JournalWrite } from './core/types.t
  */
 const HEAD_BYTES = 12;
 const LENGTH_BYTES = 4;
-
-const kinds = { epoch: 0x01, term: 0x02, entry: 0x10, forget: 0x11 } as const;
 
 /** A change, with its size in a frame. */
 export interface SizedWrite {
@@ -31,7 +41,7 @@ export interface Frame {
 
 /** Encodes changes that are later read either all or not at all. */
 export function encodeFrame(writes: readonly JournalWrite[]): Frame {
-  const encoded = writes.map((write) => ({ write, value: encodeStored(plainWrite(write)) }));
+  const encoded = writes.map((write) => ({ write, value: encodeStored(journalWrite.write(write, '')) }));
   const frame = Buffer.allocUnsafe(encoded.reduce((sum, { value }) => sum + LENGTH_BYTES + value.length, HEAD_BYTES));
   let at = HEAD_BYTES;
   for (const { value } of encoded) {
@@ -71,88 +81,11 @@ export function decodeFrames(file: Uint8Array): Frames {
       const size = LENGTH_BYTES + view.getUint32(at);
       // The bytes are copied, because an output would otherwise be a view that keeps the whole file in memory.
       const value = new Uint8Array(file.subarray(at + LENGTH_BYTES, at + size));
-      const reader = new FieldReader(decodePlain(value), 'journal record');
-      writes.push({ write: readWrite(reader.number(), reader), bytes: size });
+      writes.push({ write: journalWrite.read(decodePlain(value), ''), bytes: size });
       at += size;
     }
   }
   return endsAs('whole');
-}
-
-function plainWrite(write: JournalWrite): Plain {
-  switch (write.type) {
-    case 'epoch':
-      return [kinds.epoch, write.epoch, write.bootId, write.since];
-    case 'term': {
-      const { seen } = write;
-      return [kinds.term, write.term, write.clusterId, ...(seen === undefined ? [] : [seen.lastStamp, seen.lastEnded])];
-    }
-    case 'entry':
-      return plainEntry(write.entry);
-    case 'forget':
-      return [kinds.forget, write.id];
-    default:
-      return assertNever(write);
-  }
-}
-
-/** Reads the fields that follow the kind of a change. Throws `DecodeError`. */
-export function readWrite(kind: number, reader: FieldReader): JournalWrite {
-  switch (kind) {
-    case kinds.epoch:
-      return { type: 'epoch', epoch: epoch(reader.number()), bootId: reader.string(), since: epoch(reader.number()) };
-    case kinds.term:
-      return { type: 'term', ...readFollowed(reader) };
-    case kinds.entry:
-      return { type: 'entry', entry: readEntry(reader) };
-    case kinds.forget:
-      return { type: 'forget', id: reader.string() as ExecutionId };
-    default:
-      throw new DecodeError(`journal record of unknown kind ${kind}`);
-  }
-}
-
-type Followed = Pick<JournalContents, 'term' | 'clusterId' | 'seen'>;
-
-function plainEntry({ id, job, executor, startedAtNs, process, end, needsLease }: JournalEntry): Plain {
-  return [
-    kinds.entry,
-    id,
-    executor,
-    startedAtNs,
-    process === null ? null : [process.pid, process.startTicks, process.bootId],
-    end === null ? null : workEnd.write(end, ''),
-    job,
-    ...(needsLease === true ? [true] : []),
-  ];
-}
-
-/** In records of older releases, the fields after the term or after the cluster are missing. */
-function readFollowed(reader: FieldReader): Followed {
-  const highest = term(reader.number());
-  const clusterId = reader.remaining === 0 ? null : reader.nullable((field) => field.string());
-  if (reader.remaining === 0) return { term: highest, clusterId };
-  const lastStamp = stamp(reader.bigint());
-  const lastEnded = reader.nullable((field) => field.string() as ExecutionId);
-  return { term: highest, clusterId, seen: { lastStamp, lastEnded } };
-}
-
-function readEntry(reader: FieldReader): JournalEntry {
-  const fields = {
-    // The ID is not validated, because the node only writes valid IDs.
-    id: reader.string() as ExecutionId,
-    executor: reader.string(),
-    startedAtNs: wallNs(reader.bigint()),
-    process: reader.nullable(readProcess),
-    end: reader.nullable((field) => workEnd.read(field.plain(), '')),
-  };
-  const job = reader.remaining === 0 ? null : reader.nullable((field) => jobName(field.string()));
-  return reader.remaining > 0 && reader.boolean() ? { ...fields, job, needsLease: true } : { ...fields, job };
-}
-
-function readProcess(reader: FieldReader): ProcessIdentity {
-  const fields = reader.tuple('process');
-  return { pid: fields.number(), startTicks: fields.number(), bootId: fields.string() };
 }
 
 const workEnd = record({
@@ -163,4 +96,42 @@ const workEnd = record({
   isFinal: later(flag, undefined, false),
   ...resultDetails,
   outputTimes: withFiller(resultDetails.outputTimes, new Uint8Array(0)),
+});
+
+/** In the records of older releases, the fields that are marked as `added` or `later` can be missing. */
+const entry = record({
+  id: text<ExecutionId>(),
+  executor: text(),
+  startedAtNs: long<WallNs>(),
+  process: nullable(record({ pid: amount(), startTicks: amount(), bootId: text() })),
+  end: nullable(workEnd),
+  job: added(nullable(text<JobName>()), () => null),
+  needsLease: later(flag, undefined, false),
+});
+
+const followed = record({
+  term: amount<Term>(),
+  clusterId: added(nullable(text()), () => null),
+  lastStamp: later(long<Stamp>()),
+  lastEnded: later(text<ExecutionId>(), null),
+});
+
+const entryWrite: Shape<{ readonly entry: JournalEntry }> = {
+  write: (write, here) => entry.write(write.entry, here),
+  read: (plain, here) => ({ entry: entry.read(plain, here) }),
+};
+
+const termWrite: Shape<Pick<JournalContents, 'term' | 'clusterId' | 'seen'>> = {
+  write: ({ seen, ...fields }, here) => followed.write({ ...fields, lastEnded: null, ...seen }, here),
+  read(plain, here) {
+    const { lastStamp, lastEnded, ...fields } = followed.read(plain, here);
+    return lastStamp === undefined ? fields : { ...fields, seen: { lastStamp, lastEnded } };
+  },
+};
+
+export const journalWrite: Shape<JournalWrite> = tagged({
+  epoch: [0x01, record({ epoch: amount<Epoch>(), bootId: text(), since: amount<Epoch>() })],
+  term: [0x02, termWrite],
+  entry: [0x10, entryWrite],
+  forget: [0x11, record({ id: text<ExecutionId>() })],
 });

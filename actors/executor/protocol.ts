@@ -1,7 +1,7 @@
 import type { ExecutionId } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import type { LeaderClaim, RefusedAttach } from './core/leader-fence.ts';
-import type { LeaderRequest, WorkerEvent } from './core/types.ts';
+import type { LeaderRequest, RefusedAttach, WorkerEvent } from '../../src/state/runs/node-messages.ts';
+import type { LeaderClaim } from './core/leader-fence.ts';
 
 /** Messages that `executor` accepts. */
 export type ExecutorCommand =

@@ -1,9 +1,10 @@
 import { type Epoch, epoch, monoMs } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { Executor } from '../../src/state/jobs/executors.ts';
+import type { WorkerEpoch } from '../../src/state/runs/node-messages.ts';
 import { StoreFull } from '../../src/store/port.ts';
 import { executorLimits } from './core/limits.ts';
-import type { JournalContents, WorkerEpoch } from './core/types.ts';
+import type { JournalContents } from './core/types.ts';
 import type { Journal } from './journal.ts';
 import type { ExecutorCommand } from './protocol.ts';
 

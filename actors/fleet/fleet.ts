@@ -6,7 +6,7 @@ import type { CrontabSwitch } from '../../src/state/crontabs/crontab-switches.ts
 import { managesCrontabs, openSwitches } from '../../src/state/crontabs/managed-hosts.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
-import type { StateReads } from '../../src/state/machine/reads.ts';
+import type { StateReads } from '../../src/state/machine/state-reader.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/protocol.ts';
 import type { ProposalOutcome } from '../log/client.ts';
 import type { Member } from '../membership/protocol.ts';

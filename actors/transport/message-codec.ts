@@ -2,14 +2,11 @@ import { assert } from '../../src/common/assert.ts';
 import { DecodeError, decodePlain, encodePlain, type Plain } from '../../src/encoding/msgpack.ts';
 import {
   added,
-  amount,
   bytes,
   count,
   type Fields,
   flag,
   listOf,
-  long,
-  mapOf,
   nullable,
   oneOf,
   optional,
@@ -22,10 +19,8 @@ import {
 } from '../../src/encoding/shapes.ts';
 import type { Envelope } from '../../src/runtime/envelope.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import type { ExecutionStart, RetryPauses, StartSecrets } from '../../src/state/machine/changes.ts';
-import type { ParentRun } from '../../src/state/runs/chains/after.ts';
+import { type ExecutionStart, startFields } from '../../src/state/machine/changes.ts';
 import type { RunInput } from '../../src/state/runs/records.ts';
-import type { OutputPart } from '../executor/core/live-output.ts';
 import type { BootstrapOffer } from '../log/core/bootstrap.ts';
 import type { Entry, PreVoteRequest, RaftMessage, TimeoutNow } from '../log/core/types.ts';
 
@@ -204,53 +199,6 @@ export class MessageCodec {
 
 const keyOf = (to: string, type: string): string => `${to}/${type}`;
 
-const retryPauses = struct<RetryPauses>({
-  intervalMs: amount(),
-  backoff: amount(),
-  maxIntervalMs: amount(),
-  elsewhere: optional(flag),
-});
-
-export const stopReason = oneOf('request', 'replaced');
-
-/** The dispatcher replaces the current name of a renamed job by `startedAs`, which isn't sent itself. */
-const startFields = struct<Omit<ExecutionStart, 'startedAs'>>({
-  id: text(),
-  job: text(),
-  stamp: long(),
-  node: text(),
-  epoch: count(),
-  runStamp: long(),
-  attempt: count(),
-  scheduledAtMs: amount(),
-  cause: oneOf('schedule', 'manual', 'parent'),
-  assignedAtNs: long(),
-  executor: text(),
-  executorConfig: nullable(stringMap),
-  processors: nullable(mapOf(stringMap)),
-  retries: count(),
-  retry: nullable(retryPauses),
-  exclusive: flag,
-  stop: nullable(stopReason),
-  params: optional(stringMap),
-  envSecrets: optional(stringMap),
-  secrets: optional(struct<StartSecrets>({ values: stringMap, problem: text() })),
-  parents: optional(
-    listOf(
-      struct<ParentRun>({
-        job: text(),
-        status: oneOf('success', 'failed', 'partially_failed'),
-        executions: listOf(text()),
-        output: text(),
-        values: stringMap,
-      }),
-    ),
-  ),
-  limited: optional(flag),
-  earlierStart: optional(oneOf('certain', 'possible')),
-  clusterValues: optional(stringMap),
-});
-
 const WITH_PARAMS = ' with params';
 const hasValues = ({ params, secrets }: ExecutionStart): boolean => params !== undefined || secrets !== undefined;
 
@@ -270,18 +218,6 @@ export const runInput = struct<RunInput>({
   env: optional(text()),
   node: optional(text()),
 });
-
-/**
- * `times` and `linesBefore` are missing here, because they were added later and must come after all other fields of a
- * message.
- */
-export const outputFields: Fields<Omit<OutputPart, 'times' | 'linesBefore'>> = {
-  id: text(),
-  part: oneOf('live', 'soFar', 'last'),
-  offset: count(),
-  chunk: bytes,
-  closing: bytes,
-};
 
 const entry = struct<Entry>({
   index: count(),

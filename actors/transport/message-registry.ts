@@ -1,5 +1,5 @@
 import type { Server } from '../../src/common/servers.ts';
-import type { Epoch, ExecutionId, NodeName, Stamp, WallNs } from '../../src/common/units.ts';
+import type { Epoch, NodeName, WallNs } from '../../src/common/units.ts';
 import {
   amount,
   bytes,
@@ -12,8 +12,6 @@ import {
   nullable,
   oneOf,
   optional,
-  optionalFields,
-  record,
   stringMap,
   struct,
   text,
@@ -29,16 +27,23 @@ import {
   schedulers,
 } from '../../src/importers/crontab/reported-lines.ts';
 import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
-import type { Requester } from '../../src/state/access/records.ts';
+import { requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
-import { measurements, resultDetails } from '../../src/state/runs/execution-result.ts';
-import { outsideProgress } from '../../src/state/runs/outside-progress.ts';
-import { causes, runSeries, startedBy } from '../../src/state/runs/records.ts';
+import { measurements } from '../../src/state/runs/execution-result.ts';
+import {
+  busyExecution,
+  leaderRequests,
+  outputFields,
+  outputPositions,
+  refusedAttach,
+  refusingNode,
+  workerEvents,
+} from '../../src/state/runs/node-messages.ts';
+import { causes, runSeries, startedBy, stopReason } from '../../src/state/runs/records.ts';
 import type { ApiCommand, SharedSecretKeys } from '../api/protocol.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/protocol.ts';
-import type { BusyExecution, DispatcherCommand, RefusingNode } from '../dispatcher/protocol.ts';
+import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import type { TakeOverReport } from '../dispatcher/take-over.ts';
-import type { SeenState } from '../executor/core/seen-state.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
 import type {
   ClockReply,
@@ -60,11 +65,9 @@ import {
   MessageCodec,
   type MessageRow,
   messagesTo,
-  outputFields,
   raftMessage,
   ref,
   runInput,
-  stopReason,
 } from './message-codec.ts';
 
 /**
@@ -81,8 +84,6 @@ const toProcessor = messagesTo<ProcessorCommand>('processor');
 const toState = messagesTo<StateCommand>('state');
 const toCrontabs = messagesTo<CrontabsCommand>('crontabs');
 
-const asker = struct<Requester>({ who: text(), from: text(), atMs: amount() });
-const ids = listOf<ExecutionId>(text());
 const bulk = { isBulk: () => true };
 const toAgents = { withAgents: 'to' } as const;
 /**
@@ -90,23 +91,6 @@ const toAgents = { withAgents: 'to' } as const;
  * they include the output.
  */
 const ofExecutors = { ...bulk, withAgents: 'from' } as const;
-
-const busyExecution = struct<BusyExecution>({
-  id: text(),
-  job: text(),
-  node: text(),
-  runStamp: long(),
-  attempt: count(),
-  startedAtNs: long(),
-  latestOutput: bytes,
-});
-
-const seenState = struct<SeenState>({ lastStamp: long(), lastEnded: nullable(text()) });
-const refusingNode = struct<RefusingNode>({
-  node: text(),
-  reason: oneOf('other_cluster', 'has_leader'),
-  clusterId: text(),
-});
 
 const takeOverReport = struct<TakeOverReport>({
   taken: listOf(text()),
@@ -308,85 +292,20 @@ export const messageRows: readonly MessageRow[] = [
     toAgents,
   ),
   toExecutor(11, 'start', { term: count(), start: executionStart }, toAgents),
-  toExecutor(12, 'stopExecution', { id: text(), graceMs: amount(), reason: stopReason }, toAgents),
-  toExecutor(13, 'committed', { ids }, toAgents),
-  toExecutor(14, 'leaseGranted', { epoch: count(), sentAtMs: amount(), lastStamp: optional(long<Stamp>()) }, toAgents),
+  toExecutor(12, 'stopExecution', leaderRequests.stopExecution, toAgents),
+  toExecutor(13, 'committed', leaderRequests.committed, toAgents),
+  toExecutor(14, 'leaseGranted', leaderRequests.leaseGranted, toAgents),
   toExecutor(15, 'watchOutput', { id: text() }, toAgents),
-  toExecutor(16, 'watchAllOutput', { isWanted: flag }, toAgents),
-  toExecutor(17, 'giveUp', { ids }, toAgents),
+  toExecutor(16, 'watchAllOutput', leaderRequests.watchAllOutput, toAgents),
+  toExecutor(17, 'giveUp', leaderRequests.giveUp, toAgents),
 
-  toDispatcher(
-    30,
-    'workerReport',
-    {
-      node: text(),
-      epoch: count(),
-      sameBoot: flag,
-      journalSince: count(),
-      running: ids,
-      finished: ids,
-      interrupted: listOf(struct({ id: text(), startedAtNs: long() })),
-      seen: optional(seenState),
-    },
-    ofExecutors,
-  ),
-  toDispatcher(
-    31,
-    'leaseRenewal',
-    {
-      node: text(),
-      epoch: count(),
-      sentAtMs: amount(),
-      isStopping: flag,
-      outside: optional(listOf(record({ id: text<ExecutionId>(), progress: outsideProgress }))),
-    },
-    ofExecutors,
-  ),
-  toDispatcher(32, 'startAcknowledged', { id: text(), startedAtNs: long() }, ofExecutors),
-  toDispatcher(
-    33,
-    'startRefused',
-    { id: text(), node: text(), reason: oneOf('stale_term', 'other_epoch', 'stopping') },
-    ofExecutors,
-  ),
-  toDispatcher(
-    34,
-    'outputChunk',
-    { ...outputFields, times: optional(bytes), linesBefore: optional(count()) },
-    ofExecutors,
-  ),
-  toDispatcher(
-    35,
-    'executionFinished',
-    {
-      id: text(),
-      job: nullable(text()),
-      startedAtNs: long(),
-      finishedAtNs: long(),
-      success: flag,
-      output: bytes,
-      droppedBytes: count(),
-      isFinal: optional(flag),
-      ...optionalFields(resultDetails),
-      // The values are not sorted, as in earlier releases.
-      values: optional(stringMap),
-    },
-    ofExecutors,
-  ),
-
-  toDispatcher(
-    36,
-    'attachRefused',
-    {
-      node: text(),
-      reason: oneOf('undecided', 'has_leader', 'old_term', 'other_cluster'),
-      term: count(),
-      clusterId: nullable(text()),
-      takesOver: optional(text()),
-      seen: optional(seenState),
-    },
-    ofExecutors,
-  ),
+  toDispatcher(30, 'workerReport', workerEvents.workerReport, ofExecutors),
+  toDispatcher(31, 'leaseRenewal', workerEvents.leaseRenewal, ofExecutors),
+  toDispatcher(32, 'startAcknowledged', workerEvents.startAcknowledged, ofExecutors),
+  toDispatcher(33, 'startRefused', workerEvents.startRefused, ofExecutors),
+  toDispatcher(34, 'outputChunk', { ...outputFields, ...outputPositions }, ofExecutors),
+  toDispatcher(35, 'executionFinished', workerEvents.executionFinished, ofExecutors),
+  toDispatcher(36, 'attachRefused', refusedAttach, ofExecutors),
 
   // Code 40 was used by a removed message.
   toDispatcher(41, 'listBusy', {}, { reply: listOf(busyExecution) }),
@@ -395,19 +314,14 @@ export const messageRows: readonly MessageRow[] = [
   toDispatcher(42, 'followOutput', { id: text(), watcher: ref() }),
   toDispatcher(43, 'unfollowOutput', { id: text(), watcher: ref() }),
   toDispatcher(44, 'followAllOutput', { isWanted: flag, watcher: ref() }),
-  toApi(
-    45,
-    'outputArrived',
-    { ...outputFields, job: text(), node: text(), times: optional(bytes), linesBefore: optional(count()) },
-    bulk,
-  ),
+  toApi(45, 'outputArrived', { ...outputFields, job: text(), node: text(), ...outputPositions }, bulk),
   toApi(66, 'dispatcherRestarted', { node: text() }),
   toApi(65, 'shareSecretKeys', { make: flag }, { reply: struct<SharedSecretKeys>({ keys: listOf(text()) }) }),
   toDispatcher(46, 'runByHand', {
     name: text(),
     tags: nullable(stringMap),
     origin,
-    by: optional(asker),
+    by: optional(requester),
     notesRefusal: optional(flag),
     input: optional(runInput),
     key: optional(text()),

@@ -54,6 +54,11 @@ export type StaticFields<Given> = {
   readonly [Name in keyof Given as IsAbsent<Given[Name]> extends true ? never : Name]: ValueOfField<Given[Name]>;
 } & { readonly [Name in keyof Given as IsAbsent<Given[Name]> extends true ? Name : never]?: ValueOfField<Given[Name]> };
 
+/** The union of the messages whose fields are listed by type. */
+export type Messages<Given> = {
+  readonly [Type in keyof Given]: { readonly type: Type } & StaticFields<Given[Type]>;
+}[keyof Given];
+
 type Named<Value> = Exclude<Extract<keyof Value, string>, 'type'>;
 type FieldOf<Value, Name extends keyof Value> =
   | (Record<never, never> extends Pick<Value, Name>

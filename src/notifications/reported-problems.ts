@@ -1,6 +1,6 @@
 import type { TimeSliced } from '../common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../common/units.ts';
-import type { StateReads } from '../state/machine/reads.ts';
+import type { StateReads } from '../state/machine/state-reader.ts';
 import { causeOfFailure, groupOf } from '../state/problems/causes.ts';
 import { jobSlices, openProblems, resolvedProblems } from '../state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../state/problems/records.ts';

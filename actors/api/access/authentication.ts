@@ -4,7 +4,7 @@ import type { WallMs } from '../../../src/common/units.ts';
 import { hasExpired } from '../../../src/state/access/access.ts';
 import type { AccessToken, LoginSession, Role, TokenRule } from '../../../src/state/access/records.ts';
 import { grantsOf, hasRole, type Permissions, selectGrant } from '../../../src/state/access/sessions.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { Clock } from '../server/clock.ts';
 import type { Exchange, HttpRequest, RequestHeaders } from '../server/http.ts';

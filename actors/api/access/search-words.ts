@@ -1,7 +1,7 @@
 import { jobName } from '../../../src/common/units.ts';
 import type { AuditRecord } from '../../../src/state/access/records.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 
 /** Whether a text contains all words of a search. `bulkChange`: the ID of the bulk change that the text is about. */
 export type Matcher = (text: string, bulkChange?: string) => boolean;

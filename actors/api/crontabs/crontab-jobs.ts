@@ -4,7 +4,7 @@ import { crontabKey } from '../../../src/state/crontabs/crontab-key.ts';
 import { hashKey, lineKey, onceKey, staysDisabled } from '../../../src/state/crontabs/crontab-switches.ts';
 import type { JobChangeRecord } from '../../../src/state/jobs/history-records.ts';
 import { readVersion } from '../../../src/state/jobs/job-changes.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { matchesTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';

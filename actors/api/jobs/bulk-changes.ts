@@ -26,7 +26,7 @@ import {
 import type { JobPatch } from '../../../src/state/jobs/definition/job-patch.ts';
 import { everyJob, givenSelector, type JobSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import type { Call } from '../server/call.ts';

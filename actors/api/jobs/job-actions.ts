@@ -3,7 +3,7 @@ import { listOf, objectOf, oneOf, optional, text, time, type ValueOf } from '../
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
 import type { RunResult } from '../../../src/state/runs/records.ts';
 import { isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';

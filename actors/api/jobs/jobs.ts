@@ -34,7 +34,8 @@ import {
   withPlaceholderMode,
 } from '../../../src/state/jobs/definition/placeholder-modes.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
-import { type JobQuery, type JobSortField, jobSortFields, type StateReads } from '../../../src/state/machine/reads.ts';
+import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';

@@ -3,7 +3,7 @@ import type { NodeName } from '../../../src/common/units.ts';
 import { notificationLimits } from '../../../src/notifications/limits.ts';
 import { type AskOutcome, type Context, localRef, type Ref } from '../../../src/runtime/types.ts';
 import type { RunSummary } from '../../../src/state/notifications/records.ts';
-import type { BusyExecution, RefusingNode } from '../../dispatcher/protocol.ts';
+import type { BusyExecution, RefusingNode } from '../../../src/state/runs/node-messages.ts';
 import type { TakeOverReport } from '../../dispatcher/take-over.ts';
 import type { LogCommand, RemovalReply, ServersReply } from '../../log/protocol.ts';
 import type { KeyQuestion } from '../../membership/packets.ts';

@@ -2,7 +2,7 @@ import type { NodeName, WallMs } from '../../../src/common/units.ts';
 import type { Timers } from '../../../src/runtime/callback-timers.ts';
 import { type AskOutcome, type Context, localRef, type Ref, type Replies } from '../../../src/runtime/types.ts';
 import { readSealingKeyId, type SecretKeys } from '../../../src/security/secret-keys.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { Cordon } from '../../../src/state/nodes/records.ts';
 import type { ClusterSituation } from '../../../src/state/runs/held-runs.ts';
 import { hasSecretKey } from '../../../src/state/secrets/stored-secrets.ts';

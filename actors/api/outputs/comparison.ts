@@ -11,7 +11,7 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { changedSettings, changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
 import { recentExecutions } from '../runs/execution-json.ts';

@@ -1,6 +1,6 @@
 import { type ExecutionId, type JobName, type NodeName, type Term, wallMsOf } from '../../../src/common/units.ts';
 import type { Context } from '../../../src/runtime/types.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { marksOf, type OutputMark, TimedLines, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';

@@ -1,7 +1,8 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, type JobName, type Stamp, stamp } from '../../../src/common/units.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
-import type { RunEntry, StateReads } from '../../../src/state/machine/reads.ts';
+import type { RunEntry } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { type LinePattern, OutputLines } from '../../../src/state/outputs/output-lines.ts';
 import { type ExecutionRecord, type RunRef, startedRuns } from '../../../src/state/runs/records.ts';
 import { storedEnd } from './open-outputs.ts';

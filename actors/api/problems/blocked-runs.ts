@@ -1,5 +1,5 @@
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { RunNote } from '../../../src/state/runs/records.ts';
 

@@ -12,7 +12,7 @@ import {
 import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { hasNode, type LiveTags, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';

@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { jobSlices, problemKeys, RECORDS_PER_SLICE } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../../../src/state/problems/records.ts';
 import type { Clock } from '../server/clock.ts';

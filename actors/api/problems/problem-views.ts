@@ -2,7 +2,7 @@ import { instantOfNs, type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';

@@ -13,7 +13,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { selectorSchema } from '../../../src/state/jobs/job-selector.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { LeftOutRuns, RerunPlan } from '../../../src/state/reruns/plan.ts';
 import {
   type PlannedStep,

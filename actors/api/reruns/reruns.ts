@@ -13,7 +13,7 @@ import {
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import { type Planner, planChosenRuns, planRerun, type RerunPlan } from '../../../src/state/reruns/plan.ts';
 import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../../../src/state/reruns/records.ts';

@@ -1,6 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isRerunActive, stepsPrefix } from '../../../src/state/reruns/reruns.ts';
 import { openRunsInSlices } from '../../../src/state/runs/active-runs.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';

@@ -1,6 +1,6 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type Stamp } from '../../../src/common/units.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { RunRef } from '../../../src/state/runs/records.ts';
 import { type Chain, readChain } from './read-chain.ts';

@@ -1,6 +1,7 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, instantOfNs, type JobName, wallMsOf, wallNsOf } from '../../../src/common/units.ts';
-import type { RunEntry, StateReads, TimeRange } from '../../../src/state/machine/reads.ts';
+import type { RunEntry, TimeRange } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { type EndState, endStateOf } from '../../../src/state/runs/run-results.ts';

@@ -2,7 +2,8 @@ import { executionId, instantOfNs, type JobName } from '../../../src/common/unit
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
-import { latenessNs, type StateReads } from '../../../src/state/machine/reads.ts';
+import { latenessNs } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
 import { LINE_BYTES, readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';

@@ -10,7 +10,8 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { RecentPage, StateReads } from '../../../src/state/machine/reads.ts';
+import type { RecentPage } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';

@@ -1,7 +1,7 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import {
   awaitedParents,
   awaitsAll,

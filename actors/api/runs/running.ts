@@ -1,7 +1,7 @@
 import { runToCompletion } from '../../../src/common/time-slices.ts';
 import { compareInstants, type JobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { inOrder, latestFirst, type Running, readRunning, readWaiting } from '../../../src/state/runs/active-runs.ts';
 import { type HeldRun, readHeldRuns, unstartedRuns } from '../../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';

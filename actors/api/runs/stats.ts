@@ -11,7 +11,7 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import {
   addStats,
   countAbove,

@@ -10,7 +10,7 @@ import {
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { timingText } from '../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { maxNodesOf, neededTags, parseTags } from '../../../src/state/nodes/targets.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';

@@ -2,7 +2,7 @@ import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts
 import type { WallMs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { kindOf, problemKinds } from '../../../src/state/problems/causes.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';

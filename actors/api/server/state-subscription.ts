@@ -1,6 +1,6 @@
 import { type ExecutionId, type JobName, stamp } from '../../../src/common/units.ts';
 import { decodeChanges, type EncodedChange } from '../../../src/state/machine/change-messages.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { StateTextsChanged } from '../../state/protocol.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';

@@ -8,7 +8,7 @@ import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
-import type { StateReads } from '../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { ManualRun } from '../../dispatcher/protocol.ts';
 import type { ProposalOutcome, Proposer } from '../../log/client.ts';

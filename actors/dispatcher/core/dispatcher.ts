@@ -24,11 +24,15 @@ import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../s
 import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { readableBy } from '../../../src/state/runs/execution-result.ts';
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
+import type {
+  FinishedWork,
+  LeaseRenewal,
+  RefusedAttach,
+  RefusingNode,
+  WorkerReport,
+} from '../../../src/state/runs/node-messages.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
-import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
-import type { FinishedWork, LeaseRenewal, WorkerReport } from '../../executor/core/types.ts';
 import type { ProposalOutcome } from '../../log/client.ts';
-import type { RefusingNode } from '../protocol.ts';
 import type { TakeOverNodes } from '../take-over.ts';
 import {
   Batcher,

@@ -7,8 +7,8 @@ import { encodeText, getRetainedBytes, stopLine, storedOutput } from '../../../s
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import { noRetry } from '../../../src/state/runs/launch-rules.ts';
+import type { FinishedWork } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutionRecord, StopReason } from '../../../src/state/runs/records.ts';
-import type { FinishedWork } from '../../executor/core/types.ts';
 import type { OpenExecution } from './types.ts';
 import { retryAt, retryPauseMs } from './waiting-work.ts';
 

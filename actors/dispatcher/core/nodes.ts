@@ -10,9 +10,9 @@ import {
   UNLIMITED,
   type Worker,
 } from '../../../src/state/nodes/targets.ts';
+import type { RefusedAttach } from '../../../src/state/runs/node-messages.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
-import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
 import type { InitialState } from './types.ts';
 
 /**

@@ -12,9 +12,9 @@ import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
+import type { WorkerReport } from '../../../src/state/runs/node-messages.ts';
 import type { ExecutionState } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
-import type { WorkerReport } from '../../executor/core/types.ts';
 import type { Nodes } from './nodes.ts';
 import type { OpenExecution } from './types.ts';
 

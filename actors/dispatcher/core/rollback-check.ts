@@ -13,10 +13,9 @@ import {
   wallMsOf,
   wallNsOf,
 } from '../../../src/common/units.ts';
+import type { RefusedAttach, SeenState } from '../../../src/state/runs/node-messages.ts';
 import type { Rollback } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
-import type { RefusedAttach } from '../../executor/core/leader-fence.ts';
-import type { SeenState } from '../../executor/core/seen-state.ts';
 import type { Nodes } from './nodes.ts';
 import type { InitialState } from './types.ts';
 

@@ -1,6 +1,6 @@
-import type { MonoMs, NodeName, Term } from '../../../src/common/units.ts';
+import type { MonoMs, Term } from '../../../src/common/units.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
-import type { SeenState } from './seen-state.ts';
+import type { AttachRefusal } from '../../../src/state/runs/node-messages.ts';
 
 /** A new leader asks this node to follow it. */
 export interface LeaderClaim {
@@ -12,33 +12,6 @@ export interface LeaderClaim {
    * cluster.
    */
   readonly takesOver?: string;
-}
-
-/**
- * Why a node refuses to follow a leader.
- * - `undecided`: the node has followed a leader with a later term, and is checking whether that leader is still alive.
- * - `has_leader`: the leader with the later term is alive.
- * - `old_term`: the leader with the later term no longer responds, but the new leader must first reach a term that is
- *   at least as high.
- * - `other_cluster`: the node belongs to another cluster.
- */
-export type AttachRefusal = 'undecided' | 'has_leader' | 'old_term' | 'other_cluster';
-
-/** Sent to a leader that the node refuses to follow. */
-export interface RefusedAttach {
-  readonly node: NodeName;
-  readonly reason: AttachRefusal;
-  /** The highest term that the node has followed. It only follows a leader with at least this term. */
-  readonly term: Term;
-  /** The cluster that the node belongs to. Null if there is none yet. */
-  readonly clusterId: string | null;
-  /**
-   * Copied from the refused `LeaderClaim`. A leader that takes over a cluster can then ignore refusals of requests that
-   * it sent before the take-over began.
-   */
-  readonly takesOver?: string;
-  /** How far the cluster's state had progressed when the node last heard about it. Absent if it never has. */
-  readonly seen?: SeenState;
 }
 
 /** `ask`: first check whether the leader that the node has followed so far is still alive. */

@@ -2,26 +2,7 @@ import { countLines, joinTail } from '../../../src/common/tail-buffer.ts';
 import { type ExecutionId, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { OutputClock } from '../../../src/state/outputs/outputs.ts';
-
-/**
- * A piece of output for clients that follow an execution. `offset` is the number of bytes that the execution wrote
- * before it.
- * - `live`: new output since the last piece.
- * - `soFar`: all stored output, for a client that has just begun to follow.
- * - `last`: the rest of the output. `closing` has the lines that Carillon adds to the recorded output.
- */
-export interface OutputPart {
-  readonly type: 'outputChunk';
-  readonly id: ExecutionId;
-  readonly part: 'live' | 'soFar' | 'last';
-  readonly offset: number;
-  readonly chunk: Uint8Array;
-  readonly closing: Uint8Array;
-  /** When the output was written, to be decoded by `unpackMarks`. */
-  readonly times?: Uint8Array;
-  /** Number of line breaks before the chunk. Absent if the executor hasn't reported all output before it. */
-  readonly linesBefore?: number;
-}
+import type { OutputPart } from '../../../src/state/runs/node-messages.ts';
 
 /** The output that the node has stored, and the number of bytes that were dropped before it. */
 export interface Written {

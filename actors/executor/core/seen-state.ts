@@ -1,12 +1,5 @@
 import { type ExecutionId, type Stamp, stamp, stampOf } from '../../../src/common/units.ts';
-
-/** How far the cluster's state had progressed when the node last heard about it. */
-export interface SeenState {
-  /** The highest stamp (launch number) that the node knows, from its own executions or from the leader. */
-  readonly lastStamp: Stamp;
-  /** The execution of this node whose result was committed last. Null if there is none. */
-  readonly lastEnded: ExecutionId | null;
-}
+import type { SeenState } from '../../../src/state/runs/node-messages.ts';
 
 /**
  * Remembers how far the cluster's state has progressed. The node sends this in its first report to each leader. If the

@@ -13,9 +13,9 @@ import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
+import type { SeenState, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
-import type { SeenState } from './seen-state.ts';
-import type { JournalEntry, WorkEnd, WorkerEvent, WorkerOptions } from './types.ts';
+import type { JournalEntry, WorkEnd, WorkerOptions } from './types.ts';
 
 export const limits = {
   /** How long a node that is starting many executions collects ended ones, to report them together. */

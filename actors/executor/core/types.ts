@@ -1,11 +1,15 @@
-import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs } from '../../../src/common/units.ts';
+import type { Epoch, ExecutionId, JobName, NodeName, Term, WallNs } from '../../../src/common/units.ts';
 import type { ExecutionResult, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
-import type { ResultDetails } from '../../../src/state/runs/execution-result.ts';
+import type {
+  FinishedWork,
+  LeaderRequest,
+  SeenState,
+  WorkerEpoch,
+  WorkerEvent,
+} from '../../../src/state/runs/node-messages.ts';
 import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
-import type { StopReason } from '../../../src/state/runs/records.ts';
-import type { OutputPart, Written } from './live-output.ts';
-import type { SeenState } from './seen-state.ts';
+import type { Written } from './live-output.ts';
 
 /**
  * An execution in the journal. If `end` is null, the execution is still running, or was running when the node stopped.
@@ -52,19 +56,6 @@ export interface JournalContents {
   readonly entries: readonly JournalEntry[];
 }
 
-/** The current process of a node. */
-export interface WorkerEpoch {
-  /** It has already been stored on disk. */
-  readonly epoch: Epoch;
-  /** True if the machine has not been rebooted since the previous epoch. */
-  readonly sameBoot: boolean;
-  /**
-   * The journal contains all executions that were started in this epoch or later. Entries of earlier epochs are missing
-   * if the journal was deleted, and may be missing after a reboot.
-   */
-  readonly journalSince: Epoch;
-}
-
 export interface WorkerSettings {
   /** Maximum number of output bytes to store for each execution. If the output is longer, only its end is stored. */
   readonly outputLimitBytes: number;
@@ -90,39 +81,6 @@ export interface WorkerOptions extends WorkerEpoch, WorkerSettings {
   readonly outsideExecutors: ReadonlySet<string>;
 }
 
-/** Messages of the leader that the actor passes to the worker unchanged. */
-export type LeaderRequest =
-  /**
-   * Starts an execution. Refused if `start.epoch` is not this node's epoch or if the term is outdated. If the execution
-   * is already known, the request is acknowledged, but the execution is not started again.
-   */
-  | { readonly type: 'start'; readonly term: Term; readonly start: ExecutionStart }
-  /**
-   * Sends SIGTERM to all processes of the execution, and SIGKILL after `graceMs`. Repeated requests have no effect.
-   * Unknown IDs are ignored: if the start request arrives later, it also contains the stop request.
-   */
-  | {
-      readonly type: 'stopExecution';
-      readonly id: ExecutionId;
-      readonly graceMs: number;
-      readonly reason: StopReason;
-    }
-  /** The results of these executions are committed, so the node may forget the executions. */
-  | { readonly type: 'committed'; readonly ids: readonly ExecutionId[] }
-  /**
-   * Renews this node's lease, in response to `leaseRenewal`. Ignored if `epoch` is not this node's epoch. `sentAtMs` is
-   * copied from `leaseRenewal`. `lastStamp` is the highest stamp (launch number) that the leader has seen. By comparing
-   * it, a node can detect that the servers were restored from an old copy, even if the node itself has run no jobs.
-   */
-  | { readonly type: 'leaseGranted'; readonly epoch: Epoch; readonly sentAtMs: MonoMs; readonly lastStamp?: Stamp }
-  /** Sets whether a client follows the output of all executions. Reset when a leader sends `attach`. */
-  | { readonly type: 'watchAllOutput'; readonly isWanted: boolean }
-  /**
-   * The leader has recorded these executions as lost. If one of them has not begun yet, it must not begin. If its job
-   * must not overlap, it is stopped. Other running executions continue.
-   */
-  | { readonly type: 'giveUp'; readonly ids: readonly ExecutionId[] };
-
 export type WorkerInput =
   | { readonly type: 'attach'; readonly term: Term; readonly clusterId?: string }
   | LeaderRequest
@@ -147,21 +105,6 @@ export type WorkerInput =
   /** Sent after each batch of messages, and when a deadline has passed. The worker then does everything that is due. */
   | { readonly type: 'tick' };
 
-/** Messages to the dispatcher. */
-export type WorkerEvent =
-  | ({ readonly type: 'workerReport' } & WorkerReport)
-  | ({ readonly type: 'leaseRenewal' } & LeaseRenewal)
-  | { readonly type: 'startAcknowledged'; readonly id: ExecutionId; readonly startedAtNs: WallNs }
-  /** The node refuses the request, and has definitely not started the execution. */
-  | {
-      readonly type: 'startRefused';
-      readonly id: ExecutionId;
-      readonly node: NodeName;
-      readonly reason: 'stale_term' | 'other_epoch' | 'stopping';
-    }
-  | OutputPart
-  | ({ readonly type: 'executionFinished' } & FinishedWork);
-
 export type WorkerEffect =
   /** Send `event` to the dispatcher of this term. If the node doesn't know that dispatcher, drop the event. */
   | { readonly type: 'send'; readonly term: Term; readonly event: WorkerEvent }
@@ -182,55 +125,3 @@ export type WorkerEffect =
    */
   | { readonly type: 'guard'; readonly leaseMs: number | null }
   | { readonly type: 'stopped' };
-
-/**
- * The report that a node sends after `attach`. If an execution is in none of the lists, it has never started on this
- * node, unless the node received it in an epoch before `journalSince`.
- */
-export interface WorkerReport extends WorkerEpoch {
-  readonly node: NodeName;
-  readonly running: readonly ExecutionId[];
-  /** Executions that have ended, but whose results may not be committed yet. The results follow this report. */
-  readonly finished: readonly ExecutionId[];
-  /** Executions that were running when the node stopped. Their processes have been killed. */
-  readonly interrupted: readonly { readonly id: ExecutionId; readonly startedAtNs: WallNs }[];
-  /**
-   * How far the cluster's state had progressed when the node last heard about it. Absent if the node runs an older
-   * release.
-   */
-  readonly seen?: SeenState;
-}
-
-/**
- * Requests a renewal of the lease under which the node runs its executions. `sentAtMs` is a time of the node's
- * monotonic clock. The leader copies it to its response, `leaseGranted`.
- */
-export interface LeaseRenewal {
-  readonly node: NodeName;
-  readonly epoch: Epoch;
-  readonly sentAtMs: MonoMs;
-  /**
-   * True if the node shuts down, so the leader must send it no new executions. To report this immediately, the node
-   * sends an additional request for renewal when the shutdown begins.
-   */
-  readonly isStopping: boolean;
-  /**
-   * The progress of the executions that run outside of the nodes. Each request repeats it, so a lost message or a new
-   * leader needs no special handling. After a change, the node sends an additional request.
-   */
-  readonly outside?: readonly { readonly id: ExecutionId; readonly progress: OutsideProgress }[];
-}
-
-export interface FinishedWork extends ResultDetails {
-  readonly id: ExecutionId;
-  /** The job of the execution. Null if it isn't in the journal. */
-  readonly job: JobName | null;
-  readonly startedAtNs: WallNs;
-  readonly finishedAtNs: WallNs;
-  readonly success: boolean;
-  /** The error line followed by the output, in Dkron's format. Limited to the maximum output size. */
-  readonly output: Uint8Array;
-  readonly droppedBytes: number;
-  /** True if the execution must not be retried. */
-  readonly isFinal?: boolean;
-}

@@ -12,10 +12,11 @@ import {
   stoppedBeforeStart,
   unstartableOutput,
 } from '../../../src/state/outputs/outputs.ts';
+import type { RefusedAttach, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
 import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { JournalWriter } from './journal-writer.ts';
-import { type LeaderClaim, LeaderFence, type RefusedAttach } from './leader-fence.ts';
+import { type LeaderClaim, LeaderFence } from './leader-fence.ts';
 import { executorLimits } from './limits.ts';
 import { LiveOutput } from './live-output.ts';
 import { NewestSeenState } from './seen-state.ts';
@@ -42,7 +43,6 @@ import type {
   JournalWrite,
   WorkEnd,
   WorkerEffect,
-  WorkerEvent,
   WorkerInput,
   WorkerOptions,
 } from './types.ts';

@@ -1,5 +1,5 @@
 import type { StringMap } from '../../common/string-map.ts';
-import type { StateReads } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import { crontabsTag } from '../nodes/targets.ts';
 import type { CrontabSwitch } from './crontab-switches.ts';
 

@@ -1,11 +1,6 @@
 import { assertNever } from '../../common/assert.ts';
-import type { ExecutionId, JobName, LogIndex, NodeName, WallMs } from '../../common/units.ts';
-import type { AuditRecord } from '../access/records.ts';
-import type { JobStatus } from '../jobs/records.ts';
-import type { Cordon } from '../nodes/records.ts';
-import type { SchedulePause } from '../pauses/records.ts';
-import type { Cause, ExecutionState, RunNote, RunResult, StopReason, UnplacedWork } from '../runs/records.ts';
-import type { Change, JobChange } from './changes.ts';
+import type { LogIndex } from '../../common/units.ts';
+import type { Change } from './changes.ts';
 
 export const limits = {
   /** Maximum number of changes in one serialised event message. */
@@ -15,61 +10,8 @@ export const limits = {
 /** An integer that exceeds the precision of JSON numbers: a stamp, or a time in nanoseconds. */
 export type Digits = string;
 
-type RunWait = NonNullable<UnplacedWork['waits']>['for'];
-
 /** A state change in the compact form that subscribers receive. */
-export type EncodedChange =
-  | readonly ['jobSet', job: JobName, how: JobChange, quarantine: string | null]
-  | readonly ['jobDeleted', job: JobName]
-  | readonly ['jobRenamed', job: JobName, to: JobName]
-  | readonly [
-      'workOpened',
-      job: JobName,
-      runStamp: Digits,
-      attempt: number,
-      reason: UnplacedWork['reason'],
-      dueAtMs: WallMs,
-      waitsFor: RunWait | null,
-    ]
-  | readonly [
-      'executionOpened',
-      job: JobName,
-      id: ExecutionId,
-      runStamp: Digits,
-      node: NodeName,
-      attempt: number,
-      cause: Cause,
-      scheduledAtMs: WallMs,
-    ]
-  | readonly [
-      'executionEnded',
-      job: JobName,
-      id: ExecutionId,
-      runStamp: Digits,
-      node: NodeName,
-      attempt: number,
-      outcome: Exclude<ExecutionState, 'running'>,
-      startedAtNs: Digits,
-      finishedAtNs: Digits,
-      outputBytes: number,
-    ]
-  | readonly ['executionStopping', job: JobName, id: ExecutionId, runStamp: Digits, reason: StopReason]
-  | readonly ['executionWaiting', job: JobName, id: ExecutionId, runStamp: Digits, reason: string]
-  | readonly ['executionDropped', job: JobName, id: ExecutionId]
-  | readonly ['launchBegan', job: JobName, runStamp: Digits, cause: Cause, scheduledAtMs: WallMs]
-  | readonly [
-      'launchEnded',
-      job: JobName,
-      runStamp: Digits,
-      status: JobStatus,
-      result: RunResult | null,
-      isCorrection: boolean,
-    ]
-  | readonly ['launchNoted', job: JobName, note: Omit<RunNote, 'startedBy'>]
-  | readonly ['parentEnded', job: JobName, parent: JobName, runStamp: Digits, status: JobStatus]
-  | readonly ['audited', record: AuditRecord]
-  | readonly ['cordonSet', node: NodeName, value: Cordon | null]
-  | readonly ['pauseChanged', how: 'began' | 'ended', pause: SchedulePause];
+export type EncodedChange = ReturnType<typeof encode>;
 
 /**
  * State changes as JSON text. The text takes a third of the time and memory of structured objects, and only actors that
@@ -131,56 +73,69 @@ export function encodeChanges(all: readonly Change[], entries: readonly EntryEnd
 export const decodeChanges = ({ text }: EncodedChanges): readonly EncodedChange[] =>
   JSON.parse(text) as readonly EncodedChange[];
 
-function encode(change: ObservedChange): EncodedChange {
+const digits = (value: bigint): Digits => String(value);
+
+function encode(change: ObservedChange) {
   switch (change.type) {
     case 'jobSet':
-      return [change.type, change.schedule.name, change.how, change.quarantine];
+      return [change.type, change.schedule.name, change.how, change.quarantine] as const;
     case 'jobDeleted':
-      return [change.type, change.name];
+      return [change.type, change.name] as const;
     case 'jobRenamed':
-      return [change.type, change.name, change.to];
+      return [change.type, change.name, change.to] as const;
     case 'workOpened': {
       const { job, runStamp, attempt, reason, dueAtMs, waits } = change.work;
-      return [change.type, job, `${runStamp}`, attempt, reason, dueAtMs, waits?.for ?? null];
+      return [change.type, job, digits(runStamp), attempt, reason, dueAtMs, waits?.for ?? null] as const;
     }
     case 'executionOpened': {
       const { id, job, runStamp, node, attempt, cause, scheduledAtMs } = change.start;
-      return [change.type, job, id, `${runStamp}`, node, attempt, cause, scheduledAtMs];
+      return [change.type, job, id, digits(runStamp), node, attempt, cause, scheduledAtMs] as const;
     }
     case 'executionEnded': {
       const { type, job, id, runStamp, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes } = change;
-      return [type, job, id, `${runStamp}`, node, attempt, outcome, `${startedAtNs}`, `${finishedAtNs}`, outputBytes];
+      return [
+        type,
+        job,
+        id,
+        digits(runStamp),
+        node,
+        attempt,
+        outcome,
+        digits(startedAtNs),
+        digits(finishedAtNs),
+        outputBytes,
+      ] as const;
     }
     case 'executionStopping':
-      return [change.type, change.job, change.id, `${change.runStamp}`, change.reason];
+      return [change.type, change.job, change.id, digits(change.runStamp), change.reason] as const;
     case 'executionWaiting':
-      return [change.type, change.job, change.id, `${change.runStamp}`, change.reason];
+      return [change.type, change.job, change.id, digits(change.runStamp), change.reason] as const;
     case 'executionDropped':
-      return [change.type, change.job, change.id];
+      return [change.type, change.job, change.id] as const;
     case 'launchBegan':
-      return [change.type, change.job, `${change.runStamp}`, change.cause, change.scheduledAtMs];
+      return [change.type, change.job, digits(change.runStamp), change.cause, change.scheduledAtMs] as const;
     case 'launchEnded':
       return [
         change.type,
         change.job,
-        `${change.runStamp}`,
+        digits(change.runStamp),
         change.status,
         change.result,
         change.isCorrection === true,
-      ];
+      ] as const;
     case 'launchNoted': {
       // The IDs of runs exceed the precision of JSON numbers.
       const { startedBy: _, ...note } = change.note;
-      return [change.type, note.job, note];
+      return [change.type, note.job, note] as const;
     }
     case 'parentEnded':
-      return [change.type, change.job, change.parent, `${change.runStamp}`, change.status];
+      return [change.type, change.job, change.parent, digits(change.runStamp), change.status] as const;
     case 'audited':
-      return [change.type, change.record];
+      return [change.type, change.record] as const;
     case 'cordonSet':
-      return [change.type, change.node, change.value];
+      return [change.type, change.node, change.value] as const;
     case 'pauseChanged':
-      return [change.type, change.how, change.pause];
+      return [change.type, change.how, change.pause] as const;
     default:
       return assertNever(change);
   }

@@ -9,23 +9,40 @@ import {
   type WallNs,
   wallNsOf,
 } from '../../common/units.ts';
+import {
+  amount,
+  count,
+  flag,
+  listOf,
+  long,
+  mapOf,
+  nullable,
+  oneOf,
+  optional,
+  record,
+  type Static,
+  stringMap,
+  text,
+} from '../../encoding/shapes.ts';
 import type { AuditRecord } from '../access/records.ts';
 import type { JobRecord, JobStatus, PlacementRule, Priority } from '../jobs/records.ts';
 import type { Cordon } from '../nodes/records.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
-import type { ParentRun } from '../runs/chains/after.ts';
+import { parentRun } from '../runs/chains/after.ts';
 import type { Measurements } from '../runs/execution-result.ts';
 import type { EarlierStart } from '../runs/outside-progress.ts';
-import type {
-  Cause,
-  ExecutionRecord,
-  ExecutionState,
-  RunNote,
-  RunResult,
-  StopReason,
-  UnplacedWork,
+import {
+  type Cause,
+  causes,
+  type ExecutionRecord,
+  type ExecutionState,
+  type RunNote,
+  type RunResult,
+  type StopReason,
+  stopReason,
+  type UnplacedWork,
 } from '../runs/records.ts';
 import { isStoppedResult } from '../runs/run-results.ts';
 import type { LateLaunches } from '../schedules/catchup.ts';
@@ -75,73 +92,76 @@ export type JobSchedule = Pick<
   };
 
 /** A job's `retry` setting, converted to milliseconds. */
-export interface RetryPauses {
-  readonly intervalMs: number;
-  readonly backoff: number;
-  readonly maxIntervalMs: number;
+const retryPauses = record({
+  intervalMs: amount(),
+  backoff: amount(),
+  maxIntervalMs: amount(),
   /** Whether to retry on a different node. */
-  readonly elsewhere?: boolean;
-}
+  elsewhere: optional(flag),
+});
+export type RetryPauses = Static<typeof retryPauses>;
+
+/** Decrypted secrets that are sent with a start message. The node keeps them in memory and never writes them to disk. */
+const startSecrets = record({
+  values: stringMap,
+  /** Why the job can't start, if a secret or the value of another placeholder isn't available. Otherwise empty. */
+  problem: text(),
+});
+export type StartSecrets = Static<typeof startSecrets>;
 
 /**
  * The data with which the dispatcher starts an execution and evaluates its result. It reflects the job's settings at
  * the time when the execution was assigned to its node.
  */
-export interface ExecutionStart {
-  readonly id: ExecutionId;
-  readonly job: JobName;
-  /** See `ExecutionRecord.startedAs`. */
-  readonly startedAs?: JobName;
-  readonly stamp: Stamp;
-  readonly node: NodeName;
-  readonly epoch: Epoch;
-  readonly runStamp: Stamp;
-  readonly attempt: number;
-  readonly scheduledAtMs: WallMs;
-  readonly cause: Cause;
-  readonly assignedAtNs: WallNs;
-  readonly executor: string;
-  readonly executorConfig: StringMap | null;
-  readonly processors: Readonly<Record<string, StringMap>> | null;
-  readonly retries: number;
+export const startFields = record({
+  id: text<ExecutionId>(),
+  job: text<JobName>(),
+  stamp: long<Stamp>(),
+  node: text<NodeName>(),
+  epoch: count<Epoch>(),
+  runStamp: long<Stamp>(),
+  attempt: count(),
+  scheduledAtMs: amount<WallMs>(),
+  cause: oneOf(...causes),
+  assignedAtNs: long<WallNs>(),
+  executor: text(),
+  executorConfig: nullable(stringMap),
+  processors: nullable(mapOf(stringMap)),
+  retries: count(),
   /** Delays between attempts. Null if the same delays as in Dkron apply. */
-  readonly retry: RetryPauses | null;
+  retry: nullable(retryPauses),
   /**
    * Whether the job's executions must not overlap. If so, the node stops the execution when it loses contact with the
    * leader (guarantee P3).
    */
-  readonly exclusive: boolean;
+  exclusive: flag,
+  /** The reason why the execution has to be stopped, or null if it can continue. */
+  stop: nullable(stopReason),
+  /** Values of the job's `params`. Undefined if the job has none. */
+  params: optional(stringMap),
+  /** The job's `env_secrets`: environment variables with the names of their secrets. */
+  envSecrets: optional(stringMap),
+  /** Decrypted secrets. The dispatcher adds them when it sends the start message. They are never stored. */
+  secrets: optional(startSecrets),
+  /** Results of the parent runs that triggered this one. The dispatcher adds them when it sends the start message. */
+  parents: optional(listOf(parentRun)),
   /**
    * True if the job's `max_executions` or the size of its pool limits the number of concurrent executions. Without
    * contact to the leader, such an execution is stopped too, but others of the same job may run at the same time.
    */
-  readonly limited?: boolean;
-  /** The reason why the execution has to be stopped, or null if it can continue. */
-  readonly stop: StopReason | null;
-  /** Values of the job's `params`. Undefined if the job has none. */
-  readonly params?: StringMap;
-  /** The job's `env_secrets`: environment variables with the names of their secrets. */
-  readonly envSecrets?: StringMap;
-  /** Decrypted secrets. The dispatcher adds them when it sends the start message. They are never stored. */
-  readonly secrets?: StartSecrets;
-  /** Results of the parent runs that triggered this one. The dispatcher adds them when it sends the start message. */
-  readonly parents?: readonly ParentRun[];
+  limited: optional(flag),
   /** Only for executions that run outside of the nodes. The dispatcher adds it when it sends the start message. */
-  readonly earlierStart?: EarlierStart;
+  earlierStart: optional(oneOf<EarlierStart>('certain', 'possible')),
   /**
    * The variables and dates in the settings of the executor, with keys such as `var.region` and `run.date-1d`. The
    * dispatcher adds them when it sends the start message.
    */
-  readonly clusterValues?: StringMap;
-}
+  clusterValues: optional(stringMap),
+});
 
-/**
- * Decrypted secrets that are sent with a start message. The node keeps them in memory and never writes them to disk.
- */
-export interface StartSecrets {
-  readonly values: StringMap;
-  /** Why the job can't start, if a secret or the value of another placeholder isn't available. Otherwise empty. */
-  readonly problem: string;
+export interface ExecutionStart extends Static<typeof startFields> {
+  /** See `ExecutionRecord.startedAs`. It isn't sent, because the dispatcher replaces the name of the job with it. */
+  readonly startedAs?: JobName;
 }
 
 /** The end of an execution whose job was deleted while it was running. */

@@ -1,24 +1,10 @@
-import type { TimeSliced } from '../../common/time-slices.ts';
-import {
-  type ExecutionId,
-  type JobName,
-  type NodeName,
-  type Stamp,
-  type WallMs,
-  wallNsOf,
-} from '../../common/units.ts';
-import type { AccessReads } from '../access/access.ts';
+import { type ExecutionId, type JobName, type NodeName, type WallMs, wallNsOf } from '../../common/units.ts';
 import type { DeletedJobRecord, JobChangeRecord } from '../jobs/history-records.ts';
-import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import type { MinuteStats } from '../runs/history/stats-records.ts';
 import { runLimits } from '../runs/limits.ts';
-import type { ExecutionRecord, RunNote, RunRef, UnplacedWork } from '../runs/records.ts';
+import type { ExecutionRecord, RunNote, RunRef } from '../runs/records.ts';
 import type { EndState } from '../runs/run-results.ts';
-import type { StoredRun } from '../runs/runs.ts';
-import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
-import type { TableReader } from './overlay.ts';
-import type { RecordOf, Table } from './tables.ts';
+import type { UntaggedRule } from '../settings/records.ts';
 
 /** The times from `fromMs` (inclusive) to `toMs` (exclusive). Null stands for no limit. */
 export interface TimeRange {
@@ -112,102 +98,6 @@ export interface Backup {
 /** `index`: index of the log entry, which identifies the change. */
 export type JobChange = JobChangeRecord & { readonly index: number };
 export type DeletedJob = DeletedJobRecord & { readonly index: number };
-
-/**
- * Reads the committed state from a snapshot that belongs to this thread. While an actor handles a message (a turn), all
- * its reads use the same snapshot.
- */
-export interface StateReads extends Pick<TableReader, 'get' | 'scan' | 'single'> {
-  /**
-   * Switches to a new snapshot, so that later reads in this turn see the latest changes. Call this when the `state`
-   * actor reports changes.
-   */
-  refresh(): void;
-  /** Returns records in key order. With `prefix`, only those whose keys start with it. */
-  list<Name extends Table>(table: Name, prefix?: string, limit?: number): readonly RecordOf<Name>[];
-  job(name: JobName): JobRecord | undefined;
-  jobCount(): number;
-  /** Returns only the fields that lists need. This takes a third of the time that `job` takes. */
-  listedJob(name: JobName): ListedJob | undefined;
-  /** Returns the names of the jobs that come after `name` in key order. Use '' to start with the first job. */
-  jobNamesAfter(name: string, limit: number): readonly JobName[];
-  /** Returns up to `limit` names after skipping the first `skipped`. */
-  jobNames(skipped: number, limit: number, descending: boolean): readonly JobName[];
-  /** Returns the names of jobs whose `next` is before `now`, earliest first. */
-  namesDueBefore(now: WallMs, limit: number): TimeSliced<readonly JobName[]>;
-  /** Returns the last keys that start with `prefix`, in reverse order. */
-  lastKeys(table: Table, prefix: string, limit: number): readonly string[];
-  /** Returns a run that has begun. Undefined if it isn't stored, or didn't start. */
-  run(ref: RunRef): StoredRun | undefined;
-  /** Returns the runs of a job that have begun, oldest first. With `limit`, only the latest ones. */
-  runs(job: JobName, limit?: number): readonly StoredRun[];
-  /** Returns the unfinished runs of a job, oldest first. */
-  openRuns(job: JobName): readonly StoredRun[];
-  /** Returns all stored executions of a job, sorted by stamp and then by node. */
-  executions(job: JobName): readonly ExecutionRecord[];
-  /**
-   * Returns the latest executions, newest first. They include running executions that are hidden because the job's
-   * history was deleted. `before` is a stamp or the ID of an execution: only earlier executions are returned.
-   */
-  latestExecutions(job: JobName, limit: number, before?: string): readonly ExecutionRecord[];
-  /** Returns running executions, except for hidden ones. */
-  openExecutions(job: JobName): readonly ExecutionRecord[];
-  /** Returns the names of jobs that have waiting attempts, or a history. They are sorted, and start after `after`. */
-  jobsWith(what: 'work' | 'history', after: string, limit: number): readonly JobName[];
-  /**
-   * Returns jobs that were due during a pause, sorted by name, and starting with the first one after `after`. `isOwed`:
-   * whether the job runs once when the pause ends.
-   */
-  pausedJobs(
-    pause: string,
-    after: string,
-    limit: number,
-  ): readonly { readonly job: JobName; readonly isOwed: boolean }[];
-  execution(job: JobName, id: ExecutionId): ExecutionRecord | undefined;
-  /** Returns the job of the run with this stamp. Undefined if the run isn't stored. */
-  jobOfRun(runStamp: Stamp): JobName | undefined;
-  /** Returns the stored output. Empty if there is none. */
-  output(execution: ExecutionRecord): Uint8Array;
-  /** Returns a part of the output. */
-  outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array;
-  notes(job: JobName): readonly RunNote[];
-  recentNotes(kind: RunNote['result'], query: RecentQuery): RecentPage<RunNote>;
-  /** Whether the state was written by an earlier release, and is being converted. Until then, it must not be read. */
-  isConverting(): boolean;
-  /** Returns the latest entries of a list in the timeline, newest first. */
-  latestEntries(list: RunList, query: EntryQuery): readonly RunEntry[];
-  /** Returns the execution of an entry. Undefined if it was deleted in the meantime. */
-  executionOf(entry: RunEntry): ExecutionRecord | undefined;
-  /** Returns executions that were recorded as lost. */
-  recentLosses(query: RecentQuery): RecentPage<ExecutionRecord>;
-  /** Returns the job's attempts that have no node yet. */
-  waitingWork(job: JobName): readonly UnplacedWork[];
-  /** Returns the changes to a job, latest first. */
-  jobChanges(job: JobName): readonly JobChange[];
-  /** Returns the last deleted job with this name. Undefined if none is stored. */
-  deletedJob(name: JobName): DeletedJob | undefined;
-  /** Returns executions that started late, whether finished or not. */
-  recentLates(query: RecentQuery): RecentPage<ExecutionRecord>;
-  /**
-   * Returns the statistics of each minute with activity, in no particular order. `from` (inclusive) and `to`
-   * (exclusive) are Unix times in minutes. If `job` is null, these are the statistics of all jobs together, which cover
-   * the last week. For a single job, only its latest active minutes are stored.
-   */
-  minutesBetween(job: JobName | null, from: number, to: number): readonly MinuteStats[];
-  /**
-   * Number of jobs per status. The key '' counts jobs that never finished. Non-standard statuses that clients have set
-   * count as `other`.
-   */
-  statusCounts(): Readonly<Record<string, number>>;
-  /** Returns where jobs without `tags` run, or null if this was never configured. */
-  untagged(): UntaggedRule | null;
-  /** Returns the default time zone, or null if the cluster doesn't have one yet. */
-  timezone(): DefaultTimezone | null;
-  /** Returns the jobs that use a calendar or secret. */
-  jobsNaming(table: 'calendarUsers' | 'secretUsers', name: string): readonly JobName[];
-  readonly access: AccessReads;
-  backup(origin: BackupOrigin): Backup;
-}
 
 /** The fields by which a list of jobs can be sorted. */
 export const jobSortFields = [

@@ -71,7 +71,6 @@ import {
   type RecentQuery,
   type RunEntry,
   type RunList,
-  type StateReads,
 } from './reads.ts';
 import { EMPTY_META, type StateMeta } from './state-meta.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from './tables.ts';
@@ -103,8 +102,8 @@ function cutNewestFirst<Value>(
   return { total: wanted.length, records: wanted.slice(start, end ?? wanted.length) };
 }
 
-/** Reads the committed state from a store. */
-export class StateReader implements TableReader, StateReads {
+/** Reads the committed state. While an actor handles a message (a turn), all its reads use the same snapshot. */
+export class StateReader implements TableReader {
   readonly access: AccessReads;
   readonly #store: Store;
   readonly #scanTable: TableReader['scan'] = (table, prefix, visit, from) => this.scan(table, prefix, visit, from);
@@ -152,6 +151,10 @@ export class StateReader implements TableReader, StateReads {
     this.#scan(table, from === null ? range : { ...range, from: tableKey(table, from) }, visit);
   }
 
+  /**
+   * Switches to a new snapshot, so that later reads in this turn see the latest changes. Call this when the `state`
+   * actor reports changes.
+   */
   refresh(): void {
     this.#store.refresh();
   }
@@ -179,15 +182,18 @@ export class StateReader implements TableReader, StateReads {
     return this.meta().jobCount;
   }
 
+  /** Returns only the fields that lists need. This takes a third of the time that `job` takes. */
   listedJob(name: JobName): ListedJob | undefined {
     const progress = this.get('progress', name);
     return progress && this.#read('jobs', name, (bytes) => decodeListedJob(bytes, progress));
   }
 
+  /** Returns the names of the jobs that come after `name` in key order. Use '' to start with the first job. */
   jobNamesAfter(name: string, limit: number): readonly JobName[] {
     return this.#jobNames({ ...rangeAfter('jobs', name), limit });
   }
 
+  /** Returns up to `limit` names after skipping the first `skipped`. */
   jobNames(skipped: number, limit: number, descending: boolean): readonly JobName[] {
     return this.#jobNames({ ...tableRange('jobs'), offset: skipped, limit, reverse: descending });
   }
@@ -198,6 +204,7 @@ export class StateReader implements TableReader, StateReads {
     return names;
   }
 
+  /** Returns the names of jobs whose `next` is before `now`, earliest first. */
   *namesDueBefore(now: WallMs, limit: number): TimeSliced<readonly JobName[]> {
     let soon = this.#soonDue;
     if (soon === null || now < soon.fromMs || now >= soon.toMs) {
@@ -230,6 +237,7 @@ export class StateReader implements TableReader, StateReads {
     }
   }
 
+  /** Returns the last keys that start with `prefix`, in reverse order. */
   lastKeys(table: Table, prefix: string, limit: number): readonly string[] {
     const keys: string[] = [];
     this.#store.range(
@@ -243,6 +251,10 @@ export class StateReader implements TableReader, StateReads {
     for (const job of this.jobsAfter('', Number.MAX_SAFE_INTEGER)) visit(job);
   }
 
+  /**
+   * Number of jobs per status. The key '' counts jobs that never finished. Non-standard statuses that clients have set
+   * count as `other`.
+   */
   statusCounts(): Readonly<Record<string, number>> {
     return this.meta().statusCounts;
   }
@@ -251,6 +263,7 @@ export class StateReader implements TableReader, StateReads {
     return findAttempt({ get: (table, key) => this.get(table, key) }, job, stampOf(id), nodeOf(id));
   }
 
+  /** Returns a run that has begun. Undefined if it isn't stored, or didn't start. */
   run({ job, runStamp }: RunRef): StoredRun | undefined {
     const run = this.get('runs', keyOfRun(job, runStamp));
     return run && this.#withAttempts(run);
@@ -261,10 +274,12 @@ export class StateReader implements TableReader, StateReads {
     return { ...run, result: isRunResult(run.result) ? run.result : null, executions };
   }
 
+  /** Returns the runs of a job that have begun, oldest first. With `limit`, only the latest ones. */
   runs(job: JobName, limit = Number.POSITIVE_INFINITY): readonly StoredRun[] {
     return this.#latestRuns(job, limit, () => true).map((run) => this.#withAttempts(run));
   }
 
+  /** Returns the unfinished runs of a job, oldest first. */
   openRuns(job: JobName): readonly StoredRun[] {
     // The running executions of a deleted job are still stored.
     const most = this.get('progress', job)?.openRuns ?? Number.POSITIVE_INFINITY;
@@ -278,6 +293,7 @@ export class StateReader implements TableReader, StateReads {
     return runs.reverse();
   }
 
+  /** Returns all stored executions of a job, sorted by stamp and then by node. */
   executions(job: JobName): readonly ExecutionRecord[] {
     const executions: ExecutionRecord[] = [];
     this.visitExecutions(job, (record) => executions.push(record) > 0);
@@ -288,6 +304,10 @@ export class StateReader implements TableReader, StateReads {
     visitExecutions(this.#scanTable, job, visit);
   }
 
+  /**
+   * Returns the latest executions, newest first. They include running executions that are hidden because the job's
+   * history was deleted. `before` is a stamp or the ID of an execution: only earlier executions are returned.
+   */
   latestExecutions(job: JobName, limit: number, before?: string): readonly ExecutionRecord[] {
     const found: ExecutionRecord[] = [];
     const end = before === undefined ? {} : { to: tableKey('attempts', `${job}\0${before}`) };
@@ -315,6 +335,7 @@ export class StateReader implements TableReader, StateReads {
     return found.sort((a, b) => (isEarlier(a, b) ? 1 : -1)).slice(0, limit);
   }
 
+  /** Returns running executions, except for hidden ones. */
   openExecutions(job: JobName): readonly ExecutionRecord[] {
     const running = this.openRuns(job).flatMap(({ executions }) =>
       executions.filter(({ outcome }) => outcome === 'running'),
@@ -322,11 +343,20 @@ export class StateReader implements TableReader, StateReads {
     return running.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
   }
 
+  /** Returns the names of jobs that have waiting attempts, or a history. They are sorted, and start after `after`. */
   jobsWith(table: 'work' | 'history', after: string, limit: number): readonly JobName[] {
     return jobsWith(this.#store, { table, after, limit });
   }
 
-  pausedJobs(pause: string, after: string, limit: number): ReturnType<StateReads['pausedJobs']> {
+  /**
+   * Returns jobs that were due during a pause, sorted by name, and starting with the first one after `after`. `isOwed`:
+   * whether the job runs once when the pause ends.
+   */
+  pausedJobs(
+    pause: string,
+    after: string,
+    limit: number,
+  ): readonly (Pick<PausedJob, 'isOwed'> & { readonly job: JobName })[] {
     const found: { readonly job: JobName; readonly isOwed: boolean }[] = [];
     const prefix = `${pause}\0`;
     const visit = (key: string, { isOwed }: PausedJob): boolean =>
@@ -336,10 +366,12 @@ export class StateReader implements TableReader, StateReads {
     return found;
   }
 
+  /** Returns the stored output. Empty if there is none. */
   output(execution: ExecutionRecord): Uint8Array {
     return execution.shortOutput ?? this.#store.get(storedOutputKey(execution)) ?? new Uint8Array(0);
   }
 
+  /** Returns a part of the output. */
   outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array {
     if (execution.shortOutput !== undefined) return execution.shortOutput.slice(start, end);
     return this.#store.read(storedOutputKey(execution), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
@@ -359,16 +391,19 @@ export class StateReader implements TableReader, StateReads {
     return cutNewestFirst(ofKind, query, ({ toMs }) => toMs);
   }
 
+  /** Returns the job's attempts that have no node yet. */
   waitingWork(job: JobName): readonly UnplacedWork[] {
     return this.list('work', `${job}\0`);
   }
 
+  /** Returns executions that were recorded as lost. */
   recentLosses(query: RecentQuery): RecentPage<ExecutionRecord> {
     if (query.job === null) return this.#recentIn('lost', query, (entry) => this.executionOf(entry));
     const lost = this.executions(query.job).filter((execution) => endStateOf(execution) === 'lost');
     return cutNewestFirst(lost, query, ({ finishedAtNs }) => wallMsOf(finishedAtNs));
   }
 
+  /** Returns executions that started late, whether finished or not. */
   recentLates(query: RecentQuery): RecentPage<ExecutionRecord> {
     if (query.job === null) return this.#recentIn('late', query, (entry) => this.executionOf(entry));
     const late = this.executions(query.job).filter(isLateExecution);
@@ -388,6 +423,7 @@ export class StateReader implements TableReader, StateReads {
     };
   }
 
+  /** Returns the execution of an entry. Undefined if it was deleted in the meantime. */
   executionOf({ job, execution }: RunEntry): ExecutionRecord | undefined {
     return execution === null ? undefined : this.execution(job, execution);
   }
@@ -396,11 +432,13 @@ export class StateReader implements TableReader, StateReads {
     return hasUnknownRules(this.meta().origin, this.single('ruleLevel') ?? 0);
   }
 
+  /** Whether the state was written by an earlier release, and is being converted. Until then, it must not be read. */
   isConverting(): boolean {
     this.#isConverted ||= !needsConversion(this.#store);
     return !this.#isConverted;
   }
 
+  /** Returns the latest entries of a list in the timeline, newest first. */
   latestEntries(list: RunList, query: EntryQuery): readonly RunEntry[] {
     return latestEntries(this.#store, list, query);
   }
@@ -435,14 +473,17 @@ export class StateReader implements TableReader, StateReads {
     return run === undefined ? [] : attemptsOf(this.#scanTable, run);
   }
 
+  /** Returns the job of the run with this stamp. Undefined if the run isn't stored. */
   jobOfRun(runStamp: Stamp): JobName | undefined {
     return this.latestEntries('all', { from: runStamp, to: runStamp + 1n, limit: 1 })[0]?.job;
   }
 
+  /** Returns where jobs without `tags` run, or null if this was never configured. */
   untagged(): UntaggedRule | null {
     return this.meta().untagged;
   }
 
+  /** Returns the default time zone, or null if the cluster doesn't have one yet. */
   timezone(): DefaultTimezone | null {
     return this.meta().timezone;
   }
@@ -457,12 +498,14 @@ export class StateReader implements TableReader, StateReads {
     return this.meta().rollback;
   }
 
+  /** Returns the jobs that use a calendar or secret. */
   jobsNaming(table: 'calendarUsers' | 'secretUsers', name: string): readonly JobName[] {
     const users: JobName[] = [];
     this.scan(table, `${name}\0`, (key) => users.push(jobName(key.slice(name.length + 1))) > 0);
     return users;
   }
 
+  /** Returns the changes to a job, latest first. */
   jobChanges(job: JobName): readonly JobChange[] {
     const changes: JobChange[] = [];
     this.scan(
@@ -473,6 +516,7 @@ export class StateReader implements TableReader, StateReads {
     return changes.reverse();
   }
 
+  /** Returns the last deleted job with this name. Undefined if none is stored. */
   deletedJob(name: JobName): DeletedJob | undefined {
     let found: DeletedJob | undefined;
     this.#scan('deletedJobs', { ...tableRange('deletedJobs'), reverse: true }, (key, record) => {
@@ -482,6 +526,11 @@ export class StateReader implements TableReader, StateReads {
     return found;
   }
 
+  /**
+   * Returns the statistics of each minute with activity, in no particular order. `from` (inclusive) and `to`
+   * (exclusive) are Unix times in minutes. If `job` is null, these are the statistics of all jobs together, which cover
+   * the last week. For a single job, only its latest active minutes are stored.
+   */
   minutesBetween(job: JobName | null, from: number, to: number): readonly MinuteStats[] {
     // A caller that looks for activity between two outages passes such a range if the outages overlap.
     if (to <= from) return [];
@@ -503,13 +552,6 @@ export class StateReader implements TableReader, StateReads {
         if (record.outcome === 'running' && visit(record) === false) return;
   }
 
-  eachWork(visit: (work: UnplacedWork) => void): void {
-    this.scan('work', '', (_, work) => {
-      visit(work);
-      return true;
-    });
-  }
-
   #scan<Name extends Table>(
     table: Name,
     range: RangeOptions,
@@ -519,6 +561,9 @@ export class StateReader implements TableReader, StateReads {
     this.#store.range(range, (key, bytes) => visit(keyText(key), decode(bytes)));
   }
 }
+
+/** The methods of `StateReader`, which other objects can have, too. */
+export type StateReads = Pick<StateReader, keyof StateReader>;
 
 class AccessReader implements AccessReads {
   readonly audit: AuditReads;

@@ -1,4 +1,4 @@
-import type { StateReads } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import { encodeText } from '../outputs/outputs.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
 import { hasSucceeded } from '../runs/run-results.ts';

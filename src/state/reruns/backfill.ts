@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
-import type { StateReads } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import { isRerunActive, stepsPrefix } from './reruns.ts';
 
 interface BackfillProgress {

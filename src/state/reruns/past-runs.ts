@@ -10,7 +10,7 @@ import {
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { release07Level } from '../machine/command-levels.ts';
-import type { StateReads } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import type { DueOutcome, RunInput } from '../runs/records.ts';

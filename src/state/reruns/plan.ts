@@ -7,7 +7,7 @@ import { definitionChecksum, readVersion } from '../jobs/job-changes.ts';
 import { everyJob, selectsJob } from '../jobs/job-selector.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import type { StateReads } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import type { RunInput } from '../runs/records.ts';
 import { findStepObstacle } from './apply-rerun.ts';
 import { rerunLimits } from './limits.ts';

@@ -1,6 +1,7 @@
 import type { TimeSliced } from '../../common/time-slices.ts';
 import type { JobName, NodeName } from '../../common/units.ts';
-import type { RunEntry, StateReads } from '../machine/reads.ts';
+import type { RunEntry } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import { runLimits } from './limits.ts';
 import type { ExecutionRecord, RunRef, UnplacedWork } from './records.ts';
 

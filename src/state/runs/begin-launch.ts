@@ -132,14 +132,16 @@ function chainOf(
 /** Stores an attempt that has no node yet, and notifies the dispatcher. */
 export function openUnplacedWork(ledger: Ledger, work: UnplacedWork, job: JobRecord, out: Change[]): void {
   ledger.putWork(work);
-  out.push({
-    type: 'workOpened',
-    work,
-    tags: neededTags(job),
-    retry: retryPauses(job.retry),
-    ...placementOf(job),
-    ...poolOf(job),
-    ...boundToNode(job, work, ledger.runs.open(work)),
-    late: lateLaunches(job.catchup),
-  });
+  out.push({ type: 'workOpened', ...waitingWorkOf(work, job, ledger.runs.open(work)) });
 }
+
+/** Returns what the dispatcher needs to know about an attempt that has no node yet. */
+export const waitingWorkOf = (work: UnplacedWork, job: JobRecord | undefined, run: Run | undefined) => ({
+  work,
+  tags: job === undefined ? null : neededTags(job),
+  retry: retryPauses(job?.retry ?? null),
+  ...placementOf(job),
+  ...poolOf(job),
+  ...boundToNode(job, work, run),
+  late: lateLaunches(job?.catchup ?? null),
+});

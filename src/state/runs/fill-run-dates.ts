@@ -5,7 +5,7 @@ import type { JobRules } from '../jobs/definition/job-rules.ts';
 import { hasStrictPlaceholders } from '../jobs/definition/placeholder-modes.ts';
 import { currentName } from '../jobs/former-names.ts';
 import type { TimedDefinition } from '../jobs/job-changes.ts';
-import type { StateReads } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import { isDueInDefaultZone, type Zone, zoneOfJob } from '../schedules/local-time.ts';
 import { keyOfRun, type Run } from './records.ts';
 import {

@@ -10,7 +10,7 @@ import {
 import { secondOf } from '../../encoding/json-time.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import type { StateReads } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import { type LiveTags, liveTags, noNodeReason, type TaggedNode } from '../nodes/live-tags.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { JOBS_PER_SLICE } from './active-runs.ts';

@@ -1,5 +1,5 @@
 import type { JobName } from '../../common/units.ts';
-import type { StateReads } from '../machine/reads.ts';
+import type { StateReads } from '../machine/state-reader.ts';
 import { runLimits } from './limits.ts';
 import { type PlannedRecord, parseListKey, planLists, readPlan, timeKey } from './plan-ledger.ts';
 

@@ -13,6 +13,7 @@ import {
 import {
   absentAsNull,
   amount,
+  bytes,
   constant,
   count,
   flag,
@@ -26,10 +27,11 @@ import {
   type StaticFields,
   sortedStringMap,
   text,
+  withFiller,
 } from '../../encoding/shapes.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
-import type { ResultDetails } from './execution-result.ts';
-import type { OutsideProgress } from './outside-progress.ts';
+import { resultDetails } from './execution-result.ts';
+import { outsideProgress } from './outside-progress.ts';
 import { type Reason, reasonShape } from './reasons.ts';
 
 export const runRef = record({ job: text<JobName>(), runStamp: long<Stamp>() });
@@ -126,58 +128,74 @@ export type StartedBy = Static<typeof startedBy>;
 export const causes = ['schedule', 'manual', 'parent'] as const;
 export type Cause = (typeof causes)[number];
 /** Why an execution is stopped: a client requested it, or a newer run replaces it. */
-export type StopReason = 'request' | 'replaced';
-export type ExecutionState = 'running' | 'success' | 'failed' | 'lost';
+export const stopReason = oneOf('request', 'replaced');
+export type StopReason = Static<typeof stopReason>;
+export const executionStates = ['running', 'success', 'failed', 'lost'] as const;
+export type ExecutionState = (typeof executionStates)[number];
 
-/** One attempt of a run on one node, together with the fields of its run that views need. Its ID is `<stamp>-<node>`. */
-export interface ExecutionRecord extends ResultDetails {
-  readonly job: JobName;
-  readonly stamp: Stamp;
-  readonly node: NodeName;
-  readonly epoch: Epoch;
+const { values, outputTimes, droppedLines, measured, pod, ...laterDetails } = resultDetails;
+
+/** An attempt that is stored apart from its run. Backups have this format. */
+export const execution = record({
+  job: text<JobName>(),
+  stamp: long<Stamp>(),
+  node: text<NodeName>(),
+  epoch: amount<Epoch>(),
   /** Stamp of the run that this execution belongs to. Dkron calls this `group`. */
-  readonly runStamp: Stamp;
-  readonly attempt: number;
-  readonly scheduledAtMs: WallMs;
-  readonly cause: Cause;
+  runStamp: long<Stamp>(),
+  attempt: amount(),
+  scheduledAtMs: amount<WallMs>(),
+  cause: oneOf(...causes),
   /**
    * When the execution started, by the clock of its node. Until the execution has finished, this is the time at which
    * the execution was assigned to the node, by the clock of the leader.
    */
-  readonly startedAtNs: WallNs;
+  startedAtNs: long<WallNs>(),
   /** When the execution finished. 0 while it is running. */
-  readonly finishedAtNs: WallNs;
-  readonly outcome: ExecutionState;
+  finishedAtNs: long<WallNs>(),
+  outcome: oneOf(...executionStates),
   /** Number of output bytes that are stored, and number of earlier bytes that were dropped. */
-  readonly outputBytes: number;
-  readonly droppedBytes: number;
+  outputBytes: amount(),
+  droppedBytes: amount(),
   /** The actual result, if it was reported after the execution had been recorded as lost. */
-  readonly late: 'success' | 'failed' | null;
+  late: nullable(oneOf('success', 'failed')),
   /** Why the execution was stopped, or null if it wasn't. Stopped executions aren't retried. */
-  readonly stop: StopReason | null;
-  /** The name of the user or token that has requested to stop the execution. Undefined if it isn't known. */
-  readonly stoppedBy?: string;
+  stop: later(stopReason, null),
   /**
    * Whether the job's history was deleted during the execution. The execution is then hidden until it finishes, as in
    * Dkron.
    */
-  readonly wiped: boolean;
+  wiped: later(flag, false, false),
   /** Parameters and other input of the run. Undefined if there were none. */
-  readonly input?: RunInput;
+  input: later(runInput),
+  // Stored records contain these empty values instead of null.
+  values: withFiller(values, []),
+  outputTimes: withFiller(outputTimes, new Uint8Array(0)),
+  droppedLines,
+  measured,
   /** Undefined for scheduled runs, and if it isn't known, for example because the run began in an earlier release. */
-  readonly startedBy?: StartedBy;
-  /** The attempt that this one repeats, on whatever node. Undefined for first attempts. */
-  readonly repeats?: ExecutionId;
-  /** The output, unless it is so long that it is in the table `outputs`. */
-  readonly shortOutput?: Uint8Array;
+  startedBy: later(startedBy),
+  /** The name of the user or token that has requested to stop the execution. Undefined if it isn't known. */
+  stoppedBy: later(text()),
+  /** Only in the data of release 0.6: on how many nodes the run has succeeded and failed. */
+  nodeCounts: later(record({ succeeded: count(), failed: amount() })),
   /**
    * The name that the job had when the execution began. Undefined if the job wasn't renamed since. The output is stored
    * under this name, so that a renamed job keeps gigabytes of output without copying them.
    */
-  readonly startedAs?: JobName;
+  startedAs: later(text<JobName>()),
+  pod,
   /** Only while an execution runs outside of the nodes: what its node has reported about it. */
-  readonly progress?: OutsideProgress;
-}
+  progress: later(outsideProgress),
+  /** The attempt that this one repeats, on whatever node. Undefined for first attempts. */
+  repeats: later(text<ExecutionId>()),
+  /** The output, unless it is so long that it is in the table `outputs`. */
+  shortOutput: later(bytes),
+  ...laterDetails,
+});
+
+/** One attempt of a run on one node, together with the fields of its run that views need. Its ID is `<stamp>-<node>`. */
+export type ExecutionRecord = Omit<Static<typeof execution>, 'nodeCounts'>;
 
 /** How runs can end. The order must never change, because stored records contain positions in this list. */
 export const dueOutcomes = [
@@ -264,7 +282,7 @@ export const rareRunFields = {
   series: later(runSeries),
   /** What a scheduled run had to wait for, if it started late. */
   waitedFor: later(oneOf(...lateStartCauses)),
-  stop: later(oneOf('request', 'replaced')),
+  stop: later(stopReason),
   /** Number of nodes that had nothing to do. It is a part of `succeeded`. */
   idle: later(count()),
 };

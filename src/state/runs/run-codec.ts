@@ -1,77 +1,21 @@
-import {
-  type Epoch,
-  type ExecutionId,
-  epoch,
-  type JobName,
-  jobName,
-  type NodeName,
-  nodeName,
-  type Stamp,
-  stamp,
-  type WallMs,
-  type WallNs,
-  wallMs,
-  wallNs,
-} from '../../common/units.ts';
+import { epoch, type JobName, jobName, nodeName, stamp, wallMs, wallNs } from '../../common/units.ts';
 import type { FieldReader, Plain } from '../../encoding/msgpack.ts';
-import {
-  amount,
-  bytes,
-  count,
-  flag,
-  later,
-  long,
-  nullable,
-  oneOf,
-  record,
-  text,
-  withFiller,
-  wrong,
-} from '../../encoding/shapes.ts';
+import { bytes, count, flag, later, oneOf, record, text, wrong } from '../../encoding/shapes.ts';
 import { encodeFields, fields, openFields, type RecordCodec } from '../machine/table-row.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
-import { causes, dueOutcomes, type ExecutionRecord, type Run, rareRunFields, runInput, startedBy } from './records.ts';
+import {
+  causes,
+  dueOutcomes,
+  type ExecutionRecord,
+  execution,
+  executionStates,
+  type Run,
+  rareRunFields,
+  stopReason,
+} from './records.ts';
 
 const { values, outputTimes, droppedLines, measured, pod, ...laterDetails } = resultDetails;
-
-const executionStates = ['running', 'success', 'failed', 'lost'] as const;
-
-/** An attempt that is stored apart from its run. Backups have this format. */
-const execution = record({
-  job: text<JobName>(),
-  stamp: long<Stamp>(),
-  node: text<NodeName>(),
-  epoch: amount<Epoch>(),
-  runStamp: long<Stamp>(),
-  attempt: amount(),
-  scheduledAtMs: amount<WallMs>(),
-  cause: oneOf(...causes),
-  startedAtNs: long<WallNs>(),
-  finishedAtNs: long<WallNs>(),
-  outcome: oneOf(...executionStates),
-  outputBytes: amount(),
-  droppedBytes: amount(),
-  late: nullable(oneOf('success', 'failed')),
-  stop: later(oneOf('request', 'replaced'), null),
-  wiped: later(flag, false, false),
-  input: later(runInput),
-  // Stored records contain these empty values instead of null.
-  values: withFiller(values, []),
-  outputTimes: withFiller(outputTimes, new Uint8Array(0)),
-  droppedLines,
-  measured,
-  startedBy: later(startedBy),
-  stoppedBy: later(text()),
-  /** Only in the data of release 0.6: on how many nodes the run has succeeded and failed. */
-  nodeCounts: later(record({ succeeded: count(), failed: amount() })),
-  startedAs: later(text<JobName>()),
-  pod,
-  progress: later(outsideProgress),
-  repeats: later(text<ExecutionId>()),
-  shortOutput: later(bytes),
-  ...laterDetails,
-});
 
 export const executionCodec: RecordCodec<ExecutionRecord> = fields(execution);
 
@@ -84,7 +28,7 @@ const attemptTail = record({
   droppedBytes: later(count(), 0),
   droppedLines,
   late: later(oneOf('success', 'failed'), null),
-  stop: later(oneOf('request', 'replaced'), null),
+  stop: later(stopReason, null),
   stoppedBy: later(text()),
   wiped: later(flag, false, false),
   startedAs: later(text<JobName>()),

@@ -1,4 +1,3 @@
-import { assertNever } from '../../common/assert.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { PlacementRule, Priority } from '../jobs/records.ts';
@@ -77,25 +76,8 @@ export function plannerInput(
       return { type: 'readAgain', name: change.note.job };
     case 'rolledBack':
       return { type: 'rolledBack', untilMs: change.untilMs };
-    case 'workOpened':
-    case 'executionOpened':
-    case 'executionEnded':
-    case 'executionStopping':
-    case 'executionWaiting':
-    case 'executionDropped':
-    case 'launchEnded':
-    case 'parentEnded':
-    case 'poolFreed':
-    case 'untaggedSet':
-    case 'timezoneSet':
-    case 'cordonSet':
-    case 'pauseChanged':
-    case 'bulkChangeBegan':
-    case 'problemChanged':
-    case 'audited':
-      return null;
     default:
-      return assertNever(change);
+      return null;
   }
 }
 

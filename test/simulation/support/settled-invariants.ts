@@ -45,7 +45,7 @@ export function withoutReason(reader: StateReader, mostOnNode: number): string[]
   });
   /** The first work in each queue. All others have to wait for it. */
   const first = new Map<string, UnplacedWork>();
-  reader.eachWork((work) => {
+  reader.list('work').forEach((work) => {
     if (work.waits === null) return;
     const { for: cause } = work.waits;
     const line = cause === 'node' ? 'node' : `${cause} ${cause === 'pool' ? reader.job(work.job)?.pool : work.job}`;
@@ -116,9 +116,8 @@ export function checkRetried(reader: StateReader, nowMs: WallMs, tally: Tally): 
 export function checkSettled(reader: StateReader, begun: readonly Begun[]): void {
   const open: string[] = [];
   reader.eachOpenExecution((execution) => open.push(`${execution.stamp}-${execution.node}`));
-  reader.eachWork(({ job, stamp, reason, waits }) =>
-    open.push(`${reason} ${stamp} of ${job}, waits for ${waits?.for}`),
-  );
+  for (const { job, stamp, reason, waits } of reader.list('work'))
+    open.push(`${reason} ${stamp} of ${job}, waits for ${waits?.for}`);
   expect(open, 'open work at the end').toEqual([]);
   checkNoneForgotten(reader, begun);
   reader.eachJob((job) => {

@@ -321,9 +321,7 @@ export class JobScript {
   }
 
   waiting(): readonly UnplacedWork[] {
-    const waiting: UnplacedWork[] = [];
-    this.harness.reader.eachWork((work) => waiting.push(work));
-    return waiting.sort((a, b) => a.dueAtMs - b.dueAtMs || (a.stamp < b.stamp ? -1 : 1));
+    return this.harness.reader.list('work').toSorted((a, b) => a.dueAtMs - b.dueAtMs || (a.stamp < b.stamp ? -1 : 1));
   }
 
   assign(waiting: readonly UnplacedWork[], targetsFor: (work: UnplacedWork) => readonly Target[]): void {

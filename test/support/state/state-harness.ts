@@ -213,7 +213,7 @@ export class StateHarness {
   assignAll(nodes: readonly string[] = ['n0']): number {
     const items: Extract<Command, { type: 'assign' }>['items'][number][] = [];
     const targets = nodes.map((node) => ({ node: nodeName(node), epoch: epoch(1) }));
-    this.reader.eachWork((work) => items.push({ job: work.job, stamp: work.stamp, targets }));
+    for (const { job, stamp } of this.reader.list('work')) items.push({ job, stamp, targets });
     if (items.length > 0) this.apply({ type: 'assign', nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n), items });
     return items.length;
   }

@@ -1,7 +1,7 @@
 import { type WallMs, wallMs } from '../../../../src/common/units.ts';
 import type { LoginSession } from '../../../../src/state/access/records.ts';
 import { grantsOf, type SessionChange } from '../../../../src/state/access/sessions.ts';
-import type { StateReads } from '../../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import type { ClusterView } from '../../nodes/cluster-view.ts';
 import type { Done, Failure } from '../../server/outcomes.ts';
 import type { Writes } from '../../server/writes.ts';

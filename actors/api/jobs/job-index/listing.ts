@@ -1,7 +1,8 @@
 import type { JobName } from '../../../../src/common/units.ts';
 import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
-import type { JobPage, JobQuery, StateReads } from '../../../../src/state/machine/reads.ts';
+import type { JobPage, JobQuery } from '../../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { JobIndex, type NamePage } from './job-index.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { JobName } from '../../../../src/common/units.ts';
 import type { JobGroup } from '../../../../src/notifications/reported-problems.ts';
-import type { StateReads } from '../../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { isRerunActive, stepsPrefix } from '../../../../src/state/reruns/reruns.ts';
 
 /** The current states of jobs in groups. */

@@ -2,7 +2,7 @@ import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../../src/common/units.ts';
 import { groupByProblem, type JobGroup } from '../../../../src/notifications/reported-problems.ts';
 import type { JobRules } from '../../../../src/state/jobs/definition/job-rules.ts';
-import type { StateReads } from '../../../../src/state/machine/reads.ts';
+import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.ts';
 import { type ReportQuery, type RunReport, reportRuns } from '../../../../src/state/runs/report/report.ts';
 import type { JobIndex } from '../../jobs/job-index/job-index.ts';

@@ -1,10 +1,12 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
+import { listOf, oneOf, record, type Static, stringMap, text } from '../../../encoding/shapes.ts';
 import { jobLimits } from '../../jobs/limits.ts';
 import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
 import { runLimits } from '../limits.ts';
 import type { ParentEnd, RunParent } from '../records.ts';
+import { endedStatuses } from '../records.ts';
 
 const limits = {
   /** How many lines of each parent's output are passed to a job in its environment. */
@@ -87,16 +89,17 @@ export const hasCompatibleOrigins = ({ origins }: ParentEnd, other: ParentEnd): 
   origins.every(({ job, runStamp }) => other.origins.every((one) => one.job !== job || one.runStamp === runStamp));
 
 /** Information about a parent's run that is passed to the job that follows it. */
-export interface ParentRun {
-  readonly job: string;
-  readonly status: RunParent['status'];
+export const parentRun = record({
+  job: text(),
+  status: oneOf(...endedStatuses),
   /** ID of the run's last execution on each node. */
-  readonly executions: readonly string[];
+  executions: listOf(text()),
   /** The last lines of the run's output. */
-  readonly output: string;
+  output: text(),
   /** Values that the run passes to the jobs that follow it. */
-  readonly values: StringMap;
-}
+  values: stringMap,
+});
+export type ParentRun = Static<typeof parentRun>;
 
 /** Name of the value that contains the HTTP status of an `http` job. */
 export const STATUS_VALUE = 'http_status';

@@ -1,6 +1,6 @@
 import { type JobName, type Stamp, type WallMs, wallMs, wallNsOf } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
-import type { StateReads } from '../../machine/reads.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import { runLimits } from '../limits.ts';
 import {

@@ -1,7 +1,7 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
-import type { StateReads } from '../../machine/reads.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import type { OutcomeCache } from '../history/outcome-cache.ts';

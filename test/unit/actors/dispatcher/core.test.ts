@@ -4,7 +4,6 @@ import { type DispatcherCore, limits as dispatcherLimits } from '../../../../act
 import { giveUpTimeoutMs, limits as openExecutionsLimits } from '../../../../actors/dispatcher/core/open-executions.ts';
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
-import type { WorkerReport } from '../../../../actors/executor/core/types.ts';
 import { logLimits } from '../../../../actors/log/core/limits.ts';
 import {
   type ExecutionId,
@@ -24,6 +23,7 @@ import { oldestLevel, release07Level } from '../../../../src/state/machine/comma
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
+import type { WorkerReport } from '../../../../src/state/runs/node-messages.ts';
 import { noProgress } from '../../../../src/state/runs/outside-progress.ts';
 import type { UnplacedWork } from '../../../../src/state/runs/records.ts';
 import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';

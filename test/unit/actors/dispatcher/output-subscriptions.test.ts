@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { OutputSubscriptions } from '../../../../actors/dispatcher/output-subscriptions.ts';
 import type { DispatcherCommand, OutputEvent } from '../../../../actors/dispatcher/protocol.ts';
-import type { OutputPart } from '../../../../actors/executor/core/live-output.ts';
 import { type ExecutionId, nodeName } from '../../../../src/common/units.ts';
 import { localRef, type Ref } from '../../../../src/runtime/types.ts';
 import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
 import { executionStart } from '../../../../src/state/runs/apply-launch.ts';
+import type { OutputPart } from '../../../../src/state/runs/node-messages.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 

@@ -5,7 +5,6 @@ import { limits as placementLimits } from '../../../../actors/dispatcher/core/pl
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import { STAMP_AHEAD_MS } from '../../../../actors/dispatcher/core/rollback-check.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
-import type { AttachRefusal } from '../../../../actors/executor/core/leader-fence.ts';
 import {
   epoch,
   jobName,
@@ -18,6 +17,7 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
+import type { AttachRefusal } from '../../../../src/state/runs/node-messages.ts';
 import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';
 
 const WALL_MS = 1_705_314_030_000;

@@ -73,7 +73,7 @@ function foundIn(state: StateHarness, pool: string) {
     if (each.pool === pool) members.push(each);
   });
   const waits: unknown[] = [];
-  state.reader.eachWork((work) => {
+  state.reader.list('work').forEach((work) => {
     if (members.some(({ name }) => name === work.job)) waits.push(work.waits?.for);
   });
   return {

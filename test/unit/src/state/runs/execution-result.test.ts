@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { createFinishItem } from '../../../../../actors/dispatcher/core/finish-items.ts';
 import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
-import type { FinishedWork } from '../../../../../actors/executor/core/types.ts';
 import { decodeFrames, encodeFrame } from '../../../../../actors/executor/journal-format.ts';
 import { messageCodec } from '../../../../../actors/transport/message-registry.ts';
 import { monoMs, wallNs } from '../../../../../src/common/units.ts';
 import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { type ResultDetails, readableBy } from '../../../../../src/state/runs/execution-result.ts';
+import type { FinishedWork } from '../../../../../src/state/runs/node-messages.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const details: ResultDetails = {

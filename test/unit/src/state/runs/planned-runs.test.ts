@@ -6,7 +6,7 @@ import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import { findPlan, hasJob, recordOfPlan } from '../../../../../src/state/runs/plan-ledger.ts';
 import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
-import type { PlannedRun, UnplacedWork } from '../../../../../src/state/runs/records.ts';
+import type { PlannedRun } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const a = jobName('a');
@@ -38,8 +38,7 @@ const start = (...runs: readonly PlannedRun[]): void => {
 };
 
 function place(): void {
-  const work: UnplacedWork[] = [];
-  state.reader.eachWork((each) => work.push(each));
+  const work = state.reader.list('work');
   const targets = [{ node: nodeName('n0'), epoch: epoch(1) }];
   const items = work.map((each) => ({ job: each.job, stamp: each.stamp, targets }));
   state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });

@@ -17,11 +17,7 @@ function stateWith(fields: Partial<SubmittedJob> = {}): StateHarness {
 const lastStart = (state: StateHarness): ExecutionStart | undefined =>
   state.changes.flatMap((change) => (change.type === 'executionOpened' ? [change.start] : [])).at(-1);
 
-function workOf(state: StateHarness): readonly UnplacedWork[] {
-  const work: UnplacedWork[] = [];
-  state.reader.eachWork((each) => work.push(each));
-  return work;
-}
+const workOf = (state: StateHarness): readonly UnplacedWork[] => state.reader.list('work');
 
 /** Assigns all waiting runs of the job to a node. */
 function assign(state: StateHarness, node: NodeName): void {
