@@ -121,14 +121,18 @@ async function requireTokens(
 }
 
 /**
- * Creates and saves a token for a caller who has none. Otherwise, the caller would lose access as soon as tokens are
+ * Creates and saves a token for a caller who has no admin token. Otherwise, the caller would lose access as soon as tokens are
  * required everywhere. This could happen to root, for example, if the server's data directory isn't in the usual place.
  */
 async function keepAccess(client: ApiClient, host: CliHost): Promise<void> {
-  if (client.hasToken) return;
+  // The response shows whether the caller may only do this because the server ignores a token with fewer permissions.
+  if (client.hasToken) await client.ask({ method: 'GET', path: 'v1/settings', about: 'the settings' });
+  if (client.hasToken && !client.isTokenIgnored) return;
   const name = `login-${randomBytes(4).toString('hex')}`;
   const body = JSON.stringify({ name, role: 'admin', jobs: '', expires_at: null });
   const answer = await client.ask({ method: 'POST', path: 'v1/tokens', body, about: `the token ${name}` });
   const path = storeLogin(client, textOf(objectIn(answer), 'token'), host.config);
-  host.output.error(`You had no token, so the new token ${name} was created for you and saved in ${path}\n`);
+  host.output.error(
+    `You had no ${client.hasToken ? 'admin ' : ''}token, so the new token ${name} was created for you and saved in ${path}\n`,
+  );
 }

@@ -456,7 +456,7 @@ export class ApiClient {
     try {
       const answer = await readWhole<AnswerTo<Used, Path>>(await this.#request(request));
       this.leaderlessSince = answer.leaderlessSince;
-      this.isTokenIgnored = answer.isTokenIgnored;
+      this.isTokenIgnored ||= answer.isTokenIgnored;
       return answer;
     } catch (error) {
       throw new ConnectionFailedError(this.url, error);

@@ -26,7 +26,7 @@ import type { Setting } from './apply/file-settings.ts';
 import { contentOfText } from './apply/job-files.ts';
 import { jobYaml, yamlOf } from './apply/job-yaml.ts';
 import { withoutSecrets } from './apply/settings-plan.ts';
-import { storedSettings } from './apply/stored-settings.ts';
+import { prefixOfCaller, storedSettings } from './apply/stored-settings.ts';
 
 /** No job can have these names, because they contain dots. `apply` ignores files whose names begin with a dot. */
 const settingsFile = 'cluster.settings.yaml';
@@ -67,7 +67,8 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
     const wanted = all.filter(
       (job) => textOf(job, 'name').startsWith(prefix) && (owner === undefined || textOf(job, 'owner') === owner),
     );
-    const isWhole = owner === undefined && prefix === '';
+    // A token for some jobs doesn't get all settings, so the file would lose the others.
+    const isWhole = owner === undefined && prefix === '' && (await prefixOfCaller(client)) === '';
     writing(folder, () => mkdirSync(directory, { recursive: true }));
     const exported = isWhole ? sectionsToExport(join(directory, settingsFile)) : [];
     const settings = await storedSettings(client, exported);
@@ -78,7 +79,9 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
     );
     const hasSettings = settings.length > 0 || (isWhole && ofSettings.before !== null);
     if (hasSettings && ofSettings.isForeign)
-      throw new CliError(`${visible(ofSettings.file)} contains more than settings, so it isn't overwritten`);
+      throw new CliError(
+        `${visible(ofSettings.file)} isn't a valid file with only settings, so it isn't overwritten. 'carillon jobs check' shows errors in it`,
+      );
     const files = wanted.map((job) => fileOf(directory, job));
     const foreign = files.filter(({ isForeign }) => isForeign).map(({ file }) => visible(file));
     if (foreign.length > 0)

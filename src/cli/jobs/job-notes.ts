@@ -2,6 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import { wallMs } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { secretsIn } from '../../notifications/named-webhooks.ts';
 import { isLoopback } from '../../platform/loopback.ts';
 import { dayNumbers } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
@@ -22,7 +23,7 @@ import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
 import { untaggedRules } from '../../state/settings/records.ts';
 import { findUsedVariables } from '../../state/variables/variables.ts';
 import type { Answer, AnyExecution, Listed } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, objectsIn, objectsOf } from '../client/api-client.ts';
+import { type ApiClient, listOf, objectIn, objectsIn, objectsOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
 import { shownReason, stopText } from '../runs/execution-requests.ts';
 import type { Setting } from './apply/file-settings.ts';
@@ -127,7 +128,22 @@ export async function warningsOf(
       : undefined,
   };
   const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
-  return aboutMail + warningLines(read, submitted, context);
+  return aboutMail + (await webhookWarnings(client, planned)) + warningLines(read, submitted, context);
+}
+
+async function webhookWarnings(client: ApiClient, planned: readonly Setting[]): Promise<string> {
+  const needed = planned.flatMap(({ section, name, values }) => {
+    const templates = { url: textOf(values, 'url'), headers: listOf(values, 'headers'), body: textOf(values, 'body') };
+    return section === 'webhooks' ? secretsIn({ ...templates, accepted: '' }).map((secret) => ({ name, secret })) : [];
+  });
+  const hasSecret = needed.length === 0 ? undefined : await knownNames(client, 'secrets');
+  return needed
+    .filter(({ secret }) => hasSecret?.(secret) === false)
+    .map(
+      ({ name, secret }) =>
+        `Warning: webhook ${name}: the secret ${visible(secret)} does not exist. To create it: carillon secrets set ${visible(secret)}\n`,
+    )
+    .join('');
 }
 
 /** Returns the warnings that don't depend on the settings, nodes and secrets of a cluster. */

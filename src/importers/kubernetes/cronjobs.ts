@@ -169,7 +169,9 @@ function concurrencyOf(policy: TrackedValue, deadlineSeconds: number | null): st
 function retriesOf(pod: TrackedValue, backoffLimit: number): number {
   const policy = pod.at('restartPolicy').text();
   if (policy !== 'Never' && policy !== 'OnFailure')
-    throw new Refusal('Kubernetes rejects it, because its pod has no valid restartPolicy: set Never or OnFailure');
+    throw new Refusal(
+      'Kubernetes rejects it, because its pod has no valid restartPolicy: set Never or OnFailure next to containers',
+    );
   if (policy === 'Never') return backoffLimit;
   if (backoffLimit > 0) checkRestarts(pod);
   pod.note('with OnFailure, Kubernetes deletes the pod when its last restart begins, so Carillon omits this attempt');

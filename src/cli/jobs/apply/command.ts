@@ -35,7 +35,7 @@ import {
 } from './plan.ts';
 import { rehearsePlan } from './rehearsals.ts';
 import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
-import { storedSettings, storeSetting } from './stored-settings.ts';
+import { prefixOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
 
 interface DiffOptions extends ApiOptions {
   readonly file?: string;
@@ -173,6 +173,7 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
       filed: read.settings,
       stored: await storedSettings(client, read.sections),
       prunes: prune === true && selector === undefined,
+      prefix: read.sections.size === 0 ? '' : await prefixOfCaller(client),
     });
     const ofJobs = makePlan({
       files,
@@ -185,7 +186,7 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
     const jobs = files.jobs.map(({ job }) => job);
     const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
     refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
-    if (!dryRun && !client.hasToken) refuseLockout(plan.settings);
+    if (!dryRun && (!client.hasToken || client.isTokenIgnored)) refuseLockout(plan.settings);
     await refuseFormerNames(plan, client);
     const rehearsals = await rehearsePlan(plan, client);
     showPlan(plan, rehearsals, yes ? { ...options, yes } : options, host);
@@ -203,7 +204,10 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
       return;
     }
     const refused = await execute(plan, client, host);
-    if (json) host.output.out(`${planJson(plan, rehearsals, true, refused)}\n`);
+    if (json)
+      host.output.out(
+        `${planJson(isAboutWrites(plan, refused) ? withoutDeletions(plan) : plan, rehearsals, true, refused)}\n`,
+      );
     else if (refused.length === 0 && steps(plan) > 0) host.output.out('Applied\n');
     failOnRefused(plan, refused);
   });
@@ -364,16 +368,30 @@ function failOnRefused(plan: Plan, refused: readonly Refused[]): void {
     .map(({ name, message }) => `${settings.has(name) ? '' : 'job '}${name}: ${message}`);
   const more = refused.length - problems.length;
   if (more > 0) problems.push(`and ${more} more`);
-  const deleted = new Set([...plan.prunes.flat(), ...plan.settings.filter(isDeletion).map(({ name }) => name)]);
-  const isAboutWrites = refused.some(({ name }) => !deleted.has(name));
-  if (isAboutWrites && refused.some(({ name }) => settings.has(name)))
-    problems.push('no jobs were changed, because they may need these settings');
-  else if (plan.prunes.length > 0 && isAboutWrites)
+  const hasFailedWrite = isAboutWrites(plan, refused);
+  if (hasFailedWrite && refused.some(({ name }) => settings.has(name))) {
+    const saved = withoutDeletions(plan).settings.filter(({ name }) => !refused.some((one) => one.name === name));
+    if (saved.length > 0) problems.push(`these settings were saved: ${listed(saved.map(({ name }) => name))}`);
+    problems.push('no jobs were changed, because they may need the rejected settings');
+  }
+  if (hasFailedWrite && countsOf(plan).pruned > 0)
     problems.push(
-      'no jobs were deleted, because some changes were rejected. Correct the errors above, and repeat the command',
+      `${plan.settings.some(isDeletion) ? 'nothing was' : 'no jobs were'} deleted, because some changes were rejected. Correct the errors above, and repeat the command`,
     );
   throw new CliError(problems, exitCodes.refused);
 }
+
+/** Whether the server has rejected something else than a deletion. Nothing is deleted then. */
+function isAboutWrites(plan: Plan, refused: readonly Refused[]): boolean {
+  const deleted = new Set([...plan.prunes.flat(), ...plan.settings.filter(isDeletion).map(({ name }) => name)]);
+  return refused.some(({ name }) => !deleted.has(name));
+}
+
+const withoutDeletions = (plan: Plan): Plan => ({
+  ...plan,
+  prunes: [],
+  settings: plan.settings.filter((step) => !isDeletion(step)),
+});
 
 const isDeletion = (step: SettingStep): boolean => step.isDeletion;
 
@@ -398,7 +416,7 @@ async function executePlan(plan: Plan, client: ApiClient, progress: Progress): P
       progress.advance();
     }
   };
-  await changeSettings(plan.settings.filter((step) => !isDeletion(step)));
+  await changeSettings(withoutDeletions(plan).settings);
   if (refused.size > 0) return result();
   const written = new Set(plan.writes.flat().map(({ name }) => name));
   for (const [name, former] of plan.formerNames) {

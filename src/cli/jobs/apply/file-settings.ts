@@ -1,6 +1,9 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { InvalidValue, readJson, type Schema } from '../../../encoding/json-schema.ts';
 import { dayOfDate } from '../../../schedule/calendars.ts';
+import { IntlZones } from '../../../schedule/time-zones.ts';
+import { isDefaultZone } from '../../../schedule/zone-table.ts';
+import { roles as knownRoles } from '../../../state/access/records.ts';
 import { grantPattern, type SectionKey, sections } from '../../../state/jobs/definition/file-format.ts';
 import { isJobName } from '../../../state/jobs/definition/job-rules.ts';
 import { isWebhookName, readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
@@ -44,7 +47,10 @@ function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
   if (entries !== undefined) {
     const schema = Object.hasOwn(entries, name) ? entries[name] : undefined;
     if (schema === undefined) throw new InvalidValue('name', `expected one of ${Object.keys(entries).join(', ')}`);
-    return settingOf(section, name, { value: readJson(schema, entry, name) });
+    const value = readJson(schema, entry, name);
+    if (name === 'timezone' && (isDefaultZone(String(value)) || !new IntlZones('UTC').find(String(value)).ok))
+      throw new InvalidValue(name, `${JSON.stringify(value)} is not a time zone such as Europe/Berlin`);
+    return settingOf(section, name, { value });
   }
   checkName(section, name);
   // The keys of a calendar's map are dates, unless it has the key `days`.
@@ -77,7 +83,10 @@ function asType(value: unknown, schema: Schema = {}): unknown {
 /** Finds errors that don't depend on the cluster, so that they are reported before anything is changed. */
 function checkValues({ days, to, at, since, roles }: JsonObject): void {
   if (Array.isArray(roles) && (roles.length === 0 || !roles.every((role) => new RegExp(grantPattern).test(role))))
-    throw new InvalidValue('roles', 'expected a role such as viewer, or one for some jobs, such as operator:billing-');
+    throw new InvalidValue(
+      'roles',
+      `expected a role (${knownRoles.join(', ')}), or one with the beginning of job names, such as operator:billing-, but got ${JSON.stringify(roles)}`,
+    );
   const date = Object.keys(isJsonObject(days) ? days : {}).find((one) => dayOfDate(one) === null);
   if (date !== undefined) throw new InvalidValue('days', `${JSON.stringify(date)} is not a date such as 2026-12-25`);
   for (const [key, time] of Object.entries({ at, since })) {

@@ -64,6 +64,8 @@ interface SettingsInput {
   readonly stored: readonly Setting[];
   /** Whether stored entries that aren't in the files are deleted. */
   readonly prunes: boolean;
+  /** The prefix of the jobs to which the caller is limited. */
+  readonly prefix?: string;
 }
 
 export interface SettingsPlan {
@@ -78,12 +80,17 @@ const bySection = (a: Setting, b: Setting): number => sectionKeys.indexOf(a.sect
 const isSame = (a: Setting, b: Setting): boolean => JSON.stringify(a.values) === JSON.stringify(b.values);
 
 /** Plans the changes that make the settings match the files. Throws a `CliError` if this is impossible. */
-export function planSettings({ filed, stored, prunes }: SettingsInput): SettingsPlan {
+export function planSettings({ filed, stored, prunes, prefix = '' }: SettingsInput): SettingsPlan {
   const present = new Map(stored.map((setting) => [titleOf(setting), setting]));
   const files = new Map<string, string>();
   const problems: string[] = [];
   const steps: SettingStep[] = [];
-  let notes = '';
+  // The server leaves these out of its lists, so they would seem to be missing.
+  const isHidden = ({ section, name }: Setting): boolean =>
+    section === 'login_groups' ? prefix !== '' : section === 'vars' && !name.startsWith(prefix);
+  let notes = filed.some(isHidden)
+    ? `Note: your token is limited to ${visible(prefix)}, so login groups and other variables count as unchanged\n`
+    : '';
   // Webhooks are written before the summaries that may use them.
   for (const given of filed.toSorted(bySection)) {
     const [title, { file }] = [titleOf(given), given];
@@ -92,8 +99,12 @@ export function planSettings({ filed, stored, prunes }: SettingsInput): Settings
     if (files.has(title)) problems.push(`${file}: ${title} is also defined in ${files.get(title)}`);
     else if (after === null)
       problems.push(`${file}: ${title}: replace ${HIDDEN} by the real value, which isn't stored`);
-    else if (before === undefined) steps.push(stepOf(after, null));
-    else if (!isSame(before, after)) {
+    else if (isHidden(given)) files.set(title, file);
+    else if (before === undefined) {
+      steps.push(stepOf(after, null));
+      if (after.section === 'login_groups')
+        notes += visible(`Note: the new ${title} gets ${textsIn(after.values.roles).join(', ')}`).concat('\n');
+    } else if (!isSame(before, after)) {
       const looksSame = isSame(
         before,
         withoutSecrets(after, () => false),
@@ -106,7 +117,7 @@ export function planSettings({ filed, stored, prunes }: SettingsInput): Settings
   }
   if (problems.length > 0) throw new CliError(problems, exitCodes.refused);
   const deletable = prunes ? stored.filter(({ section }) => sections[section].entries === undefined) : [];
-  const pruned = deletable.toSorted(bySection).filter((setting) => !files.has(titleOf(setting)));
+  const pruned = deletable.toSorted(bySection).filter((setting) => !files.has(titleOf(setting)) && !isHidden(setting));
   return {
     steps: [...steps, ...pruned.map((setting) => stepOf(setting, null, true))],
     unchanged: filed.length - steps.length,
@@ -160,11 +171,11 @@ export function refuseUsedDeletions(steps: readonly SettingStep[], jobs: readonl
   if (problems.length > 0) throw new CliError(['nothing was changed', ...problems], exitCodes.refused);
 }
 
-/** Throws if the plan requires tokens everywhere. A caller without a token would be locked out before the jobs are saved. */
+/** Throws if the plan requires tokens everywhere. A caller without an admin token would be locked out before the jobs are saved. */
 export function refuseLockout(steps: readonly SettingStep[]): void {
   if (steps.some(({ setting }) => setting.section === 'cluster' && setting.values.value === 'everywhere'))
     throw new CliError(
-      "nothing was changed, because you have no token, and would lose access: first run 'carillon tokens require --everywhere'",
+      "nothing was changed, because you have no admin token, and would lose access: first run 'carillon tokens require --everywhere'",
       exitCodes.refused,
     );
 }

@@ -11,6 +11,12 @@ export async function storedSettings(client: ApiClient, wanted: Iterable<Section
   return stored;
 }
 
+/** Returns the prefix of the jobs to which the caller is limited. Empty if there is none. */
+export async function prefixOfCaller(client: ApiClient): Promise<string> {
+  const answer = await client.send({ method: 'GET', path: 'v1/whoami', about: 'your permissions' });
+  return answer.status === 200 ? textOf(objectIn(answer), 'jobs') : '';
+}
+
 async function storedEntries(client: ApiClient, section: SectionKey): Promise<readonly Setting[]> {
   if (section === 'cluster') {
     const settings: JsonObject = objectIn(await client.ask({ method: 'GET', path: 'v1/settings', about: 'settings' }));

@@ -44,7 +44,7 @@ interface Section {
 }
 
 /** A role, which may be limited to jobs with a prefix, as in `operator:billing-`. */
-export const grantPattern = `^(${roles.join('|')})(?::(.+))?$`;
+export const grantPattern = `^(${roles.join('|')})(?::([^\\s*]+))?$`;
 
 /** The sections of a file. Each is a map from names to entries. */
 export const sections: Readonly<Record<SectionKey, Section>> = {

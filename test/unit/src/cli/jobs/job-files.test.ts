@@ -10,7 +10,7 @@ import { jobFileSchemaText } from '../../../../../src/state/jobs/definition/file
 import { decodeJob, submittedJob } from '../../../../../src/state/jobs/definition/job-json.ts';
 import { configKeys } from '../../../../../src/state/jobs/executors.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
-import { noTerminal } from '../../../../support/cli/cli.ts';
+import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const read = (keys: string) => jobsInText(`name: a\n${keys}`, false)[0];
@@ -262,7 +262,7 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
 
   it('changes only the login groups in the file, unless it prunes', async () => {
     const rows = async () => ((await get('login/groups')) as object[]).map((row) => Object.values(row).join());
-    await apply(access);
+    expect((await apply(access)).error).toContain('the new login group Billing Team gets operator:billing-, viewer');
     expect(await rows()).toEqual(['Billing Team,operator,billing-', 'Billing Team,viewer,', '*,viewer,']);
     const fewer = '{format: carillon/v1, login_groups: {Billing Team: runner}}';
     await apply(fewer);
@@ -274,12 +274,58 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
   it.each([
     ['cluster: {zone: UTC}', 'expected one of timezone, untagged_jobs, tokens'],
     ['cluster: {untagged_jobs: some}', 'untagged_jobs must be'],
-    ['cluster: {timezone: Berlin}', 'setting timezone: '],
-    ['cluster: {tokens: everywhere}', 'you have no token, and would lose access'],
-    ['login_groups: {staff: boss}', 'expected a role such as viewer'],
-    ['login_groups: {staff: []}', 'expected a role such as viewer'],
+    ['cluster: {timezone: Berlin}', 'is not a time zone'],
+    ['cluster: {tokens: everywhere}', 'you have no admin token, and would lose access'],
+    ['login_groups: {staff: boss}', 'expected a role'],
+    ['login_groups: {staff: "operator:billing-*"}', 'expected a role'],
+    ['webhooks: {chat: {url: "https://a/${secret.none}"}}', 'webhook chat: the secret none does not exist'],
+    ['login_groups: {staff: []}', 'expected a role'],
   ])('refuses %s', async (section, message) => {
     expect((await apply(`{format: carillon/v1, ${section}}`)).error).toContain(message);
+  });
+
+  it('reports no deletions if a setting is rejected, and names the settings that were saved', async () => {
+    await apply(access);
+    const summary = 'summaries: {morning: {at: 07:30, to: "webhook:none"}}';
+    const { out, error } = await apply(
+      `{format: carillon/v1, pools: {db: 1}, ${summary}, login_groups: {}}`,
+      '--prune --json',
+    );
+    expect(JSON.parse(out)).toMatchObject({ pruned: [], refused: [{ name: 'summary morning' }] });
+    expect(error).toMatch(/these settings were saved: pool db\n.*nothing was deleted/s);
+    expect(await get('login/groups')).toHaveLength(3);
+  });
+
+  async function runnerWith(role: string, jobs: string) {
+    const created = await fetch(`${api.url}/v1/tokens`, {
+      method: 'POST',
+      body: JSON.stringify({ name: 'ci', role, jobs }),
+    });
+    const environment = { CARILLON_API: api.url, CARILLON_TOKEN: ((await created.json()) as { token: string }).token };
+    return (line: string) => cli(line.split(' '), { environment, workingDirectory: folder.path });
+  }
+
+  it('neither compares nor exports the settings that a token for some jobs does not see', async () => {
+    const text = `${access}vars: {region: eu}\n`;
+    await apply(text);
+    const runLimited = await runnerWith('operator', 'billing-');
+    api.harness.asksForTokens = true;
+    const file = `${text}jobs: [{name: billing-a, ${manual}}]`;
+    folder.write('a.yaml', file);
+    expect(await runLimited('apply a.yaml --yes --strict --prune')).toMatchObject({
+      exitCode: 0,
+      out: '+ billing-a\n1 to create, 0 to change, 0 to delete, 5 unchanged\nApplied\n',
+      error: expect.stringContaining('your token is limited to billing-'),
+    });
+    folder.write('out/cluster.settings.yaml', text);
+    expect((await runLimited('jobs export out')).exitCode).toBe(0);
+    expect(readFileSync(join(folder.path, 'out/cluster.settings.yaml'), 'utf8')).toBe(text);
+  });
+
+  it('does not require tokens everywhere for a caller whose token is not that of an admin', async () => {
+    folder.write('a.yaml', '{format: carillon/v1, cluster: {tokens: everywhere}}');
+    const runAsOperator = await runnerWith('operator', '');
+    expect((await runAsOperator('apply a.yaml --yes')).error).toContain('you have no admin token');
   });
 
   it('only exports the settings of the cluster and the login groups into a file that has these sections', async () => {
