@@ -103,7 +103,7 @@ export function planSettings({ filed, stored, prunes, prefix = '' }: SettingsInp
     else if (before === undefined) {
       steps.push(stepOf(after, null));
       if (after.section === 'login_groups')
-        notes += visible(`Note: the new ${title} gets ${textsIn(after.values.roles).join(', ')}`).concat('\n');
+        notes += `Note: the new ${visible(title)} gets ${visible(textsIn(after.values.roles).join(', '))}\n`;
     } else if (!isSame(before, after)) {
       const looksSame = isSame(
         before,
