@@ -117,11 +117,12 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     ['mem_limit', { mem_limit: '1KB' }, /exceeding defined limit \(1024 bytes\)\. Job was killed$/],
   ])('can clean up if they exceed their %s', async (_limit, config, text) => {
     const folder = mkdtempSync(join(tmpdir(), 'carillon-test-'));
+    // The child reports that it is ready, because until it has left bash, a signal would make it run the traps, too.
     const command = `
       mkdir ${folder}/lock || exit 9
       trap 'rmdir ${folder}/lock; echo "cleaned up"' EXIT
       trap 'exit 0' TERM
-      echo ready; sleep 1000 & wait $!`;
+      sh -c 'echo ready; exec sleep 1000' & wait $!`;
     const { job, id } = shell(command, { shell: '/bin/bash', ...config });
     await job.saw('ready');
     timers.fire(MEMORY_POLL_MS);
