@@ -1,25 +1,33 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { limits, UsageWatch } from '../../../../../src/executors/shell/usage-watch.ts';
 import type { ProcessRow } from '../../../../../src/platform/processes/process-table.ts';
+import { HeldTimers } from '../../../../support/fakes/held-timers.ts';
 import { modes, ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 import { sampleOf } from '../../../../support/sample.ts';
 
 const megabyte = 1 << 20;
 
-/** Uses memory and CPU time, and then waits, so that slow machines also have time to measure the usage. */
-const worker = (waitMs: number): string =>
+/** Uses memory and CPU time, prints a word, and then waits. */
+const worker = (waitMs: number, word = 'done'): string =>
   `'${process.execPath}' -e 'const kept = Buffer.alloc(${80 * megabyte}, 1);
     while (process.cpuUsage().user < 400000);
+    console.log("${word}");
     setTimeout(() => kept.length, ${waitMs})'`;
 
 describe.each(sampleOf(modes))('the resource usage of a shell job in %s mode', (mode) => {
-  const jobs = new ShellJobs({ mode });
+  const timers = new HeldTimers([limits.minUsageIntervalMs]);
+  const jobs = new ShellJobs({ mode, timers: { after: (delayMs, fire) => timers.after(Math.round(delayMs), fire) } });
   afterAll(() => new Promise<void>((done) => jobs.executor.close(done)));
 
   it('the resource usage of a job is the sum of the usage of all its processes', async () => {
-    const command = `(${worker(4_000)} & ${worker(4_000)} & wait) & wait`;
-    const { success, measured = {} } = await jobs.start({ command, shell: 'true' }).ended;
-    expect(success).toBe(true);
+    const job = jobs.start({
+      command: `(${worker(600_000, 'one')} & ${worker(600_000, 'two')} & wait) & wait`,
+      shell: 'true',
+    });
+    await Promise.all([job.saw('one'), job.saw('two')]);
+    timers.fire(limits.minUsageIntervalMs);
+    job.handle.stop(10_000);
+    const { measured = {} } = await job.ended;
     expect(measured.cpuMs).toBeGreaterThanOrEqual(800);
     expect(measured.cpuMs).toBeLessThan(10_000);
     expect(measured.memoryBytes).toBeGreaterThan(160 * megabyte);
