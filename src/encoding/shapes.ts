@@ -54,7 +54,7 @@ export type StaticFields<Given> = {
   readonly [Name in keyof Given as IsAbsent<Given[Name]> extends true ? never : Name]: ValueOfField<Given[Name]>;
 } & { readonly [Name in keyof Given as IsAbsent<Given[Name]> extends true ? Name : never]?: ValueOfField<Given[Name]> };
 
-/** The union of the messages whose fields are listed by type. */
+/** Derives a union of message types from an object that maps each message's `type` to its fields. */
 export type Messages<Given> = {
   readonly [Type in keyof Given]: { readonly type: Type } & StaticFields<Given[Type]>;
 }[keyof Given];

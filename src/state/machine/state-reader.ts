@@ -335,7 +335,7 @@ export class StateReader implements TableReader {
     return found.sort((a, b) => (isEarlier(a, b) ? 1 : -1)).slice(0, limit);
   }
 
-  /** Returns running executions, except for hidden ones. */
+  /** Returns running executions, except for those that are hidden because the job's history was deleted. */
   openExecutions(job: JobName): readonly ExecutionRecord[] {
     const running = this.openRuns(job).flatMap(({ executions }) =>
       executions.filter(({ outcome }) => outcome === 'running'),
@@ -562,7 +562,7 @@ export class StateReader implements TableReader {
   }
 }
 
-/** The methods of `StateReader`, which other objects can have, too. */
+/** The public methods of `StateReader`, as a type that other objects can implement. */
 export type StateReads = Pick<StateReader, keyof StateReader>;
 
 class AccessReader implements AccessReads {

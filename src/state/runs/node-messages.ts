@@ -80,7 +80,7 @@ export const outputFields = {
   closing: bytes,
 };
 
-/** These fields come after all others of a message. */
+/** When and where a piece of output was written. On the wire, these fields must be the last ones of a message. */
 export const outputPositions = {
   /** When the output was written, to be decoded by `unpackMarks`. */
   times: optional(bytes),

@@ -90,7 +90,7 @@ describe('npm test', { timeout: 120_000 }, () => {
     expect(npmTest('--seed', 'x')).toMatchObject({ status: 1, stdout: expect.stringContaining("digits, not 'x'") });
   });
 
-  it('leaves the cached modules of other test runs alone after packages were installed', () => {
+  it('does not delete the module cache of another test run when the installed packages change', () => {
     const modules = path.join(project.path, 'node_modules');
     unlinkSync(modules);
     mkdirSync(modules);
