@@ -5,7 +5,6 @@ import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import { applyCommand } from '../../src/state/machine/apply.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { verifyingReader } from '../../src/state/machine/checksums.ts';
 import { oldestLevel, release07Level } from '../../src/state/machine/command-levels.ts';
 import { singleKey } from '../../src/state/machine/keys.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
@@ -241,14 +240,17 @@ class StateActor implements Applier {
     this.#store = store;
     this.#shared = shared;
     const reader = new StateReader(this.#store);
-    this.#ledger = new Ledger(verifyingReader(store));
     this.#appliedIndex = reader.appliedIndex();
     this.#consistency = new ConsistencyCheck(this.#store, this.#appliedIndex, reader.meta().origin ?? 0);
+    this.#ledger = new Ledger(this.#consistency.records);
     this.#nodeName = config.nodeName;
     this.#checkPlan = new ConsistencyCheckSchedule(context, config.nodeName, this.#appliedIndex);
     this.#flushes = new StateFlushes(this.#appliedIndex);
     this.#appliedReports = new AppliedReports(this.#appliedIndex);
-    this.#idleCleanup = new IdleCleanup(context, () => this.#ledger.forgetKept());
+    this.#idleCleanup = new IdleCleanup(context, () => {
+      this.#ledger.forgetKept();
+      this.#consistency.records.forget();
+    });
     this.#armScan(limits.scanAfterMs);
     context.arm(CATCH_UP_TIMER, monoMs(context.monoNow() + limits.stateCatchUpMs));
   }
@@ -402,9 +404,9 @@ class StateActor implements Applier {
     if (index === this.#appliedIndex || this.#isHalted) return null;
     const written = this.#ledger.drain();
     const jobs = (written.tables.progress ?? []).map(({ key }) => jobName(key));
-    const writes = stateWrites(written, index);
+    const records = stateWrites(written, index);
+    const writes = [...records, ...this.#consistency.stage(records, hasUnknownRules ? null : changes, index, isMarked)];
     if (mark !== undefined) writes.push({ key: MARK_KEY, value: Buffer.from(mark) });
-    writes.push(...this.#consistency.stage(writes, hasUnknownRules ? null : changes, index, isMarked));
     return { writes, appliedIndex: index, changes, entries: entryEnds, jobs, hasBarrier, answers };
   }
 

@@ -4,6 +4,7 @@ import type { Change } from '../../src/state/machine/changes.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
 import { hashedRanges, isHashedKey, singleKey } from '../../src/state/machine/keys.ts';
 import { encodeEntry } from '../../src/state/machine/log-entries.ts';
+import { RecordReader } from '../../src/state/machine/record-reader.ts';
 import {
   digestDecisions,
   hashText,
@@ -14,6 +15,7 @@ import {
   sameHash,
   stateCheck,
 } from '../../src/state/machine/state-hash.ts';
+import type { RecordWrite } from '../../src/state/machine/state-writes.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import type { StateCommand } from './protocol.ts';
@@ -53,7 +55,7 @@ class StateScan {
       let last: Uint8Array | null = null;
       let count = 0;
       store.range({ from: this.#position, to: range.to, limit: left }, (key, value) => {
-        if (isHashedKey(key)) this.sum.add(key, value);
+        if (isHashedKey(key)) this.sum.add(RecordSum.of(key, value));
         last = key;
         count += 1;
         return true;
@@ -89,6 +91,8 @@ const CHECK_KEY = singleKey('check');
  * servers share one state, they compare a digest of their decisions instead.
  */
 export class ConsistencyCheck {
+  /** The state machine must read through this object, so that the hashes of the records that it replaces are known. */
+  readonly records: RecordReader;
   readonly #store: Store;
   /** The scan of all records. Null if it is complete. */
   #scan: StateScan | null = new StateScan();
@@ -105,6 +109,7 @@ export class ConsistencyCheck {
 
   constructor(store: Store, appliedIndex: LogIndex, origin: number) {
     this.#store = store;
+    this.records = new RecordReader(store);
     this.origin = origin;
     const bytes = store.get(CHECK_KEY);
     const kept = bytes === undefined ? null : stateCheck.decode(bytes);
@@ -163,25 +168,20 @@ export class ConsistencyCheck {
    * `changes` is null if other servers may have decided differently.
    */
   stage(
-    writes: readonly StoreWrite[],
+    writes: readonly RecordWrite[],
     changes: readonly Change[] | null,
     index: LogIndex,
     isMarked: boolean,
   ): readonly StoreWrite[] {
     const change = new RecordSum();
     const scanned = new RecordSum();
-    for (const { key, value } of writes) {
-      if (!isHashedKey(key)) continue;
-      const sums = this.#scan?.isBehind(key) === true ? [change, scanned] : [change];
-      this.#store.read(key, (before) => {
-        for (const sum of sums) sum.remove(key, before);
-      });
-      if (value !== null) for (const sum of sums) sum.add(key, value);
-    }
+    for (const write of writes)
+      this.records.addWrite(this.#scan?.isBehind(write.key) === true ? scanned : change, write);
+    change.add(scanned);
     const decisions = this.#decisions === null || changes === null ? null : digestDecisions(this.#decisions, changes);
     this.#decisions = isMarked ? 0 : decisions;
     const next = this.#sum === null ? null : new RecordSum(this.#sum.hash);
-    next?.addSum(change);
+    next?.add(change);
     const marks = isMarked && next !== null ? [...this.#marks, { index, hash: next.hash, decisions }] : this.#marks;
     this.#staged = { change, scanned, marks: marks.slice(-limits.stateMarks) };
     if (next === null) return [];
@@ -198,8 +198,8 @@ export class ConsistencyCheck {
     if (this.#staged === null) return;
     const { change, scanned, marks } = this.#staged;
     this.#staged = null;
-    this.#sum?.addSum(change);
-    this.#scan?.sum.addSum(scanned);
+    this.#sum?.add(change);
+    this.#scan?.sum.add(scanned);
     this.#marks = marks;
   }
 

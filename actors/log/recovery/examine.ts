@@ -197,7 +197,7 @@ function stateDifference(state: Store): string | null {
   const sum = new RecordSum();
   for (const range of hashedRanges) {
     state.range(range, (key, value) => {
-      if (isHashedKey(key)) sum.add(key, value);
+      if (isHashedKey(key)) sum.add(RecordSum.of(key, value));
       return true;
     });
   }

@@ -57,7 +57,7 @@ class AuditLedger {
 
   add(record: AuditRecord): void {
     let { first, end } = this.#overlay.single('audit') ?? { first: 0, end: 0 };
-    this.#records.put(auditKey(end), record);
+    this.#records.add(auditKey(end), record);
     end += 1;
     // Each time a record is added, up to two surplus or expired ones are deleted. So no separate command is needed.
     for (let dropped = 0; dropped < 2 && this.#isExpendable(first, end, record.atMs); dropped += 1) {

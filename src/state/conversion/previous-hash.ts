@@ -33,7 +33,7 @@ export function* findPreviousDamage(store: StoreReads): TimeSliced<string | null
       store.range(part, (key, value) => {
         left -= 1;
         if (left < 0) from = key.slice();
-        else if (key[0] !== SINGLES_CODE || isHashedKey(key)) sum.add(key, value);
+        else if (key[0] !== SINGLES_CODE || isHashedKey(key)) sum.add(RecordSum.of(key, value));
         return left >= 0;
       });
     }

@@ -139,7 +139,8 @@ export class Ledger {
   rollback: Rollback | null;
   #followers: number;
   #ruleLevel: number;
-  readonly #origin: number | null;
+  /** The counters before this batch. */
+  #meta: StateMeta;
   /** Gives access to tables for which this class has no methods, because only a few commands use them. */
   readonly overlay: Overlay;
   readonly #settings: OverlayTable<JobSettings>;
@@ -168,10 +169,10 @@ export class Ledger {
     this.#progress = overlay.table('progress', () => false);
     this.#work = overlay.table('work');
     this.#remembered = overlay.table('remembered');
-    const { lastStamp, untagged, timezone, rollback, followers, origin } = reader.single('counters') ?? EMPTY_META;
+    this.#meta = reader.single('counters') ?? EMPTY_META;
+    const { lastStamp, untagged, timezone, rollback, followers } = this.#meta;
     [this.#lastStamp, this.#followers] = [lastStamp, followers];
     [this.untagged, this.timezone, this.rollback] = [untagged, timezone, rollback];
-    this.#origin = origin;
     this.#ruleLevel = reader.single('ruleLevel') ?? 0;
   }
 
@@ -185,7 +186,7 @@ export class Ledger {
 
   /** See `hasUnknownRules`. */
   get hasUnknownRules(): boolean {
-    return hasUnknownRules(this.#origin, this.#ruleLevel);
+    return hasUnknownRules(this.#meta.origin, this.#ruleLevel);
   }
 
   adoptRules(level: number): void {
@@ -233,7 +234,8 @@ export class Ledger {
     this.secrets.jobChanged(before, stored);
     this.#followers += followersIn(stored) - followersIn(before);
     if (before === undefined || !hasSameSettings(before, stored)) this.#settings.put(job.name, stored, before);
-    this.#progress.put(job.name, stored, before);
+    if (before === undefined) this.#progress.add(job.name, stored);
+    else this.#progress.put(job.name, stored, before);
     this.#jobs.set(job.name, stored);
     return stored;
   }
@@ -261,7 +263,7 @@ export class Ledger {
    */
   identifyJob(name: JobName, nowMs: WallMs, former?: string): void {
     const ids = this.overlay.table('jobIds');
-    if (hasNoRules(this.#origin, this.#ruleLevel) || ids.get(name) !== undefined) return;
+    if (hasNoRules(this.#meta.origin, this.#ruleLevel) || ids.get(name) !== undefined) return;
     ids.put(name, former ?? idOfStamp(this.allotStamp(wallNsOf(nowMs))));
   }
 
@@ -377,22 +379,21 @@ export class Ledger {
 
   /** Returns all changes since the last call. They must be written to the store before the ledger is used again. */
   drain(): OverlayChanges {
-    const before = this.overlay.single('counters') ?? EMPTY_META;
     updateTimeline(this.overlay);
     const { tables, singles } = this.overlay.drain();
     for (const oldest of this.#jobs.keys()) {
       if (this.#jobs.size <= limits.keptJobs) break;
       this.#jobs.delete(oldest);
     }
-    const counters = {
-      ...nextMeta(before, tables.progress ?? [], this.#lastStamp),
+    this.#meta = {
+      ...nextMeta(this.#meta, tables.progress ?? [], this.#lastStamp),
       untagged: this.untagged,
       timezone: this.timezone,
       rollback: this.rollback,
       followers: this.#followers,
-      origin: before.origin,
+      origin: this.#meta.origin,
     };
-    return { tables, singles: { ...singles, counters } };
+    return { tables, singles: { ...singles, counters: this.#meta } };
   }
 
   /** Frees cached records. */

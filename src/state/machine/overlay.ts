@@ -9,7 +9,7 @@ export const limits = {
 } as const;
 
 /** Receives entries in key order. Returns false to stop. */
-type Visit<Value> = (key: string, value: Value) => boolean;
+export type Visit<Value> = (key: string, value: Value) => boolean;
 
 /** Reads the stored records of the state. */
 export interface TableReader {
@@ -21,12 +21,13 @@ export interface TableReader {
 
 /**
  * `read`: the record before this batch of commands. Undefined if there was none, or if nothing has read it during the
- * batch. `after`: the new record, or null if it is deleted.
+ * batch. `after`: the new record, or null if it is deleted. `isNew`: the key is certainly not stored yet.
  */
 export interface RecordChange<Value> {
   readonly key: string;
   readonly read: Value | undefined;
   readonly after: Value | null;
+  readonly isNew: boolean;
 }
 
 /** All changes that a batch of commands has made. They are written to the store in one transaction. */
@@ -176,7 +177,7 @@ interface KeyCursor {
 }
 
 /** A record that a batch has read or changed. If it was only read, `after` is undefined. */
-interface UsedRecord<Value> extends Pick<RecordChange<Value>, 'key' | 'read'> {
+interface UsedRecord<Value> extends Pick<RecordChange<Value>, 'key' | 'read' | 'isNew'> {
   after: Value | null | undefined;
 }
 
@@ -226,8 +227,14 @@ export class OverlayTable<Value> {
     const used = this.#used.get(key);
     if (used !== undefined) return used.after === undefined ? used.read : (used.after ?? undefined);
     const read = this.#kept.get(key) ?? this.#committed.get(key);
-    this.#used.set(key, { key, read, after: undefined });
+    this.#used.set(key, { key, read, after: undefined, isNew: false });
     return read;
+  }
+
+  /** Stores a record whose key can't be in use, for example because it contains a new stamp. */
+  add(key: string, value: Value): void {
+    if (!this.#used.has(key)) this.#used.set(key, { key, read: undefined, after: undefined, isNew: true });
+    this.put(key, value);
   }
 
   /** `before` is the current record, if the caller knows it. */
@@ -247,7 +254,7 @@ export class OverlayTable<Value> {
   #change(key: string, after: Value | null, before: Value | undefined): Value | null | undefined {
     const used = this.#used.get(key);
     if (used === undefined) {
-      this.#used.set(key, { key, read: before, after });
+      this.#used.set(key, { key, read: before, after, isNew: false });
       return undefined;
     }
     const earlier = used.after;

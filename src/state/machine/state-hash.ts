@@ -46,62 +46,53 @@ export class RecordSum {
     return { first: this.#first >>> 0, second: this.#second >>> 0 };
   }
 
-  add(key: Uint8Array, value: Uint8Array): void {
-    hashRecord(key, value);
-    this.#first = (this.#first + firstLane) | 0;
-    this.#second = (this.#second + secondLane) | 0;
+  /**
+   * Returns the hash of one record: MurmurHash3 (x86, 32 bits) with two different seeds. The lengths of key and value are
+   * included, so that moving bytes from one to the other changes the hash.
+   */
+  static of(key: Uint8Array, value: Uint8Array): RecordSum {
+    const sum = new RecordSum(seeds);
+    sum.#absorb(key);
+    sum.#absorb(value);
+    sum.#first = avalanche(sum.#first);
+    sum.#second = avalanche(sum.#second);
+    return sum;
   }
 
-  remove(key: Uint8Array, value: Uint8Array): void {
-    hashRecord(key, value);
-    this.#first = (this.#first - firstLane) | 0;
-    this.#second = (this.#second - secondLane) | 0;
-  }
-
-  addSum(other: RecordSum): void {
+  add(other: RecordSum): void {
     this.#first = (this.#first + other.#first) | 0;
     this.#second = (this.#second + other.#second) | 0;
   }
-}
 
-/**
- * Results of the last call to `hashRecord`. They are global variables because the function is called for every write,
- * and returning an object would take as long as computing the hash.
- */
-let firstLane = 0;
-let secondLane = 0;
-
-/**
- * MurmurHash3 (x86, 32 bits) with two different seeds. The lengths of key and value are included, so that moving bytes
- * from one to the other changes the hash.
- */
-function hashRecord(key: Uint8Array, value: Uint8Array): void {
-  firstLane = 0x2f0b4c47;
-  secondLane = 0x51d8a6e3;
-  absorb(key);
-  absorb(value);
-  firstLane = avalanche(firstLane);
-  secondLane = avalanche(secondLane);
-}
-
-function absorb(bytes: Uint8Array): void {
-  const wholeWords = bytes.length & ~3;
-  let first = firstLane;
-  let second = secondLane;
-  for (let at = 0; at < wholeWords; at += 4) {
-    // Reads single bytes, because creating a `DataView` for a short array takes longer than the hash.
-    const word = scramble(
-      byteAt(bytes, at) | (byteAt(bytes, at + 1) << 8) | (byteAt(bytes, at + 2) << 16) | (byteAt(bytes, at + 3) << 24),
-    );
-    first = mix(first, word);
-    second = mix(second, word);
+  subtract(other: RecordSum): void {
+    this.#first = (this.#first - other.#first) | 0;
+    this.#second = (this.#second - other.#second) | 0;
   }
-  let tail = 0;
-  for (let at = bytes.length - 1; at >= wholeWords; at -= 1) tail = (tail << 8) | byteAt(bytes, at);
-  tail = scramble(tail);
-  firstLane = mix(first, tail) ^ bytes.length;
-  secondLane = mix(second, tail) ^ bytes.length;
+
+  #absorb(bytes: Uint8Array): void {
+    const wholeWords = bytes.length & ~3;
+    let first = this.#first;
+    let second = this.#second;
+    for (let at = 0; at < wholeWords; at += 4) {
+      // Reads single bytes, because creating a `DataView` for a short array takes longer than the hash.
+      const word = scramble(
+        byteAt(bytes, at) |
+          (byteAt(bytes, at + 1) << 8) |
+          (byteAt(bytes, at + 2) << 16) |
+          (byteAt(bytes, at + 3) << 24),
+      );
+      first = mix(first, word);
+      second = mix(second, word);
+    }
+    let tail = 0;
+    for (let at = bytes.length - 1; at >= wholeWords; at -= 1) tail = (tail << 8) | byteAt(bytes, at);
+    tail = scramble(tail);
+    this.#first = mix(first, tail) ^ bytes.length;
+    this.#second = mix(second, tail) ^ bytes.length;
+  }
 }
+
+const seeds: StateHash = { first: 0x2f0b4c47, second: 0x51d8a6e3 };
 
 const byteAt = (bytes: Uint8Array, at: number): number => bytes[at] ?? 0;
 

@@ -98,7 +98,7 @@ export function beginRun(
   const details = { input, startedBy, origins, chain, ignoresPauses, rerun, plan, series, waitedFor };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : { ...plain, ...Object.fromEntries(set) };
-  ledger.runs.put(run);
+  ledger.runs.add(run);
   if (isPlanned(run)) ledger.runs.plans.begun(run);
   restartInterval(ledger, ledger.changeProgress(job, { openRuns: job.openRuns + 1 }), wallMsOf(given.nowNs), out);
   dropEarlierEnds(ledger, job, run);

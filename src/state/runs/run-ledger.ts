@@ -129,7 +129,12 @@ export class RunLedger {
     return run?.result === null ? run : undefined;
   }
 
-  /** Stores a new run, or replaces one that `get` has returned since the last change of its attempts. */
+  /** Stores a run that begins. Its stamp must be new. */
+  add(run: Run): void {
+    this.#runs.add(keyOfRun(run.job, run.runStamp), run);
+  }
+
+  /** Replaces a run that `get` has returned since the last change of its attempts, or stores one that was restored. */
   put(run: Run): void {
     assert(run.pending >= 0, 'the number of pending attempts of a run must not be negative');
     if (run.result !== null && run.attempts.length === 0 && run.more === undefined) this.remove(run);

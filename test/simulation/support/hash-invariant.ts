@@ -10,7 +10,7 @@ export function checkHash(store: Store, tally: Tally): void {
   if (kept === undefined) return;
   const sum = new RecordSum();
   store.range({ from: null, to: null }, (key, value) => {
-    if (isHashedKey(key)) sum.add(key, value);
+    if (isHashedKey(key)) sum.add(RecordSum.of(key, value));
     return true;
   });
   expect(stateCheck.decode(kept).hash, 'hash of the state').toEqual(sum.hash);

@@ -24,12 +24,12 @@ export class KeptSum {
     if (text === hashKey) this.#kept = value;
     if (!isHashedKey(key)) return;
     const before = this.#records.get(text);
-    if (before !== undefined) this.#sum.remove(key, before);
+    if (before !== undefined) this.#sum.subtract(RecordSum.of(key, before));
     if (value === null) {
       this.#records.delete(text);
     } else {
       this.#records.set(text, value);
-      this.#sum.add(key, value);
+      this.#sum.add(RecordSum.of(key, value));
     }
   }
 

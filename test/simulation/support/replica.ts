@@ -5,8 +5,10 @@ import type { CommandResult } from '../../../src/state/machine/command-results.t
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { Ledger } from '../../../src/state/machine/ledger.ts';
 import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
+import type { OverlayChanges } from '../../../src/state/machine/overlay.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
+import type { StoreWrite } from '../../../src/store/port.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
 
 /** The entries of a log, starting with the first one. Those that contain no command are empty. */
@@ -14,7 +16,9 @@ export type Entries = readonly Uint8Array[];
 
 /** The state machine of a release. */
 export const thisRelease = { applyCommand, decodeEntry, Ledger, StateReader, stateWrites };
-export type Release = typeof thisRelease;
+export type Release = Omit<typeof thisRelease, 'stateWrites'> & {
+  readonly stateWrites: (changes: OverlayChanges, index: LogIndex) => readonly StoreWrite[];
+};
 
 export interface Applied {
   readonly command: Command;
@@ -30,7 +34,7 @@ export class Replica {
   #ledger: Ledger;
   #index: LogIndex;
 
-  constructor(store = new MemoryStore(), release = thisRelease) {
+  constructor(store = new MemoryStore(), release: Release = thisRelease) {
     this.store = store;
     this.#release = release;
     this.reader = new release.StateReader(store);

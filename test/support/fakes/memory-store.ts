@@ -30,6 +30,8 @@ export class MemoryStore implements Store {
   reusable = 0;
   /** Number of entries that were read by `range`. */
   visits = 0;
+  /** Number of calls to `get` and `read`. */
+  reads = 0;
 
   get pendingCommits(): number {
     return this.#pending.length;
@@ -43,6 +45,7 @@ export class MemoryStore implements Store {
   refresh(): void {}
 
   get(key: Uint8Array): Uint8Array | undefined {
+    this.reads += 1;
     return this.#committed.get(key)?.slice();
   }
 

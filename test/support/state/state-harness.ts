@@ -17,13 +17,14 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import { applyCommand } from '../../../src/state/machine/apply.ts';
 import { encodeChanges } from '../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { verifyingReader } from '../../../src/state/machine/checksums.ts';
 import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult, Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { needsConversion } from '../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../src/state/machine/ledger.ts';
 import { decodeEntry, encodeEntry } from '../../../src/state/machine/log-entries.ts';
+import { RecordReader } from '../../../src/state/machine/record-reader.ts';
+import { RecordSum } from '../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
@@ -74,6 +75,9 @@ export class StateHarness {
   readonly reader: StateReader;
   readonly changes: Change[] = [];
   nowMs: WallMs = T0;
+  /** Number of records that were only read to update the hash of the state. */
+  readsForHashes = 0;
+  readonly #records: RecordReader;
   #ledger: Ledger;
   #index: number;
   #sequence: number;
@@ -83,7 +87,8 @@ export class StateHarness {
     this.store = store;
     while (needsConversion(store)) store.publish(convertNext(store, 1).writes);
     this.reader = new StateReader(store);
-    this.#ledger = new Ledger(verifyingReader(this.store));
+    this.#records = new RecordReader(store);
+    this.#ledger = new Ledger(this.#records);
     this.#index = this.reader.appliedIndex();
     if (this.#index === 0) {
       this.#ledger.adoptRules(oldestLevel);
@@ -103,7 +108,11 @@ export class StateHarness {
     const result = applyCommand(this.#ledger, index, entry.origin, entry.command, this.changes);
     // Throws an error if a change can't be sent to the other actors.
     encodeChanges(this.changes.slice(before), [{ index, end: this.changes.length - before }]);
-    this.store.commit(stateWrites(this.#ledger.drain(), index), (error) => {
+    const writes = stateWrites(this.#ledger.drain(), index);
+    const { reads } = this.store;
+    for (const write of writes) this.#records.addWrite(new RecordSum(), write);
+    this.readsForHashes += this.store.reads - reads;
+    this.store.commit(writes, (error) => {
       if (error !== null) throw error;
     });
     this.store.settle();
@@ -112,7 +121,8 @@ export class StateHarness {
 
   /** Simulates a restart: data that is only in memory is lost. */
   restart(): void {
-    this.#ledger = new Ledger(verifyingReader(this.store));
+    this.#records.forget();
+    this.#ledger = new Ledger(this.#records);
   }
 
   setJob(name: string, fields: Partial<SubmittedJob> = {}, next: Instant | null = EPOCH_INSTANT): CommandResult {

@@ -95,7 +95,7 @@ class Server {
   readonly store = new MemoryStore();
   readonly reader = new StateReader(this.store);
   readonly audit = new ConsistencyCheck(this.store, logIndex(0), 0);
-  readonly #ledger = new Ledger(this.reader);
+  readonly #ledger = new Ledger(this.audit.records);
   #index = 0;
 
   apply(batch: readonly Command[], scanned: number): void {
@@ -115,7 +115,7 @@ class Server {
   read(): StateHash {
     const sum = new RecordSum();
     this.store.range({ from: null, to: null }, (key, value) => {
-      if (isHashedKey(key)) sum.add(key, value);
+      if (isHashedKey(key)) sum.add(RecordSum.of(key, value));
       return true;
     });
     return sum.hash;
@@ -229,8 +229,8 @@ describe('the state hash', () => {
         damaged[bit >> 3] = (damaged[bit >> 3] ?? 0) ^ (1 << (bit & 7));
         const before = server.read();
         const sum = new RecordSum(before);
-        sum.remove(key, value);
-        sum.add(key, damaged);
+        sum.subtract(RecordSum.of(key, value));
+        sum.add(RecordSum.of(key, damaged));
         expect(sum.hash.first).not.toBe(before.first);
         expect(sum.hash.second).not.toBe(before.second);
       }
@@ -244,7 +244,9 @@ describe('the state hash', () => {
 
   it('is the same in every release for the same record', () => {
     const sum = new RecordSum();
-    sum.add(Uint8Array.of(previousTables.job.code, ...Buffer.from('a job')), Uint8Array.of(1, 2, 3, 4, 5, 6, 7));
+    sum.add(
+      RecordSum.of(Uint8Array.of(previousTables.job.code, ...Buffer.from('a job')), Uint8Array.of(1, 2, 3, 4, 5, 6, 7)),
+    );
     expect(sum.hash).toEqual({ first: 2_378_363_026, second: 3_158_309_768 });
   });
 });

@@ -197,7 +197,7 @@ describe('the date of a chain', () => {
   });
 });
 
-it('a launch causes at most six writes to the state, including those of retention', { timeout: 60_000 }, () => {
+it('a launch causes at most six writes, including retention, and no reads for hashes', { timeout: 60_000 }, () => {
   const harness = adopted();
   const names = Array.from({ length: 100 }, (_, at) => jobName(`job-${at}`));
   for (const name of names) harness.apply({ type: 'setJob', nowMs: T0, job: submitted(name), next: null });
@@ -224,7 +224,10 @@ it('a launch causes at most six writes to the state, including those of retentio
   };
   for (let second = 1; second <= 110; second += 1) round(second);
   const commit = vi.spyOn(harness.store, 'commit');
+  const hashReadsBefore = harness.readsForHashes;
   for (let second = 111; second <= 130; second += 1) round(second);
+  // A few records are read when the remembered hashes have reached their limit.
+  expect((harness.readsForHashes - hashReadsBefore) / (20 * names.length)).toBeLessThan(0.1);
   const writes = commit.mock.calls.reduce((sum, [batch]) => sum + batch.length, 0);
   expect(harness.job('job-0')).toMatchObject({ successCount: 130 });
   expect(harness.job('job-0').executionsKept).toBeLessThan(110);
