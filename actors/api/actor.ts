@@ -482,6 +482,7 @@ class ApiActor implements Actor<ApiCommand> {
    */
   endOfBatch(): void {
     this.#turnBudget.turnEnded();
+    this.#proposer.endOfBatch();
     if (this.#events.pump()) this.#context.arm(EVENTS_TIMER, this.#context.monoNow());
   }
 

@@ -9,6 +9,8 @@ import type { TableReader } from '../../src/state/machine/overlay.ts';
 import { EMPTY_META } from '../../src/state/machine/state-meta.ts';
 import type { DispatcherCommand, ManualRun } from '../dispatcher/protocol.ts';
 import type { ProposalApplied } from '../state/protocol.ts';
+import { JoinedProposals, joinProposals } from './joined-proposals.ts';
+import type { Proposal } from './proposals.ts';
 import type { LeadershipEvent, LogCommand, LogRefusal, RefusalReason } from './protocol.ts';
 
 export type ProposalOutcome =
@@ -26,7 +28,7 @@ type Done = (outcome: ProposalOutcome) => void;
 
 interface PendingProposal {
   /** Sends the proposal. Returns false if there is no node to send it to. */
-  readonly send: () => boolean;
+  readonly send: (isFirst: boolean) => boolean;
   readonly done: Done;
   readonly deadlineMs: number;
   sendCount: number;
@@ -40,6 +42,8 @@ interface PendingProposal {
   isWaiting: boolean;
   /** True if the requester no longer needs the command. The command is then not sent again. */
   isAbandoned: boolean;
+  /** The sequence number of the proposal that has sent the first copy together with other commands. */
+  joinedIn: number | null;
 }
 
 /** Information about the cluster that a proposer needs. */
@@ -75,7 +79,8 @@ const TIMER = 'proposer';
 /**
  * Proposes commands to the log for one actor, and matches each reply to its command. The `log` actor reports refused
  * commands, and the `state` actor reports applied ones. The actor that uses this class must pass on to it: the messages
- * `proposalApplied`, `proposalRefused` and `leadership`, its own timers, and calls of `peerStarted`.
+ * `proposalApplied`, `proposalRefused` and `leadership`, its own timers, and calls of `peerStarted`. An actor
+ * that proposes `setJob` must also pass on `endOfBatch`.
  *
  * Messages may be lost, so a command may be sent several times, but it must be executed only once. The state machine
  * recognizes a repeated command by its sequence number, but remembers only the latest numbers. So new commands wait
@@ -103,6 +108,7 @@ export class Proposer {
    * requests.
    */
   readonly #onBehalf = new Map<string, number>();
+  readonly #joined = new JoinedProposals();
   #sequence: number;
   /** The last sequence number that was sent. Commands with later numbers wait until earlier commands have ended. */
   #lastSent: number;
@@ -129,7 +135,7 @@ export class Proposer {
     const { self } = this.#context;
     const origin = this.#nextOrigin();
     const { sequence } = origin;
-    const propose: LogCommand = {
+    const propose: Proposal = {
       type: 'propose',
       sequence,
       entry: encodeEntry(requester ?? origin, command),
@@ -143,8 +149,11 @@ export class Proposer {
       if (requester !== null) this.#onBehalf.delete(keyOf(requester));
       done(outcome);
     };
-    this.#begin(sequence, ended, () => {
-      this.#context.send(localRef<LogCommand>('log'), propose);
+    this.#begin(sequence, ended, (isFirst) => {
+      const job = isFirst && this.#areAllServersNew && command.type === 'setJob' ? command.job.name : null;
+      if (job === null || !this.#joined.hasRoom(job, propose)) this.endOfBatch();
+      if (job === null) this.#context.send(localRef<LogCommand>('log'), propose);
+      else this.#joined.add(job, propose);
       return true;
     });
     return () => {
@@ -167,12 +176,24 @@ export class Proposer {
     });
   }
 
+  /** Sends the jobs that were saved since the last call, as one entry. */
+  endOfBatch(): void {
+    const [first, ...others] = this.#joined.take();
+    if (first === undefined) return;
+    const proposal = others.length === 0 ? first : joinProposals(first, others, this.#nextOrigin().sequence);
+    for (const { sequence } of [first, ...others]) {
+      const pending = this.#pending.get(sequence);
+      if (pending !== undefined && proposal !== first) pending.joinedIn = proposal.sequence;
+    }
+    this.#context.send(localRef<LogCommand>('log'), proposal);
+  }
+
   #nextOrigin(): Origin {
     this.#sequence += 1;
     return { node: this.#node, actor: this.#context.self.actor, epoch: this.#epoch, sequence: this.#sequence };
   }
 
-  #begin(sequence: number, done: Done, send: () => boolean): void {
+  #begin(sequence: number, done: Done, send: PendingProposal['send']): void {
     const nowMs = this.#context.monoNow();
     if (this.#pending.size === 0) this.#sweepAfter(SWEEP_INTERVAL_MS);
     const deadlineMs = nowMs + PROPOSAL_TIMEOUT_MS;
@@ -185,6 +206,7 @@ export class Proposer {
       refusals: 0,
       isWaiting: false,
       isAbandoned: false,
+      joinedIn: null,
     });
     this.#sendWaiting();
   }
@@ -222,10 +244,23 @@ export class Proposer {
     }
     const { sequence, reason } = message;
     const pending = this.#pending.get(sequence);
-    if (pending === undefined) return;
-    if (reason !== 'superseded') this.#refused(pending, sequence, reason);
+    if (pending === undefined) this.#sendSeparately(message);
+    else if (reason !== 'superseded') this.#refused(pending, sequence, reason);
     else if (this.#mayForward) this.#sendSoon(pending);
     else this.#end(sequence, { type: 'unknown' });
+  }
+
+  /**
+   * The log has refused an entry with several commands, perhaps only because a server can't read such entries. So each
+   * command is sent on its own, and gets its own result.
+   */
+  #sendSeparately(refusal: LogRefusal): void {
+    for (const [sequence, pending] of this.#pending) {
+      if (pending.joinedIn !== refusal.sequence) continue;
+      pending.joinedIn = null;
+      if (refusal.reason !== 'superseded') pending.refusals += 1;
+      this.#send(sequence, pending);
+    }
   }
 
   #refused(pending: PendingProposal, sequence: number, reason: RefusalReason): void {
@@ -292,7 +327,7 @@ export class Proposer {
     pending.sendCount += 1;
     pending.sentAtMs = this.#context.monoNow();
     pending.isWaiting = false;
-    if (this.#awaitsRules() || !pending.send()) this.#refused(pending, sequence, 'not_leader');
+    if (this.#awaitsRules() || !pending.send(pending.sendCount === 1)) this.#refused(pending, sequence, 'not_leader');
   }
 
   #awaitsRules(): boolean {

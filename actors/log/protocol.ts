@@ -10,8 +10,8 @@ import type { SnapshotPosition } from './core/io.ts';
 import type { RaftMessage } from './core/types.ts';
 
 /**
- * Messages that the `log` actor accepts. It doesn't interpret the entries of the log. Each contains a command and its
- * origin, encoded by `src/state/machine/log-entries.ts`.
+ * Messages that the `log` actor accepts. It doesn't interpret the entries of the log. Each contains commands and their
+ * origins, encoded by `src/state/machine/log-entries.ts`.
  */
 export type LogCommand =
   /**

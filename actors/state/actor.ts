@@ -9,7 +9,7 @@ import { oldestLevel, release07Level } from '../../src/state/machine/command-lev
 import { singleKey } from '../../src/state/machine/keys.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
-import { decodeEntry, type Entry } from '../../src/state/machine/log-entries.ts';
+import { decodeEntry, type Entry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../src/state/machine/state-writes.ts';
 import {
@@ -380,23 +380,21 @@ class StateActor implements Applier {
       assert(committed.index === index + 1, `entry ${committed.index} cannot follow entry ${index}: the log has a gap`);
       index = committed.index;
       mark = committed.mark;
-      const isBarrier = committed.entry.length === 0;
-      hasBarrier ||= isBarrier;
-      if (isBarrier) continue;
-      const { origin, command } = this.#decode(committed);
-      if (command.type === 'checkState') {
-        this.#compare(index, command);
-        // After this entry, all servers store the hash of their state. So later entries need a separate transaction.
-        isMarked = true;
-        this.#waiting = entries.slice(at + 1);
-        break;
+      hasBarrier ||= committed.entry.length === 0;
+      for (const { origin, command } of this.#decode(committed)) {
+        if (command.type === 'checkState') {
+          this.#compare(index, command);
+          isMarked = true;
+          continue;
+        }
+        this.#checkPlan.changedAt(index);
+        hasBarrier ||= command.type === 'adoptRules';
+        const result = applyCommand(this.#ledger, index, origin, command, changes);
+        answers.push(...resultsOf(this.#nodeName, origin, index, command.type, result));
       }
-      this.#checkPlan.changedAt(index);
-      hasBarrier ||= command.type === 'adoptRules';
-      const result = applyCommand(this.#ledger, index, origin, command, changes);
       entryEnds.push({ index, end: changes.length });
-      answers.push(...resultsOf(this.#nodeName, origin, index, command.type, result));
-      if (changes.length >= limits.changesPerBatch) {
+      // After a check, all servers store the hash of their state. So later entries need a separate transaction.
+      if (isMarked || changes.length >= limits.changesPerBatch) {
         this.#waiting = entries.slice(at + 1);
         break;
       }
@@ -414,9 +412,9 @@ class StateActor implements Applier {
    * This release can't decode the entry. If it were skipped, this state would differ from those of the other servers.
    * So this server stops while they continue.
    */
-  #decode(committed: CommittedEntry): Entry {
+  #decode(committed: CommittedEntry): readonly Entry[] {
     try {
-      return decodeEntry(committed.entry);
+      return splitEntry(committed.entry).map(decodeEntry);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       this.#isHalted = true;

@@ -7,7 +7,7 @@ import { logIndex } from '../../src/common/units.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import type { JobSettings } from '../../src/state/jobs/records.ts';
 import { tableKey } from '../../src/state/machine/keys.ts';
-import { decodeEntry } from '../../src/state/machine/log-entries.ts';
+import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { rowOf } from '../../src/state/machine/tables.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store, StoreName } from '../../src/store/port.ts';
@@ -69,9 +69,8 @@ function creationOf(log: Store, name: string): number {
     const record = log.get(key);
     if (record === undefined) throw new Error(`the log has no entry that creates the job ${name}`);
     const { payload } = decodeLogEntry(key, record);
-    if (payload.length === 0) continue;
-    const { command } = decodeEntry(payload);
-    if (command.type === 'setJob' && command.job.name === name) return index;
+    for (const { command } of splitEntry(payload).map(decodeEntry))
+      if (command.type === 'setJob' && command.job.name === name) return index;
   }
 }
 

@@ -7,7 +7,7 @@ import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import { limits as conversionLimits } from '../../src/state/conversion/convert-state.ts';
 import { commandLevel, oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { needsConversion, singleKey, tableKey } from '../../src/state/machine/keys.ts';
-import { decodeEntry } from '../../src/state/machine/log-entries.ts';
+import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { SINGLES_CODE, singles, tables } from '../../src/state/machine/tables.ts';
 import type { Store, StoreName } from '../../src/store/port.ts';
@@ -236,7 +236,8 @@ describe('entries that a release before the previous one has not applied', () =>
     expect(begun.filter((id) => isOfEntries(BigInt(id.slice(0, id.indexOf('-')))))).toEqual([]);
     const added = committed
       .slice(entries.length)
-      .flatMap((entry) => (entry.length === 0 ? [] : decodeEntry(entry).command));
+      .flatMap(splitEntry)
+      .map((entry) => decodeEntry(entry).command);
     const starting = ['adoptRules', 'launch', 'assign', 'reassign', 'run', 'startPlannedRuns', 'resumeSchedules'];
     expect(added.find(({ type }) => starting.includes(type))).toEqual({ type: 'adoptRules', level: commandLevel });
     expect(dueTimes.length).toBeGreaterThan(3);

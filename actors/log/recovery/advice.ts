@@ -19,7 +19,7 @@ export function entryText({ index, term, bytes, verdict }: FoundEntry): string {
 function verdictText(verdict: EntryVerdict): string {
   switch (verdict.type) {
     case 'command':
-      return commandText(verdict.entry);
+      return verdict.parts.map(commandText).join('\n  and ');
     case 'empty':
       return 'nothing to apply';
     case 'undecodable':

@@ -11,7 +11,7 @@ import {
   singleKey,
   tableRange,
 } from '../../../src/state/machine/keys.ts';
-import { decodeEntry, type Entry } from '../../../src/state/machine/log-entries.ts';
+import { decodeEntry, type Entry, splitEntry } from '../../../src/state/machine/log-entries.ts';
 import { hashText, RecordSum, STATE_HASH_FORMAT, sameHash, stateCheck } from '../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Store } from '../../../src/store/port.ts';
@@ -34,7 +34,7 @@ const limits = {
 
 /** The result of examining one entry of the log. */
 export type EntryVerdict =
-  | { readonly type: 'command'; readonly entry: Entry }
+  | { readonly type: 'command'; readonly parts: readonly Entry[] }
   /** There is nothing to apply: the entry starts a leader's term, lists the members of the cluster, or was skipped. */
   | { readonly type: 'empty' }
   /** The checksum is correct, but this version doesn't know how to apply the entry. */
@@ -87,7 +87,7 @@ export function findEntry(log: Store, index: LogIndex): FoundEntry {
 function verdictOf(payload: Uint8Array): EntryVerdict {
   if (payload.length === 0) return { type: 'empty' };
   try {
-    return { type: 'command', entry: decodeEntry(payload) };
+    return { type: 'command', parts: splitEntry(payload).map(decodeEntry) };
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     return { type: 'undecodable', reason: error.message };
@@ -211,12 +211,12 @@ export function countJobsOfLog(log: Store): number {
   const jobs = new Set<string>();
   for (let index = compacted + 1; index <= last; index += 1) {
     const { verdict } = findEntry(log, logIndex(index));
-    if (verdict.type !== 'command') continue;
-    const { command } = verdict.entry;
-    if (command.type === 'setJob') jobs.add(command.job.name);
-    else if (command.type === 'deleteJob') jobs.delete(command.name);
-    else if (command.type === 'import') {
-      for (const item of command.items) if (item.type === 'job') jobs.add(item.job.name);
+    for (const { command } of verdict.type === 'command' ? verdict.parts : []) {
+      if (command.type === 'setJob') jobs.add(command.job.name);
+      else if (command.type === 'deleteJob') jobs.delete(command.name);
+      else if (command.type === 'import') {
+        for (const item of command.items) if (item.type === 'job') jobs.add(item.job.name);
+      }
     }
   }
   return jobs.size;

@@ -1,5 +1,6 @@
 import { nodeName } from '../../common/units.ts';
-import { DecodeError, decodePlain, encodePlain, FieldReader } from '../../encoding/msgpack.ts';
+import { DecodeError, decodePlain, encodePlain, FieldReader, PlainCursor } from '../../encoding/msgpack.ts';
+import { wrong } from '../../encoding/shapes.ts';
 import { requester } from '../access/records.ts';
 import type { Origin } from './command-results.ts';
 import type { CommandRow } from './command-row.ts';
@@ -7,6 +8,8 @@ import { type Command, commands } from './commands.ts';
 
 /** Version of the log entry format. It is the first field of every entry. */
 const FORMAT_VERSION = 1;
+/** The first field of an entry that consists of other entries. Servers need `release07Level` to read it. */
+const JOINED = 2;
 
 const typesByCode: ReadonlyMap<number, Command['type']> = new Map(
   Object.entries(commands).map(([type, { code }]) => [code, type as Command['type']]),
@@ -41,8 +44,21 @@ export function encodeEntry(origin: Origin, command: Command): Uint8Array {
   ]);
 }
 
+/** Combines entries into one, whose commands are applied in this order. Each keeps its own origin and result. */
+export const joinEntries = (entries: readonly Uint8Array[]): Uint8Array => encodePlain([JOINED, ...entries]);
+
+/** Returns the entries that `joinEntries` has combined, or else the entry itself. Empty for an empty entry. */
+export function splitEntry(bytes: Uint8Array): readonly Uint8Array[] {
+  if (bytes.length === 0) return [];
+  const cursor = new PlainCursor(bytes);
+  cursor.tuple();
+  if (cursor.number() !== JOINED) return [bytes];
+  const [, ...parts] = decodePlain(bytes) as readonly unknown[];
+  return parts.map((part) => (part instanceof Uint8Array ? part : wrong('an entry', part)));
+}
+
 /**
- * Decodes a log entry. Throws `DecodeError` if it is invalid. An unknown command stops the node, because skipping it
+ * Decodes a log entry with one command. Throws `DecodeError` if it is invalid. An unknown command stops the node, because skipping it
  * would make the states of the servers differ (guarantee P6).
  */
 export function decodeEntry(bytes: Uint8Array): Entry {

@@ -27,6 +27,7 @@ export const driverDefinition: ActorDefinition<DriverCommand, { readonly nodeNam
         if (message.type !== 'submit') proposer.receive(message);
         else proposer.propose(message.command, (outcome) => ports.ended(message.request, outcome));
       },
+      endOfBatch: () => proposer.endOfBatch(),
       timer: (key) => {
         proposer.timer(key);
       },

@@ -4,7 +4,7 @@ import type { Change } from '../../../src/state/machine/changes.ts';
 import type { CommandResult } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { Ledger } from '../../../src/state/machine/ledger.ts';
-import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
+import { decodeEntry, splitEntry } from '../../../src/state/machine/log-entries.ts';
 import type { OverlayChanges } from '../../../src/state/machine/overlay.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
@@ -20,6 +20,7 @@ export type Release = Omit<typeof thisRelease, 'stateWrites'> & {
   readonly stateWrites: (changes: OverlayChanges, index: LogIndex) => readonly StoreWrite[];
 };
 
+/** The last command of an entry, and the changes of all its commands. */
 export interface Applied {
   readonly command: Command;
   readonly result: CommandResult;
@@ -49,12 +50,18 @@ export class Replica {
   /** Applies the next entry, and returns null if it is empty. With `isBatched`, nothing is written before `commit`. */
   apply(entry: Uint8Array, isBatched = false): Applied | null {
     this.#index = logIndex(this.#index + 1);
-    if (entry.length === 0) return null;
-    const { origin, command } = this.#release.decodeEntry(entry);
     const changes: Change[] = [];
-    const result = this.#release.applyCommand(this.#ledger, this.#index, origin, command, changes);
-    if (!isBatched) this.commit();
-    return { command, result, changes };
+    let applied: Applied | null = null;
+    for (const part of splitEntry(entry)) {
+      const { origin, command } = this.#release.decodeEntry(part);
+      applied = {
+        command,
+        result: this.#release.applyCommand(this.#ledger, this.#index, origin, command, changes),
+        changes,
+      };
+    }
+    if (applied !== null && !isBatched) this.commit();
+    return applied;
   }
 
   commit(): void {

@@ -7,7 +7,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import { release07Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
-import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
+import { decodeEntry, splitEntry } from '../../../src/state/machine/log-entries.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { leavesOutNodes, type ReasonCode } from '../../../src/state/runs/reasons.ts';
@@ -113,7 +113,7 @@ class RunJudge {
   readonly #deleted = new Set<JobName>();
 
   take(entry: Uint8Array): void {
-    const late = entry.length === 0 ? [] : this.#lateResults(decodeEntry(entry).command);
+    const late = splitEntry(entry).flatMap((part) => this.#lateResults(decodeEntry(part).command));
     const applied = this.#replica.apply(entry);
     // Under earlier rules, status and children can contradict the result.
     if (applied === null || (this.#reader.single('ruleLevel') ?? 0) < release07Level) return;

@@ -3,13 +3,14 @@ import { type ProposalOutcome, Proposer } from '../../../../actors/log/client.ts
 import type { LogCommand, LogRefusal } from '../../../../actors/log/protocol.ts';
 import type { ProposalApplied } from '../../../../actors/state/protocol.ts';
 import { jobName, logIndex, nodeName, term, wallNs } from '../../../../src/common/units.ts';
+import { release07Level } from '../../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
-import { decodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import { decodeEntry, splitEntry } from '../../../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { MemoryStore } from '../../../support/fakes/memory-store.ts';
-import { StateHarness } from '../../../support/state/state-harness.ts';
+import { StateHarness, submitted, T0 } from '../../../support/state/state-harness.ts';
 
 type Accepts = ProposalApplied | LogRefusal;
 type Propose = Extract<LogCommand, { type: 'propose' }>;
@@ -190,5 +191,75 @@ describe('a proposer', () => {
     );
     expect(outcomes.at(-1)).toEqual({ type: 'refused', reason: 'overloaded' });
     expect(sent()).toEqual([]);
+  });
+
+  describe('with jobs that are saved in one turn', () => {
+    const save = (name: string, script = 'true'): (() => void) => {
+      const job = submitted(name, { executorConfig: { command: script } });
+      return proposer.propose({ type: 'setJob', nowMs: T0, job, next: null }, (outcome) => outcomes.push(outcome));
+    };
+    const endTurn = (): Propose[] => {
+      proposer.endOfBatch();
+      return sent();
+    };
+    const contents = (proposals: readonly Propose[]): string[][] =>
+      proposals.map(({ entry }) =>
+        splitEntry(entry)
+          .map((part) => decodeEntry(part).command)
+          .map((each) => (each.type === 'setJob' ? each.job.name : each.type)),
+      );
+
+    beforeEach(() => {
+      mayForward = true;
+      start();
+    });
+
+    it('proposes one entry, and reports the result of each job', () => {
+      for (const name of ['a', 'b', 'c']) save(name);
+      const proposals = endTurn();
+      expect(contents(proposals)).toEqual([['a', 'b', 'c']]);
+      for (const proposal of proposals) {
+        expect(proposal.level).toBe(release07Level);
+        for (const entry of splitEntry(proposal.entry)) apply({ ...proposal, entry });
+      }
+      expect(outcomes.map(({ type }) => type)).toEqual(['applied', 'applied', 'applied']);
+    });
+
+    it('keeps the order of all commands, and begins a new entry for the same job or a large one', () => {
+      for (const name of ['a', 'b', 'a']) save(name);
+      propose();
+      save('c');
+      save('large', 'x'.repeat(100_000));
+      save('d');
+      expect(contents(endTurn())).toEqual([['a', 'b'], ['a'], ['deleteJob'], ['c'], ['large'], ['d']]);
+    });
+
+    it('proposes separate entries while a server has the previous release', () => {
+      proposer.leadershipChanged({ term: term(1), leader: nodeName('n1'), commandLevel: 8 });
+      for (const name of ['a', 'b']) save(name);
+      expect(contents(endTurn())).toEqual([['a'], ['b']]);
+    });
+
+    it.each([
+      [
+        'servers_too_old',
+        [
+          { type: 'refused', reason: 'not_leader' },
+          { type: 'refused', reason: 'storage_full' },
+        ],
+      ],
+      // Another leader may still commit the first entry, so no job counts as refused.
+      ['superseded', [{ type: 'unknown' }]],
+    ] as const)('after `%s`, sends each job again on its own, unless its client is gone', (reason, expected) => {
+      const abandon = save('a');
+      save('b');
+      const joined = endTurn();
+      abandon();
+      for (const { sequence } of joined) owner.deliver({ type: 'proposalRefused', sequence, reason });
+      const again = endTurn();
+      expect(contents(again)).toEqual([['b']]);
+      for (const { sequence } of again) owner.deliver({ type: 'proposalRefused', sequence, reason: 'storage_full' });
+      expect(outcomes).toEqual(expected);
+    });
   });
 });

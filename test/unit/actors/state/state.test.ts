@@ -9,7 +9,7 @@ import { decodeChanges } from '../../../../src/state/machine/change-messages.ts'
 import type { Origin } from '../../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
-import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
+import { encodeEntry, joinEntries } from '../../../../src/state/machine/log-entries.ts';
 import { STATE_HASH_FORMAT } from '../../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
@@ -124,6 +124,18 @@ describe('the state', () => {
     expect(told.flatMap((event) => (event.type === 'stateTold' ? event.changes : [])).flatMap(decodeChanges)).toEqual([
       ['jobSet', 'job2', 'created', null],
       ['jobSet', 'job3', 'created', null],
+    ]);
+  });
+
+  it('applies each command of a joined entry once, and numbers all its changes together', () => {
+    state.deliver({ type: 'watchState', watcher: localRef<StateTextEvent>('api'), of: 'texts' });
+    state.takeMessages();
+    const [first, second] = [entryAt(1), entryAt(2)];
+    commit({ ...first, entry: joinEntries([first.entry, second.entry]) }, second);
+    expect(names()).toEqual(['job1', 'job2']);
+    expect(state.takeMessages()).toMatchObject([
+      { type: 'stateTold', changes: [{ index: 1, ordinal: 1, count: 2 }] },
+      ...[1, 2, 2].map((sequence) => ({ type: 'proposalApplied', sequence, result: { type: 'done' } })),
     ]);
   });
 

@@ -4,7 +4,7 @@ import { epoch, type Instant, jobName, nodeName, stamp, wallMs, wallNs } from '.
 import { DecodeError } from '../../../../../src/encoding/msgpack.ts';
 import type { Origin } from '../../../../../src/state/machine/command-results.ts';
 import { type Command, commands } from '../../../../../src/state/machine/commands.ts';
-import { decodeEntry, encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
+import { decodeEntry, encodeEntry, joinEntries, splitEntry } from '../../../../../src/state/machine/log-entries.ts';
 import { submitted } from '../../../../support/state/state-harness.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 20 });
@@ -265,11 +265,12 @@ describe('log entries', () => {
         fc.nat(),
         fc.integer({ min: 1, max: 255 }),
         (sent, position, flip) => {
-          const bytes = encodeEntry(origin, sent);
+          const entry = encodeEntry(origin, sent);
+          const bytes = flip % 2 === 0 ? entry : joinEntries([entry, entry]);
           const at = position % bytes.length;
           bytes[at] = (bytes[at] ?? 0) ^ flip;
           try {
-            decodeEntry(bytes);
+            splitEntry(bytes).map(decodeEntry);
           } catch (error) {
             expect(error).toBeInstanceOf(DecodeError);
           }
