@@ -293,6 +293,13 @@ export class PlainCursor {
     return true;
   }
 
+  /** Skips the next value, and returns a view of its encoded bytes. */
+  encoded(): Uint8Array {
+    const from = this.#at;
+    this.skip(1);
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + from, this.#at - from);
+  }
+
   /** Skips the next value, and returns its encoded bytes as a string with one character per byte. */
   raw(): string {
     const from = this.#at;

@@ -74,7 +74,8 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const job = jobRecordOf(submitted, computed, computed);
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
-  putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, stored === undefined ? 'created' : 'updated', out);
+  const how = stored === undefined ? 'created' : 'updated';
+  putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, how, out, command.encodedDefinition);
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
@@ -207,8 +208,14 @@ function sameInstant(a: Instant | null, b: Instant | null): boolean {
   return compareInstants(a, b) === 0;
 }
 
-export function putAndNotify(ledger: Ledger, job: JobRecord, how: JobChange, out: Change[]): JobRecord {
-  const stored = ledger.putJob(job);
+export function putAndNotify(
+  ledger: Ledger,
+  job: JobRecord,
+  how: JobChange,
+  out: Change[],
+  encodedDefinition?: Uint8Array,
+): JobRecord {
+  const stored = ledger.putJob(job, encodedDefinition);
   out.push({ type: 'jobSet', schedule: jobSchedule(stored), how, quarantine: stored.quarantine });
   return stored;
 }

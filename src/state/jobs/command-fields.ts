@@ -1,10 +1,11 @@
+import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import { afterEndWords } from '../../schedule/after-end.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { submittedJob } from './job-codec.ts';
-import type { SubmittedJob } from './records.ts';
+import type { EncodedDefinition, SubmittedJob } from './records.ts';
 
 /**
  * Checksum of the job definition that the client has read. If the job has changed since, the command is refused.
@@ -16,7 +17,15 @@ const replaces = later(amount());
 const jobId = later(text());
 
 export const setJobFields = record({ nowMs: wallMs, job: submittedJob, next, replaces, jobId });
-export type SetJob = Static<typeof setJobFields>;
+export type SetJob = Static<typeof setJobFields> & EncodedDefinition;
+
+/** Returns the bytes of the job's definition. The cursor must be at the fields of a `setJob` command. */
+export function findEncodedDefinition(cursor: PlainCursor): Uint8Array {
+  cursor.tuple();
+  cursor.skip(1);
+  cursor.tuple();
+  return cursor.encoded();
+}
 
 export const setDisabledFields = record({ nowMs: wallMs, name: job, disabled: flag, next, replaces });
 export type SetDisabled = Static<typeof setDisabledFields>;

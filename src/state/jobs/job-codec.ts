@@ -11,12 +11,13 @@ import {
 } from '../../encoding/msgpack.ts';
 import { added, amount, record, type Shape, text } from '../../encoding/shapes.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
-import { field } from '../machine/table-row.ts';
+import { encodeFieldsAfter, field, fields, type RecordCodec } from '../machine/table-row.ts';
 import { kubernetesTag } from '../nodes/targets.ts';
 import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
 import {
+  type EncodedDefinition,
   isPausedByFailures,
   type JobDefinition,
   type JobRecord,
@@ -177,9 +178,19 @@ export const submittedJob: Shape<SubmittedJob> = withDefinition(record({ ...comp
   Object.assign({ ...unfilled }, job, others),
 );
 
-export const jobSettings: Shape<JobSettings> = withDefinition(record(serverSettings), (job, others) =>
-  Object.assign(job, others),
+const settingsOfServer = record(serverSettings);
+const wholeSettings = fields(
+  withDefinition(settingsOfServer, (job, others): JobSettings => Object.assign(job, others)),
 );
+
+/** The record of a job: its definition, followed by the server's settings. */
+export const jobSettings: RecordCodec<JobSettings & EncodedDefinition> = {
+  decode: wholeSettings.decode,
+  encode: (job) =>
+    job.encodedDefinition === undefined
+      ? wholeSettings.encode(job)
+      : encodeFieldsAfter(job.encodedDefinition, settingsOfServer.write(job, '') as readonly Plain[]),
+};
 
 const addedCount = added(amount(), () => 0);
 
@@ -226,7 +237,7 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   // The record begins with its version, which is skipped, followed by the definition.
   cursor.tuple();
   cursor.skip(1);
-  const fields = cursor.tuple();
+  const count = cursor.tuple();
   const name = jobName(cursor.string());
   const displayname = cursor.string();
   const timezone = cursor.string();
@@ -246,13 +257,13 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   cursor.skip(1);
   const startsAt = readNullableInstant(cursor);
   const expiresAt = readNullableInstant(cursor);
-  cursor.skip(Math.min(fields, FIELDS_TO_DAY_RULES) - FIELDS_TO_EXPIRY);
-  const clockChange = fields <= FIELDS_TO_DAY_RULES || cursor.isNull() ? null : clockChangeOf(cursor.string());
-  const calendars = fields <= FIELDS_TO_DAY_RULES + 1 || cursor.isNull() ? null : readCalendars(cursor);
-  const hasPause = fields > FIELDS_TO_PAUSE;
-  cursor.skip(Math.max(0, (hasPause ? FIELDS_TO_PAUSE : fields) - FIELDS_TO_DAY_RULES - 2));
+  cursor.skip(Math.min(count, FIELDS_TO_DAY_RULES) - FIELDS_TO_EXPIRY);
+  const clockChange = count <= FIELDS_TO_DAY_RULES || cursor.isNull() ? null : clockChangeOf(cursor.string());
+  const calendars = count <= FIELDS_TO_DAY_RULES + 1 || cursor.isNull() ? null : readCalendars(cursor);
+  const hasPause = count > FIELDS_TO_PAUSE;
+  cursor.skip(Math.max(0, (hasPause ? FIELDS_TO_PAUSE : count) - FIELDS_TO_DAY_RULES - 2));
   const pauseAfterFailures = !hasPause || cursor.isNull() ? null : cursor.number();
-  cursor.skip(hasPause ? fields - FIELDS_TO_PAUSE - 1 : 0);
+  cursor.skip(hasPause ? count - FIELDS_TO_PAUSE - 1 : 0);
   const { successCount, errorCount, lastSuccess, lastError, status, next, failuresInRow } = progress;
   const anchorMs = wallMs(cursor.number());
   const timing = timingText({ parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars });

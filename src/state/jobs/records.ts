@@ -196,6 +196,14 @@ export type ServerSettings = StaticFields<typeof serverSettings>;
 
 export interface JobSettings extends JobDefinition, ServerSettings {}
 
+/**
+ * The definition as the API has encoded it for the log. The state stores these bytes instead of encoding the job again.
+ * Undefined for jobs that were changed in another way.
+ */
+export interface EncodedDefinition {
+  readonly encodedDefinition?: Uint8Array | undefined;
+}
+
 /** What changes when a job runs. */
 export const progressFields = {
   /**

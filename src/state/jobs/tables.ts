@@ -19,7 +19,7 @@ import { jobSettings } from './job-codec.ts';
 import { progressFields } from './records.ts';
 
 export const jobTables = {
-  jobs: table(100, withChecksum(fields(jobSettings)), inBackups),
+  jobs: table(100, withChecksum(jobSettings), inBackups),
   progress: table(101, withChecksum(fields(record(progressFields))), inBackups),
   /** The permanent ID of each job, which will not change if the job is renamed. */
   jobIds: table(56, field(text()), inBackups),

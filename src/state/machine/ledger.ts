@@ -16,7 +16,7 @@ import { AccessLedger } from '../access/access.ts';
 import { CalendarLedger } from '../calendars/calendars.ts';
 import { currentName } from '../jobs/former-names.ts';
 import { JobChangeLedger } from '../jobs/job-changes.ts';
-import { changedJob, hasSameSettings, withProgress } from '../jobs/job-fields.ts';
+import { changedJob, hasSameSettings, jobRecordOf, withProgress } from '../jobs/job-fields.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord, JobSettings, JobStatus, Progress } from '../jobs/records.ts';
 import { PauseLedger } from '../pauses/schedule-pauses.ts';
@@ -224,7 +224,7 @@ export class Ledger {
    * Stores a job and returns the stored version. A job with inconsistent counters is quarantined: it is disabled, and
    * the reason is recorded (guarantee P6).
    */
-  putJob(job: JobRecord): JobRecord {
+  putJob(job: JobRecord, encodedDefinition?: Uint8Array): JobRecord {
     const broken = job.quarantine === null ? brokenJobInvariant(job) : null;
     const stored = broken === null ? job : { ...job, disabled: true, quarantine: broken };
     if (broken !== null) this.#quarantined.add(job.name);
@@ -233,7 +233,15 @@ export class Ledger {
     this.calendars.jobChanged(before, stored);
     this.secrets.jobChanged(before, stored);
     this.#followers += followersIn(stored) - followersIn(before);
-    if (before === undefined || !hasSameSettings(before, stored)) this.#settings.put(job.name, stored, before);
+    if (before === undefined || !hasSameSettings(before, stored)) {
+      const isEncoded = encodedDefinition !== undefined && stored === job;
+      // The bytes are only added to a copy, so that they don't remain in a job that a later command changes.
+      this.#settings.put(
+        job.name,
+        isEncoded ? Object.assign(jobRecordOf(job, job, job), { encodedDefinition }) : stored,
+        before,
+      );
+    }
     if (before === undefined) this.#progress.add(job.name, stored);
     else this.#progress.put(job.name, stored, before);
     this.#jobs.set(job.name, stored);

@@ -2,6 +2,7 @@ import { nodeName } from '../../common/units.ts';
 import { DecodeError, decodePlain, encodePlain, FieldReader, PlainCursor } from '../../encoding/msgpack.ts';
 import { wrong } from '../../encoding/shapes.ts';
 import { requester } from '../access/records.ts';
+import { findEncodedDefinition } from '../jobs/command-fields.ts';
 import type { Origin } from './command-results.ts';
 import type { CommandRow } from './command-row.ts';
 import { type Command, commands } from './commands.ts';
@@ -73,10 +74,18 @@ export function decodeEntry(bytes: Uint8Array): Entry {
     sequence: reader.number(),
   };
   const command = readCommand(reader.number(), reader.plain());
-  if (reader.remaining === 0) return { origin, command };
-  const requested: Command = { ...command, by: requester.read(reader.plain(), '') };
-  const keepsFormer = reader.remaining > 0 && reader.boolean();
-  return { origin, command: keepsFormer ? { ...requested, keepsFormer } : requested };
+  if (command.type === 'setJob') Object.assign(command, { encodedDefinition: findEncodedDefinition(atFields(bytes)) });
+  if (reader.remaining > 0) Object.assign(command, { by: requester.read(reader.plain(), '') });
+  if (reader.remaining > 0 && reader.boolean()) Object.assign(command, { keepsFormer: true });
+  return { origin, command };
+}
+
+/** Returns a cursor that has passed the version, the origin and the code of an entry. */
+function atFields(entry: Uint8Array): PlainCursor {
+  const cursor = new PlainCursor(entry);
+  cursor.tuple();
+  cursor.skip(6);
+  return cursor;
 }
 
 function readCommand(code: number, fields: unknown): Command {

@@ -1,5 +1,12 @@
 import { crc32c } from '../../encoding/crc32c.ts';
-import { DecodeError, decodePlain, encodeStored, FieldReader, type Plain } from '../../encoding/msgpack.ts';
+import {
+  DecodeError,
+  decodePlain,
+  encodeStored,
+  FieldReader,
+  type Plain,
+  PlainCursor,
+} from '../../encoding/msgpack.ts';
 import type { Shape } from '../../encoding/shapes.ts';
 
 /** Converts records to bytes and back. `decode` throws `DecodeError`. */
@@ -105,6 +112,16 @@ export const hasValidChecksum = (bytes: Uint8Array): boolean =>
   (crc32c(withoutChecksum(bytes)) | 0) === bytes.subarray(-CHECKSUM_BYTES).reduce((sum, byte) => (sum << 8) | byte, 0);
 
 export const encodeFields = (fields: readonly Plain[]): Uint8Array => encodeStored([VERSION, ...fields]);
+
+/** Like `encodeFields`, if the first field is already encoded. */
+export function encodeFieldsAfter(first: Uint8Array, others: readonly Plain[]): Uint8Array {
+  const bytes = encodeFields([null, ...others]);
+  const cursor = new PlainCursor(bytes);
+  cursor.tuple();
+  cursor.skip(1);
+  const at = cursor.encoded().byteOffset - bytes.byteOffset;
+  return Buffer.concat([bytes.subarray(0, at), first, bytes.subarray(at + 1)]);
+}
 
 export function openFields(bytes: Uint8Array, what: string): FieldReader {
   const reader = new FieldReader(decodePlain(bytes), what);

@@ -1,10 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { epoch, jobName, wallMs, wallNs } from '../../../../../src/common/units.ts';
-import { decodePlain } from '../../../../../src/encoding/msgpack.ts';
+import { epoch, jobName, logIndex, wallMs, wallNs } from '../../../../../src/common/units.ts';
+import { decodePlain, encodePlain, type Plain } from '../../../../../src/encoding/msgpack.ts';
 import { submittedJob } from '../../../../../src/state/jobs/job-codec.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
+import { applyCommand } from '../../../../../src/state/machine/apply.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
-import { encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
+import { tableKey } from '../../../../../src/state/machine/keys.ts';
+import { Ledger } from '../../../../../src/state/machine/ledger.ts';
+import { decodeEntry, encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
+import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
+import { tables } from '../../../../../src/state/machine/tables.ts';
 import type { NotifyPolicy } from '../../../../../src/state/notifications/notify-policy.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
 import { executionCodec } from '../../../../../src/state/runs/run-codec.ts';
@@ -20,6 +25,42 @@ describe('a job record of the first release', () => {
     const definition = plain[0] as unknown[];
     const written = [definition.slice(0, FIELDS_OF_FIRST_RELEASE), ...plain.slice(1)];
     expect(submittedJob.read(written, '')).toEqual(job);
+  });
+});
+
+describe('the definition that the API has encoded', () => {
+  const origin = { node: NODE, actor: 'api', epoch: 1, sequence: 1 };
+  const stored = ({ store }: StateHarness): Buffer => Buffer.from(store.get(tableKey('jobs', 'a')) ?? []);
+  const job = submitted('a', { tags: { role: 'db' }, retention: { count: 5, age: null } });
+
+  it('is stored without being encoded again, and gives the same record', () => {
+    const harness = new StateHarness();
+    harness.setJob('a', job);
+    expect(stored(harness)).toEqual(Buffer.from(tables.jobs.encode(harness.job('a'))));
+    // No encoder writes a null at the end of a definition, so it can only come from the entry.
+    const plain = decodePlain(encodeEntry(origin, { type: 'setJob', nowMs: T0, job, next: null })) as Plain[];
+    const [, [definition]] = plain[6] as [number, [Plain[]]];
+    definition.push(null);
+    const ledger = new Ledger(harness.reader);
+    applyCommand(ledger, logIndex(2), { ...origin, epoch: 2 }, decodeEntry(encodePlain(plain)).command, []);
+    harness.store.publish(stateWrites(ledger.drain(), logIndex(2)));
+    expect(stored(harness).includes(Buffer.from(encodePlain(definition)))).toBe(true);
+    expect(harness.job('a')).toMatchObject({ tags: job.tags, retention: job.retention });
+  });
+
+  it('is not stored if a later command of the same batch changes the job', () => {
+    const harness = new StateHarness();
+    const ledger = new Ledger(harness.reader);
+    const commands: readonly Command[] = [
+      { type: 'setJob', nowMs: T0, job, next: null },
+      { type: 'setDisabled', nowMs: T0, name: job.name, disabled: true, next: null },
+    ];
+    for (const [at, command] of commands.entries()) {
+      const entry = decodeEntry(encodeEntry({ ...origin, sequence: at }, command));
+      applyCommand(ledger, logIndex(at + 1), entry.origin, entry.command, []);
+    }
+    harness.store.publish(stateWrites(ledger.drain(), logIndex(2)));
+    expect(harness.job('a').disabled).toBe(true);
   });
 });
 

@@ -245,7 +245,7 @@ describe('log entries', () => {
       fc.property(fc.oneof({ weight: 9, arbitrary: command }, { weight: 2, arbitrary: imports }), (sent) => {
         const entry = decodeEntry(encodeEntry(origin, sent));
         expect(entry.origin).toEqual(origin);
-        expect(entry.command).toEqual(sent);
+        expect({ ...entry.command, encodedDefinition: undefined }).toEqual(sent);
       }),
     );
   });

@@ -211,7 +211,8 @@ it('all records of release 0.3 can be read after the conversion', () => {
 
 it('all commands decode to their original values', () => {
   for (const command of Object.values(commands).flat()) {
-    expect(decodeEntry(encodeEntry(origin, command))).toEqual({ origin, command });
+    const entry = decodeEntry(encodeEntry(origin, command));
+    expect([entry.origin, { ...entry.command, encodedDefinition: undefined }]).toEqual([origin, command]);
   }
 });
 
