@@ -415,15 +415,12 @@ function checkOutcome(failure: Failure | null): void {
 export function dependsOnStoredState({ body }: Pick<HttpRequest, 'body'>, query: Query): boolean {
   // False if the body may be compressed or use another encoding, or contains escaped characters. A search for
   // `storedParts` in the raw bytes could then miss something.
-  const isPlain = body[0] === openingBrace && !body.includes(0) && !has(body, '\\u');
-  return query.isOn('check') || !isPlain || storedParts.some((part) => has(body, part));
+  const text = Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString('latin1');
+  const isPlain = text.startsWith('{') && !text.includes('\0') && !text.includes('\\u');
+  return query.isOn('check') || !isPlain || storedParts.some((part) => text.includes(part));
 }
 
-const openingBrace = 0x7b;
 const storedParts = [HIDDEN, '@every', '"calendars"', '${'];
-
-const has = (body: Uint8Array, text: string): boolean =>
-  Buffer.from(body.buffer, body.byteOffset, body.byteLength).includes(text);
 
 interface WholeJob {
   readonly job: SubmittedJob;

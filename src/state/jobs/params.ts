@@ -110,16 +110,16 @@ export interface Placeholder {
 
 /** Returns all placeholders in the settings, even those that aren't replaced. */
 export const findPlaceholders = (settings: StringMap): readonly Placeholder[] =>
-  Object.entries(settings).flatMap(([key, value]) =>
-    value.includes('${')
-      ? [...value.matchAll(placeholder)].map(([text, kind, name = '']) => ({
-          key,
-          text,
-          kind: kind as PlaceholderKind,
-          name,
-        }))
-      : [],
-  );
+  Object.keys(settings)
+    .filter((key) => settings[key]?.includes('${'))
+    .flatMap((key) =>
+      [...(settings[key] ?? '').matchAll(placeholder)].map(([text, kind, name = '']) => ({
+        key,
+        text,
+        kind: kind as PlaceholderKind,
+        name,
+      })),
+    );
 
 /** Whether `fillPlaceholders` or `fillEnvironment` reads the placeholders in this setting. Otherwise they are just text. */
 export const hasPlaceholders = (executor: string, key: string): boolean =>

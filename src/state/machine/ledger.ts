@@ -33,7 +33,14 @@ import { findVariables, withGivenVariables, withVariables } from '../variables/v
 import { hasNoRules, hasUnknownRules, release07Level } from './command-levels.ts';
 import type { CommandResult } from './command-results.ts';
 import { stateMachineLimits } from './limits.ts';
-import { Overlay, type OverlayChanges, type OverlayTable, type RecordChange, type TableReader } from './overlay.ts';
+import {
+  dropOldest,
+  Overlay,
+  type OverlayChanges,
+  type OverlayTable,
+  type RecordChange,
+  type TableReader,
+} from './overlay.ts';
 import type { RememberedResult } from './remembered-results.ts';
 import { EMPTY_META, type StateMeta } from './state-meta.ts';
 
@@ -389,10 +396,7 @@ export class Ledger {
   drain(): OverlayChanges {
     updateTimeline(this.overlay);
     const { tables, singles } = this.overlay.drain();
-    for (const oldest of this.#jobs.keys()) {
-      if (this.#jobs.size <= limits.keptJobs) break;
-      this.#jobs.delete(oldest);
-    }
+    dropOldest(this.#jobs, limits.keptJobs);
     this.#meta = {
       ...nextMeta(this.#meta, tables.progress ?? [], this.#lastStamp),
       untagged: this.untagged,

@@ -337,23 +337,24 @@ export class OverlayTable<Value> {
    */
   drain(): readonly RecordChange<Value>[] {
     const changes = this.changes();
-    for (const { key, after } of changes) this.#keep(key, after);
+    for (const { key, after } of changes) {
+      this.#kept.delete(key);
+      if (after !== null && this.#isKept(after)) this.#kept.set(key, after);
+    }
+    dropOldest(this.#kept, limits.keptRecords);
     this.#used.clear();
     this.#written.clear();
     this.#deletedUpTo.clear();
     this.#hasCommitted = null;
     return changes;
   }
+}
 
-  #keep(key: string, value: Value | null): void {
-    this.#kept.delete(key);
-    if (value === null || !this.#isKept(value)) return;
-    this.#kept.set(key, value);
-    if (this.#kept.size <= limits.keptRecords) return;
-    for (const oldest of this.#kept.keys()) {
-      this.#kept.delete(oldest);
-      return;
-    }
+/** Deletes the entries that were added first, until at most `size` remain. */
+export function dropOldest(cache: Map<string, unknown>, size: number): void {
+  for (const oldest of cache.keys()) {
+    if (cache.size <= size) return;
+    cache.delete(oldest);
   }
 }
 
