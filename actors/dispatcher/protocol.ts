@@ -1,11 +1,8 @@
-import type { StringMap } from '../../src/common/string-map.ts';
 import type { ExecutionId, JobName, NodeName } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import type { Requester } from '../../src/state/access/records.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import type { MissedItem } from '../../src/state/runs/command-fields.ts';
-import type { BusyExecution, OutputPart, RefusingNode } from '../../src/state/runs/node-messages.ts';
-import type { RunInput, RunSeries } from '../../src/state/runs/records.ts';
+import type { BusyExecution, ManualRun, OutputPart, RefusingNode } from '../../src/state/runs/node-messages.ts';
 import type { DueLaunch } from '../../src/state/schedules/schedule-changes.ts';
 import type { ExecutorEvent } from '../executor/protocol.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
@@ -14,22 +11,6 @@ import type { ProcessorEvent } from '../processor/protocol.ts';
 import type { ProposalApplied, StateEvent } from '../state/protocol.ts';
 import type { LinkEvent } from '../transport/protocol.ts';
 import type { TakeOverReport } from './take-over.ts';
-
-/** A request to run a job now. */
-export interface ManualRun {
-  readonly name: JobName;
-  readonly tags: StringMap | null;
-  readonly by?: Requester;
-  /** Whether the run is recorded as skipped if no node is found. */
-  readonly notesRefusal?: boolean;
-  readonly input?: RunInput;
-  /** The client's `Idempotency-Key`. */
-  readonly key?: string;
-  /** If set, the latest run is repeated, but only on these nodes. The tags of the job are ignored. */
-  readonly nodes?: readonly NodeName[];
-  /** For a rerun on some nodes: the first run that it repeats, and the nodes that have succeeded since then. */
-  readonly series?: RunSeries;
-}
 
 /** Messages that `dispatcher` accepts. */
 export type DispatcherCommand =

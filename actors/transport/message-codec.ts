@@ -9,9 +9,7 @@ import {
   listOf,
   nullable,
   oneOf,
-  optional,
   type Shape,
-  stringMap,
   struct,
   text,
   variants,
@@ -20,7 +18,6 @@ import {
 import type { Envelope } from '../../src/runtime/envelope.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import { type ExecutionStart, startFields } from '../../src/state/machine/changes.ts';
-import type { RunInput } from '../../src/state/runs/records.ts';
 import type { BootstrapOffer } from '../log/core/bootstrap.ts';
 import type { Entry, PreVoteRequest, RaftMessage, TimeoutNow } from '../log/core/types.ts';
 
@@ -211,13 +208,6 @@ export const executionStart: Shape<ExecutionStart> = {
     return hasValues(start) ? { ...start, executor: start.executor.slice(0, -WITH_PARAMS.length) } : start;
   },
 };
-
-export const runInput = struct<RunInput>({
-  params: stringMap,
-  command: optional(text()),
-  env: optional(text()),
-  node: optional(text()),
-});
 
 const entry = struct<Entry>({
   index: count(),

@@ -27,19 +27,18 @@ import {
   schedulers,
 } from '../../src/importers/crontab/reported-lines.ts';
 import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
-import { requester } from '../../src/state/access/records.ts';
-import type { Origin } from '../../src/state/machine/command-results.ts';
 import { measurements } from '../../src/state/runs/execution-result.ts';
 import {
   busyExecution,
   leaderRequests,
+  manualRun,
   outputFields,
   outputPositions,
   refusedAttach,
   refusingNode,
   workerEvents,
 } from '../../src/state/runs/node-messages.ts';
-import { causes, runSeries, startedBy, stopReason } from '../../src/state/runs/records.ts';
+import { causes, startedBy, stopReason } from '../../src/state/runs/records.ts';
 import type { ApiCommand, SharedSecretKeys } from '../api/protocol.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/protocol.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
@@ -67,7 +66,6 @@ import {
   messagesTo,
   raftMessage,
   ref,
-  runInput,
 } from './message-codec.ts';
 
 /**
@@ -97,8 +95,6 @@ const takeOverReport = struct<TakeOverReport>({
   refused: listOf(struct({ node: text(), reason: oneOf('has_leader', 'other_cluster', 'no_answer') })),
   working: optional(listOf(text())),
 });
-
-const origin = struct<Origin>({ node: text(), actor: text(), epoch: count(), sequence: count() });
 
 const readIndexReply = variants<ReadIndexReply>({
   index: [1, struct({ index: count() })],
@@ -317,17 +313,7 @@ export const messageRows: readonly MessageRow[] = [
   toApi(45, 'outputArrived', { ...outputFields, job: text(), node: text(), ...outputPositions }, bulk),
   toApi(66, 'dispatcherRestarted', { node: text() }),
   toApi(65, 'shareSecretKeys', { make: flag }, { reply: struct<SharedSecretKeys>({ keys: listOf(text()) }) }),
-  toDispatcher(46, 'runByHand', {
-    name: text(),
-    tags: nullable(stringMap),
-    origin,
-    by: optional(requester),
-    notesRefusal: optional(flag),
-    input: optional(runInput),
-    key: optional(text()),
-    nodes: optional(listOf(text<NodeName>())),
-    series: optional(runSeries),
-  }),
+  toDispatcher(46, 'runByHand', manualRun),
 
   toProcessor(50, 'process', {
     id: text(),

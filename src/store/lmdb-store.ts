@@ -244,6 +244,10 @@ class LmdbStore implements Store {
     const transaction = this.#database.useReadTransaction();
     return {
       get: (key) => copied(this.#database.get(key, { transaction })),
+      read: (key, decode) => {
+        const found = this.#database.get(key, { transaction });
+        return found && decode(cutToLength(found));
+      },
       range: (options, visit) => this.#range(options, visit, transaction),
       close: () => {
         if (this.#open) transaction.done();

@@ -2,6 +2,8 @@
 export interface StoreReads {
   /** Returns a copy of the value. Values that `commit` hasn't flushed to disk yet are not visible. */
   get(key: Uint8Array): Uint8Array | undefined;
+  /** Like `get`, but without copying the value. The bytes are only valid until `decode` returns. */
+  read<Value>(key: Uint8Array, decode: (value: Uint8Array) => Value): Value | undefined;
   /**
    * Visits the entries in key order until `visit` returns false. All reads in one turn of the event loop use the same
    * snapshot.
@@ -30,8 +32,6 @@ export interface Store extends StoreReads {
    * already read from the store in this turn, and is then notified of a new transaction.
    */
   refresh(): void;
-  /** Like `get`, but without copying the value. The bytes are only valid until `decode` returns. */
-  read<Value>(key: Uint8Array, decode: (value: Uint8Array) => Value): Value | undefined;
   snapshot(): StoreSnapshot;
   /**
    * Writes all entries atomically, in order, and copies their bytes. Keys must have between 1 and

@@ -4,11 +4,10 @@ import type { Change, ExecutionStart } from '../../../src/state/machine/changes.
 import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import type { FinishedWork, RefusedAttach } from '../../../src/state/runs/node-messages.ts';
+import type { FinishedWork, ManualRun, RefusedAttach } from '../../../src/state/runs/node-messages.ts';
 import type { Rollback, StopReason } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { RefusalReason } from '../../log/protocol.ts';
-import type { ManualRun } from '../protocol.ts';
 
 /** A command for the log. `origin` is that of the request if the command starts a manual run, otherwise null. */
 export interface Proposal {

@@ -16,12 +16,9 @@ import type { CalendarRecord } from '../calendars/records.ts';
 import { previousExecutionOf, previousNoteOf } from '../conversion/convert-runs.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
-import { withProgress } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { keysIn, keyText, prefixRange, singleKey, tableKey, tableRange } from '../machine/keys.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
-import type { StateMeta } from '../machine/state-meta.ts';
-import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from '../machine/tables.ts';
+import { StoredTables } from '../machine/stored-tables.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
 import { formerId } from '../problems/causes.ts';
@@ -309,24 +306,18 @@ const JOBS_PER_READ = 128;
 /** Approximate size of a piece of the file. Creating a piece takes a few milliseconds. */
 const PIECE_BYTES = 64 << 10;
 
-interface ExportedState extends BackupOrigin {
-  readonly snapshot: StoreSnapshot;
-  readonly meta: StateMeta;
-  readonly appliedIndex: LogIndex;
-}
-
 /**
  * Exports a snapshot of the state as a backup file. Running and waiting work isn't included, because it continues in
  * the original cluster.
  */
-export function exportState(state: ExportedState): Backup {
-  const pieces = joinFrames(framesOf(state));
+export function exportState(snapshot: StoreSnapshot, origin: BackupOrigin): Backup {
+  const pieces = joinFrames(framesOf(new StoredTables(snapshot), origin));
   return {
     next: () => {
       const { value, done } = pieces.next();
       return done === true ? null : value;
     },
-    close: () => state.snapshot.close(),
+    close: () => snapshot.close(),
   };
 }
 
@@ -351,12 +342,18 @@ function* joinFrames(frames: Iterable<Uint8Array | null>): Generator<Uint8Array>
 }
 
 /** Yields the frames of the backup. In between, yields null wherever the actor may handle other messages. */
-function* framesOf(state: ExportedState): Generator<Uint8Array | null> {
-  const { snapshot, meta } = state;
-  const isPrevious = state.hasPreviousFormat === true;
+function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint8Array | null> {
+  const isPrevious = origin.hasPreviousFormat === true;
   const writer = new FrameWriter();
   yield writer.begin();
-  const header = { ...state, lastStamp: meta.lastStamp, jobs: meta.jobCount, settings: settingsOf(state) };
+  const { lastStamp, jobCount: jobs } = snapshot.meta();
+  const header = {
+    ...origin,
+    appliedIndex: snapshot.appliedIndex(),
+    lastStamp,
+    jobs,
+    settings: settingsOf(snapshot, origin),
+  };
   yield writer.frame(frameKinds.header, backupHeader.write(header, '') as readonly Plain[]);
   yield* sharedFrames(snapshot, writer);
   const attachmentsOf = attachmentsIn(snapshot, isPrevious);
@@ -372,93 +369,74 @@ function* framesOf(state: ExportedState): Generator<Uint8Array | null> {
   yield writer.end();
 }
 
-function recordsOf<Name extends Table>(snapshot: StoreSnapshot, table: Name, prefix = ''): readonly RecordOf<Name>[] {
-  const records: RecordOf<Name>[] = [];
-  snapshot.range(prefixRange(table, prefix), (_, bytes) => records.push(rowOf(table).decode(bytes)) > 0);
-  return records;
-}
-
-function recordOf<Name extends Table>(snapshot: StoreSnapshot, table: Name, key: string): RecordOf<Name> | undefined {
-  const bytes = snapshot.get(tableKey(table, key));
-  return bytes === undefined ? undefined : rowOf(table).decode(bytes);
-}
-
-function singleOf<Name extends Single>(snapshot: StoreSnapshot, name: Name): SingleOf<Name> | undefined {
-  const bytes = snapshot.get(singleKey(name));
-  return bytes === undefined ? undefined : singleRowOf(name).decode(bytes);
-}
-
 /** Empty lists are left out, so that servers of older releases can restore a backup that doesn't need them. */
 const ifAny = <Key extends string, Item>(key: Key, items: readonly Item[] = []) =>
   (items.length === 0 ? {} : { [key]: items }) as { readonly [Name in Key]?: readonly Item[] };
 
 /** The tokens that servers create for their own machines are left out. Each server creates its own. */
-function settingsOf({ snapshot, meta, defaultUntagged }: ExportedState): BackedUpSettings {
-  const loginGroups = singleOf(snapshot, 'loginGroups');
+function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): BackedUpSettings {
+  const meta = snapshot.meta();
+  const loginGroups = snapshot.single('loginGroups');
   return {
     untagged: meta.untagged ?? defaultUntagged,
     ...(meta.timezone === null ? {} : { timezone: meta.timezone.name }),
-    tokenRule: singleOf(snapshot, 'tokens') ?? null,
-    tokens: recordsOf(snapshot, 'tokens').filter(({ name }) => !isOwnTokenName(name)),
-    revoked: singleOf(snapshot, 'revoked') ?? [],
+    tokenRule: snapshot.single('tokens') ?? null,
+    tokens: snapshot.list('tokens').filter(({ name }) => !isOwnTokenName(name)),
+    revoked: snapshot.single('revoked') ?? [],
     ...(loginGroups === undefined ? {} : { loginGroups }),
-    ...ifAny('webhooks', recordsOf(snapshot, 'webhooks')),
-    ...ifAny('runSummaries', recordsOf(snapshot, 'runSummaries')),
-    ...ifAny('variables', recordsOf(snapshot, 'variables')),
+    ...ifAny('webhooks', snapshot.list('webhooks')),
+    ...ifAny('runSummaries', snapshot.list('runSummaries')),
+    ...ifAny('variables', snapshot.list('variables')),
     ...ifAny('pauses', activePauses(snapshot)),
-    ...ifAny('cordons', recordsOf(snapshot, 'cordons')),
+    ...ifAny('cordons', snapshot.list('cordons')),
     ...ifAny('acknowledgements', acknowledgementsOf(snapshot)),
-    ...ifAny('formerNames', recordsOf(snapshot, 'formerNames')),
+    ...ifAny('formerNames', snapshot.list('formerNames')),
   };
 }
 
 /** Problems get new IDs when they are restored, so an acknowledgement names the jobs that it applies to. */
-function acknowledgementsOf(snapshot: StoreSnapshot): readonly Acknowledgement[] {
-  const current = recordsOf(snapshot, 'problems').flatMap(({ id, cause, acknowledgements }) => {
+function acknowledgementsOf(snapshot: StoredTables): readonly Acknowledgement[] {
+  const current = snapshot.list('problems').flatMap(({ id, cause, acknowledgements }) => {
     const jobs: JobName[] = [];
     if (acknowledgements.length === 0) return [];
-    snapshot.range(prefixRange('affectedJobs', partKey(id)), (_, bytes) => {
-      const { job, end } = rowOf('affectedJobs').decode(bytes);
-      return end !== null || jobs.push(job) <= problemLimits.acknowledgedJobs;
-    });
+    snapshot.scan(
+      'affectedJobs',
+      partKey(id),
+      (_, { job, end }) => end !== null || jobs.push(job) <= problemLimits.acknowledgedJobs,
+    );
     return acknowledgements.map((one) =>
       jobs.length > problemLimits.acknowledgedJobs
         ? { ...one, cause: formerId(cause, one.state ?? 'failed') }
         : { ...one, names: jobs.filter((job) => job.startsWith(one.prefix)) },
     );
   });
-  const waiting = (singleOf(snapshot, 'acknowledged') ?? []).filter(
+  const waiting = (snapshot.single('acknowledged') ?? []).filter(
     ({ atMs }) => !current.some((one) => one.atMs === atMs),
   );
   return [...waiting, ...current];
 }
 
-const activePauses = (snapshot: StoreSnapshot): readonly SchedulePause[] =>
-  recordsOf(snapshot, 'schedulePauses').filter(({ isEnded }) => !isEnded);
+const activePauses = (snapshot: StoredTables): readonly SchedulePause[] =>
+  snapshot.list('schedulePauses').filter(({ isEnded }) => !isEnded);
 
 /**
  * Pools, calendars and secrets, which have to be restored before the jobs that use them. Pools without a size are left
  * out, because they only exist while a job uses them.
  */
-function* sharedFrames(snapshot: StoreSnapshot, writer: FrameWriter): Generator<Uint8Array> {
-  for (const { name, size } of recordsOf(snapshot, 'pools'))
+function* sharedFrames(snapshot: StoredTables, writer: FrameWriter): Generator<Uint8Array> {
+  for (const { name, size } of snapshot.list('pools'))
     if (size !== null) yield writer.frame(frameKinds.pool, [name, size]);
-  for (const { name, days } of recordsOf(snapshot, 'calendars'))
+  for (const { name, days } of snapshot.list('calendars'))
     yield writer.frame(frameKinds.calendar, [name, plainStringMap(days)]);
-  for (const secret of recordsOf(snapshot, 'secrets'))
+  for (const secret of snapshot.list('secrets'))
     yield writer.frame(frameKinds.secret, secretRecord.write(secret, '') as readonly Plain[]);
-}
-
-function jobOf(snapshot: StoreSnapshot, name: string): JobRecord | undefined {
-  const [settings, progress] = [recordOf(snapshot, 'jobs', name), recordOf(snapshot, 'progress', name)];
-  return settings && progress && withProgress(settings, progress);
 }
 
 /**
  * Yields all jobs, parents before their children. Only the names of children are held in memory. In between, yields
  * null wherever the actor may handle other messages.
  */
-function* parentsFirst(snapshot: StoreSnapshot): Generator<JobRecord | null> {
+function* parentsFirst(snapshot: StoredTables): Generator<JobRecord | null> {
   const childrenOf = new Map<string, string[]>();
   /** For each child, how many of its parents haven't been yielded yet. */
   const parentsLeft = new Map<string, number>();
@@ -484,42 +462,42 @@ function* parentsFirst(snapshot: StoreSnapshot): Generator<JobRecord | null> {
       parentsLeft.set(name, left);
       if (left > 0) continue;
       parentsLeft.delete(name);
-      yield jobOf(snapshot, name) ?? null;
+      yield snapshot.job(name) ?? null;
       parents.push(name);
     }
     if (at % JOBS_PER_READ === 0) yield null;
   }
   // Jobs with missing parents come last. They can exist after an incomplete restore.
   for (const name of parentsLeft.keys()) {
-    yield jobOf(snapshot, name) ?? null;
+    yield snapshot.job(name) ?? null;
   }
 }
 
 /** Yields all jobs sorted by name, reading a limited number at a time. Yields null after each read. */
-function* eachJob(snapshot: StoreSnapshot): Generator<JobRecord | null> {
+function* eachJob(snapshot: StoredTables): Generator<JobRecord | null> {
   let read = 0;
-  for (const key of keysIn(snapshot, tableRange('jobs'))) {
-    yield jobOf(snapshot, keyText(key)) ?? null;
+  for (const name of snapshot.names('jobs')) {
+    yield snapshot.job(name) ?? null;
     read += 1;
     if (read % JOBS_PER_READ === 0) yield null;
   }
 }
 
 /** Yields the planned runs of a job that aren't among its other runs. There can be a million of them. */
-function* plansOf(snapshot: StoreSnapshot, job: JobName): Generator<PlannedRecord> {
-  for (const key of keysIn(snapshot, prefixRange('runs', plansOfJob(recordOf(snapshot, 'jobIds', job) ?? '')))) {
-    const run = recordOf(snapshot, 'runs', keyText(key));
+function* plansOf(snapshot: StoredTables, job: JobName): Generator<PlannedRecord> {
+  for (const name of snapshot.names('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
+    const run = snapshot.get('runs', name);
     if (isPlanned(run)) yield { ...run, job };
   }
 }
 
 /** Returns a function that finds the records that belong to a job. */
-function attachmentsIn(snapshot: StoreSnapshot, isPrevious: boolean): (job: JobName) => JobAttachments {
+function attachmentsIn(snapshot: StoredTables, isPrevious: boolean): (job: JobName) => JobAttachments {
   const pauses = activePauses(snapshot);
   return (job) => {
-    const [id, firstName] = [recordOf(snapshot, 'jobIds', job), recordOf(snapshot, 'firstNames', job)];
+    const [id, firstName] = [snapshot.get('jobIds', job), snapshot.get('firstNames', job)];
     const dueInPauses = pauses.flatMap((pause) => {
-      const paused = recordOf(snapshot, 'pausedJobs', pausedJobKey(pause, job));
+      const paused = snapshot.get('pausedJobs', pausedJobKey(pause, job));
       return paused === undefined ? [] : [{ pause: pause.id, paused }];
     });
     return {
@@ -556,27 +534,26 @@ const runFrame = (writer: FrameWriter, run: Run): Uint8Array =>
 
 /** Each execution has its own frame, because outputs can be long. */
 function* historyFrames(
-  snapshot: StoreSnapshot,
+  snapshot: StoredTables,
   writer: FrameWriter,
   job: JobRecord,
   isPrevious: boolean,
 ): Generator<Uint8Array> {
   const { name, executionsKept, notesKept, openRuns } = job;
-  const runs = executionsKept + openRuns === 0 ? [] : recordsOf(snapshot, 'runs', startedRuns(name));
+  const runs = executionsKept + openRuns === 0 ? [] : snapshot.list('runs', startedRuns(name));
   const byStamp = new Map(runs.map((run) => [run.runStamp, run]));
-  const separate = runs.some(({ more }) => more !== undefined) ? recordsOf(snapshot, 'attempts', `${name}\0`) : [];
+  const separate = runs.some(({ more }) => more !== undefined) ? snapshot.list('attempts', `${name}\0`) : [];
   for (const attempt of [...runs.flatMap(({ attempts }) => attempts), ...separate].sort((a, b) =>
     isEarlier(a, b) ? -1 : 1,
   )) {
     const { shortOutput, ...execution } = attempt;
     const run = isPrevious ? byStamp.get(attempt.runStamp) : undefined;
-    const output =
-      shortOutput ?? (attempt.outputBytes === 0 ? undefined : snapshot.get(tableKey('outputs', outputKey(attempt))));
+    const output = shortOutput ?? (attempt.outputBytes === 0 ? undefined : snapshot.get('outputs', outputKey(attempt)));
     const record = executionCodec.encode(run === undefined ? execution : previousExecutionOf(attempt, run));
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }
   for (const run of isPrevious ? [] : runs) yield runFrame(writer, run);
-  for (const run of notesKept === 0 ? [] : recordsOf(snapshot, 'runs', absentRuns(name)))
+  for (const run of notesKept === 0 ? [] : snapshot.list('runs', absentRuns(name)))
     yield isPrevious
       ? writer.frame(frameKinds.note, [run.runStamp, previousNote.encode(previousNoteOf(run))])
       : runFrame(writer, run);

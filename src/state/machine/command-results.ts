@@ -1,4 +1,5 @@
 import type { JobName, NodeName, Stamp } from '../../common/units.ts';
+import { count, record, type Static, text } from '../../encoding/shapes.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { RefusalCode } from './refusals.ts';
 
@@ -6,12 +7,8 @@ import type { RefusalCode } from './refusals.ts';
  * Identifies a command by the actor that sent it and a sequence number. The result is returned to this actor. If the
  * actor sends the same command twice, it is applied only once (guarantee P5).
  */
-export interface Origin {
-  readonly node: NodeName;
-  readonly actor: string;
-  readonly epoch: number;
-  readonly sequence: number;
-}
+export const origin = record({ node: text<NodeName>(), actor: text(), epoch: count(), sequence: count() });
+export type Origin = Static<typeof origin>;
 
 export type CommandResult =
   | { readonly type: 'done' }

@@ -86,22 +86,6 @@ export function jobsWith(
   return names;
 }
 
-/** Number of keys that `keysIn` reads at a time. */
-const KEYS_PER_READ = 1_000;
-
-/** Yields the keys in a range. Between two keys, records may be written. */
-export function* keysIn(store: Pick<StoreReads, 'range'>, { from, to }: KeyRange): Generator<Uint8Array, undefined> {
-  for (let next = from; ; ) {
-    const keys: Uint8Array[] = [];
-    store.range({ from: next, to, limit: KEYS_PER_READ, keysOnly: true }, (key) => keys.push(key.slice()) > 0);
-    yield* keys;
-    const last = keys.at(-1);
-    if (last === undefined) return;
-    next = new Uint8Array(last.length + 1);
-    next.set(last);
-  }
-}
-
 /** Whether an earlier release has written this store, and its conversion hasn't ended. */
 export function needsConversion(store: StoreReads): boolean {
   const counters = store.get(singleKey('counters'));

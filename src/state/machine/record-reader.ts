@@ -1,10 +1,8 @@
 import { DecodeError } from '../../encoding/msgpack.ts';
-import { storeLimits } from '../../store/limits.ts';
-import type { Store } from '../../store/port.ts';
-import { isHashedKey, keyText, prefixRange, singleKey, tableKey } from './keys.ts';
-import type { TableReader, Visit } from './overlay.ts';
+import { isHashedKey, singleKey } from './keys.ts';
 import { RecordSum } from './state-hash.ts';
 import type { RecordWrite } from './state-writes.ts';
+import { StoredTables } from './stored-tables.ts';
 import { hasValidChecksum } from './table-row.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from './tables.ts';
 
@@ -19,35 +17,19 @@ export const limits = {
  * When a record is replaced, its hash must be subtracted from the hash of the state. Commands have usually just read or
  * written that record, so this class remembers its hash, and the record isn't read again.
  */
-export class RecordReader implements TableReader {
-  readonly #store: Store;
+export class RecordReader extends StoredTables {
   /** The hashes of stored records, by table and name. Null for a record that doesn't exist. */
   readonly #known = new Map<RecordWrite['table'], Map<string, RecordSum | null>>();
 
-  constructor(store: Store) {
-    this.#store = store;
-  }
-
-  get<Name extends Table>(table: Name, name: string): RecordOf<Name> | undefined {
-    const key = tableKey(table, name);
-    // Job definitions can contain names that are too long for a key.
-    if (key.length > storeLimits.storeKeyBytes) return undefined;
-    const record = this.#store.read(key, (bytes) => this.#decode(table, name, key, bytes));
+  override get<Name extends Table>(table: Name, name: string): RecordOf<Name> | undefined {
+    const record = super.get(table, name);
     if (record === undefined && rowOf(table).isHashed) this.#remember(table, name, null);
     return record;
   }
 
-  scan<Name extends Table>(table: Name, prefix: string, visit: Visit<RecordOf<Name>>, from?: string | null): void {
-    const range = prefixRange(table, prefix);
-    this.#store.range(from == null ? range : { ...range, from: tableKey(table, from) }, (key, bytes) => {
-      const name = keyText(key);
-      return visit(name, this.#decode(table, name, key, bytes));
-    });
-  }
-
-  single<Name extends Single>(name: Name): SingleOf<Name> | undefined {
+  override single<Name extends Single>(name: Name): SingleOf<Name> | undefined {
     const key = singleKey(name);
-    return this.#store.read(key, (bytes) => {
+    return this.store.read(key, (bytes) => {
       this.#remember('singles', name, RecordSum.of(key, bytes));
       return singleRowOf(name).decode(bytes);
     });
@@ -57,7 +39,7 @@ export class RecordReader implements TableReader {
   addWrite(sum: RecordSum, { table, name, key, value, isNew }: RecordWrite): void {
     if (!isHashedKey(key)) return;
     const known = isNew ? null : this.#known.get(table)?.get(name);
-    const before = known === undefined ? this.#store.read(key, (bytes) => RecordSum.of(key, bytes)) : known;
+    const before = known === undefined ? this.store.read(key, (bytes) => RecordSum.of(key, bytes)) : known;
     const after = value === null ? null : RecordSum.of(key, value);
     if (before != null) sum.subtract(before);
     if (after !== null) sum.add(after);
@@ -69,7 +51,12 @@ export class RecordReader implements TableReader {
     this.#known.clear();
   }
 
-  #decode<Name extends Table>(table: Name, name: string, key: Uint8Array, bytes: Uint8Array): RecordOf<Name> {
+  protected override decode<Name extends Table>(
+    table: Name,
+    name: string,
+    key: Uint8Array,
+    bytes: Uint8Array,
+  ): RecordOf<Name> {
     const { hasChecksum, isHashed, decode } = rowOf(table);
     if (hasChecksum === true && !hasValidChecksum(bytes))
       throw new DecodeError(`the stored record of job ${name.split('\0')[0]} is damaged, so the job is not started`);

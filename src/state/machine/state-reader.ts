@@ -4,8 +4,6 @@ import {
   executionId,
   type JobName,
   jobName,
-  type LogIndex,
-  logIndex,
   nodeOf,
   type Stamp,
   stampOf,
@@ -15,13 +13,11 @@ import {
   wallNsOf,
 } from '../../common/units.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
-import { storeLimits } from '../../store/limits.ts';
 import type { RangeOptions, Store } from '../../store/port.ts';
 import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
 import type { AccessToken, TokenRule } from '../access/records.ts';
 import { exportState } from '../backups/backup.ts';
 import { decodeListedJob, nextSecondOf } from '../jobs/job-codec.ts';
-import { withProgress } from '../jobs/job-fields.ts';
 import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { PausedJob } from '../pauses/records.ts';
@@ -55,11 +51,9 @@ import {
   keyText,
   needsConversion,
   prefixRange,
-  singleKey,
   tableKey,
   tableRange,
 } from './keys.ts';
-import type { TableReader } from './overlay.ts';
 import {
   type Backup,
   type BackupOrigin,
@@ -72,8 +66,9 @@ import {
   type RunEntry,
   type RunList,
 } from './reads.ts';
-import { EMPTY_META, type StateMeta } from './state-meta.ts';
-import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from './tables.ts';
+import { EMPTY_META } from './state-meta.ts';
+import { StoredTables } from './stored-tables.ts';
+import type { Table } from './tables.ts';
 
 const limits = {
   /**
@@ -103,52 +98,16 @@ function cutNewestFirst<Value>(
 }
 
 /** Reads the committed state. While an actor handles a message (a turn), all its reads use the same snapshot. */
-export class StateReader implements TableReader {
+export class StateReader extends StoredTables {
   readonly access: AccessReads;
-  readonly #store: Store;
-  readonly #scanTable: TableReader['scan'] = (table, prefix, visit, from) => this.scan(table, prefix, visit, from);
+  declare protected readonly store: Store;
   /** The jobs that can be due in a period, unless jobs are changed in it. */
   #soonDue: { readonly fromMs: number; readonly toMs: number; readonly names: readonly JobName[] } | null = null;
   #isConverted = false;
 
   constructor(store: Store) {
-    this.#store = store;
+    super(store);
     this.access = new AccessReader(this);
-  }
-
-  get<Name extends Table>(table: Name, key: string): RecordOf<Name> | undefined {
-    return this.#read(table, key, rowOf(table).decode);
-  }
-
-  /**
-   * Returns undefined if the key is too long to be stored. Requests and job definitions can contain such names, and
-   * the store would throw an error.
-   */
-  #read<Value>(table: Table, key: string, decode: (value: Uint8Array) => Value): Value | undefined {
-    const storeKey = tableKey(table, key);
-    return storeKey.length > storeLimits.storeKeyBytes ? undefined : this.#store.read(storeKey, decode);
-  }
-
-  /** Returns the records of a table whose keys start with `prefix`. The prefix must be empty or end in NUL. */
-  list<Name extends Table>(table: Name, prefix = '', limit?: number): readonly RecordOf<Name>[] {
-    const records: RecordOf<Name>[] = [];
-    const range = { ...prefixRange(table, prefix), ...(limit === undefined ? {} : { limit }) };
-    this.#scan(table, range, (_, record) => records.push(record) > 0);
-    return records;
-  }
-
-  single<Name extends Single>(name: Name): SingleOf<Name> | undefined {
-    return this.#store.read(singleKey(name), singleRowOf(name).decode);
-  }
-
-  scan<Name extends Table>(
-    table: Name,
-    prefix: string,
-    visit: (key: string, value: RecordOf<Name>) => boolean,
-    from: string | null = null,
-  ): void {
-    const range = prefixRange(table, prefix);
-    this.#scan(table, from === null ? range : { ...range, from: tableKey(table, from) }, visit);
   }
 
   /**
@@ -156,22 +115,7 @@ export class StateReader implements TableReader {
    * actor reports changes.
    */
   refresh(): void {
-    this.#store.refresh();
-  }
-
-  /** Returns the index of the last log entry that was applied, or 0 if there is none. */
-  appliedIndex(): LogIndex {
-    return this.single('applied') ?? logIndex(0);
-  }
-
-  meta(): StateMeta {
-    return this.single('counters') ?? EMPTY_META;
-  }
-
-  job(name: string): JobRecord | undefined {
-    const settings = this.get('jobs', name);
-    const progress = settings && this.get('progress', name);
-    return progress && settings && withProgress(settings, progress);
+    this.store.refresh();
   }
 
   jobsAfter(name: string, limit: number): readonly JobRecord[] {
@@ -185,7 +129,7 @@ export class StateReader implements TableReader {
   /** Returns only the fields that lists need. This takes a third of the time that `job` takes. */
   listedJob(name: JobName): ListedJob | undefined {
     const progress = this.get('progress', name);
-    return progress && this.#read('jobs', name, (bytes) => decodeListedJob(bytes, progress));
+    return progress && this.read('jobs', name, (bytes) => decodeListedJob(bytes, progress));
   }
 
   /** Returns the names of the jobs that come after `name` in key order. Use '' to start with the first job. */
@@ -200,7 +144,7 @@ export class StateReader implements TableReader {
 
   #jobNames(range: RangeOptions): readonly JobName[] {
     const names: JobName[] = [];
-    this.#store.range({ ...range, keysOnly: true }, (key) => names.push(jobName(keyText(key))) > 0);
+    this.store.range({ ...range, keysOnly: true }, (key) => names.push(jobName(keyText(key))) > 0);
     return names;
   }
 
@@ -216,7 +160,7 @@ export class StateReader implements TableReader {
     const due: JobName[] = [];
     for (const [at, name] of soon.names.entries()) {
       if (due.length === limit) break;
-      if (isDueBy(this.#read('progress', name, nextSecondOf) ?? 0, now)) due.push(name);
+      if (isDueBy(this.read('progress', name, nextSecondOf) ?? 0, now)) due.push(name);
       if (at % limits.jobsPerSlice === limits.jobsPerSlice - 1) yield;
     }
     return due;
@@ -226,7 +170,7 @@ export class StateReader implements TableReader {
     const due: (readonly [second: number, job: JobName])[] = [];
     for (let after = ''; ; yield) {
       let read = 0;
-      this.#store.range({ ...rangeAfter('progress', after), limit: limits.jobsPerSlice }, (key, bytes) => {
+      this.store.range({ ...rangeAfter('progress', after), limit: limits.jobsPerSlice }, (key, bytes) => {
         const second = nextSecondOf(bytes);
         if (isDueBy(second, untilMs)) due.push([second, jobName(keyText(key))]);
         read += 1;
@@ -240,7 +184,7 @@ export class StateReader implements TableReader {
   /** Returns the last keys that start with `prefix`, in reverse order. */
   lastKeys(table: Table, prefix: string, limit: number): readonly string[] {
     const keys: string[] = [];
-    this.#store.range(
+    this.store.range(
       { ...prefixRange(table, prefix), reverse: true, keysOnly: true, limit },
       (key) => keys.push(keyText(key)) > 0,
     );
@@ -260,7 +204,7 @@ export class StateReader implements TableReader {
   }
 
   execution(job: JobName, id: ExecutionId): ExecutionRecord | undefined {
-    return findAttempt({ get: (table, key) => this.get(table, key) }, job, stampOf(id), nodeOf(id));
+    return findAttempt(this, job, stampOf(id), nodeOf(id));
   }
 
   /** Returns a run that has begun. Undefined if it isn't stored, or didn't start. */
@@ -270,7 +214,7 @@ export class StateReader implements TableReader {
   }
 
   #withAttempts(run: Run): StoredRun {
-    const executions = attemptsOf(this.#scanTable, run).filter(({ wiped }) => !wiped);
+    const executions = attemptsOf(this, run).filter(({ wiped }) => !wiped);
     return { ...run, result: isRunResult(run.result) ? run.result : null, executions };
   }
 
@@ -289,7 +233,7 @@ export class StateReader implements TableReader {
   #latestRuns(job: JobName, limit: number, isWanted: (run: Run) => boolean): readonly Run[] {
     const runs: Run[] = [];
     const range = { ...prefixRange('runs', startedRuns(job)), reverse: true };
-    if (limit > 0) this.#scan('runs', range, (_, run) => !isWanted(run) || runs.push(run) < limit);
+    if (limit > 0) this.scanRange('runs', range, (_, run) => !isWanted(run) || runs.push(run) < limit);
     return runs.reverse();
   }
 
@@ -301,7 +245,7 @@ export class StateReader implements TableReader {
   }
 
   visitExecutions(job: JobName, visit: (record: ExecutionRecord) => boolean): void {
-    visitExecutions(this.#scanTable, job, visit);
+    visitExecutions(this, job, visit);
   }
 
   /**
@@ -311,7 +255,7 @@ export class StateReader implements TableReader {
   latestExecutions(job: JobName, limit: number, before?: string): readonly ExecutionRecord[] {
     const found: ExecutionRecord[] = [];
     const end = before === undefined ? {} : { to: tableKey('attempts', `${job}\0${before}`) };
-    this.#scan(
+    this.scanRange(
       'attempts',
       { ...jobRange('attempts', job), ...end, reverse: true, limit },
       (_, one) => found.push(one) > 0,
@@ -319,7 +263,7 @@ export class StateReader implements TableReader {
     const oldest = found[limit - 1]?.stamp ?? 0n;
     const last = before === undefined ? {} : { to: tableKey('runs', `${startedRuns(job)}${before}\0`) };
     let left = limit;
-    this.#scan(
+    this.scanRange(
       'runs',
       { ...prefixRange('runs', startedRuns(job)), ...last, reverse: true },
       (_, { runStamp, attempts }) => {
@@ -345,7 +289,7 @@ export class StateReader implements TableReader {
 
   /** Returns the names of jobs that have waiting attempts, or a history. They are sorted, and start after `after`. */
   jobsWith(table: 'work' | 'history', after: string, limit: number): readonly JobName[] {
-    return jobsWith(this.#store, { table, after, limit });
+    return jobsWith(this.store, { table, after, limit });
   }
 
   /**
@@ -368,13 +312,13 @@ export class StateReader implements TableReader {
 
   /** Returns the stored output. Empty if there is none. */
   output(execution: ExecutionRecord): Uint8Array {
-    return execution.shortOutput ?? this.#store.get(storedOutputKey(execution)) ?? new Uint8Array(0);
+    return execution.shortOutput ?? this.store.get(storedOutputKey(execution)) ?? new Uint8Array(0);
   }
 
   /** Returns a part of the output. */
   outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array {
     if (execution.shortOutput !== undefined) return execution.shortOutput.slice(start, end);
-    return this.#store.read(storedOutputKey(execution), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
+    return this.store.read(storedOutputKey(execution), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
   }
 
   notes(job: JobName): readonly RunNote[] {
@@ -434,18 +378,17 @@ export class StateReader implements TableReader {
 
   /** Whether the state was written by an earlier release, and is being converted. Until then, it must not be read. */
   isConverting(): boolean {
-    this.#isConverted ||= !needsConversion(this.#store);
+    this.#isConverted ||= !needsConversion(this.store);
     return !this.#isConverted;
   }
 
   /** Returns the latest entries of a list in the timeline, newest first. */
   latestEntries(list: RunList, query: EntryQuery): readonly RunEntry[] {
-    return latestEntries(this.#store, list, query);
+    return latestEntries(this.store, list, query);
   }
 
   backup(origin: BackupOrigin): Backup {
-    const snapshot = this.#store.snapshot();
-    return exportState({ ...origin, snapshot, meta: this.meta(), appliedIndex: this.appliedIndex() });
+    return exportState(this.store.snapshot(), origin);
   }
 
   /** Returns the parent runs that triggered a run, if they are still stored. */
@@ -470,7 +413,7 @@ export class StateReader implements TableReader {
   /** Returns the stored executions of a run, including hidden ones. */
   executionsOfRun({ job, runStamp }: RunRef): readonly ExecutionRecord[] {
     const run = this.get('runs', keyOfRun(job, runStamp));
-    return run === undefined ? [] : attemptsOf(this.#scanTable, run);
+    return run === undefined ? [] : attemptsOf(this, run);
   }
 
   /** Returns the job of the run with this stamp. Undefined if the run isn't stored. */
@@ -519,7 +462,7 @@ export class StateReader implements TableReader {
   /** Returns the last deleted job with this name. Undefined if none is stored. */
   deletedJob(name: JobName): DeletedJob | undefined {
     let found: DeletedJob | undefined;
-    this.#scan('deletedJobs', { ...tableRange('deletedJobs'), reverse: true }, (key, record) => {
+    this.scanRange('deletedJobs', { ...tableRange('deletedJobs'), reverse: true }, (key, record) => {
       if (record.name === name) found = { index: Number(key.split('\0')[0]), ...record };
       return found === undefined;
     });
@@ -534,7 +477,7 @@ export class StateReader implements TableReader {
   minutesBetween(job: JobName | null, from: number, to: number): readonly MinuteStats[] {
     // A caller that looks for activity between two outages passes such a range if the outages overlap.
     if (to <= from) return [];
-    if (job === null) return minutesBetween(this.#store, from, to);
+    if (job === null) return this.#minutesOfAllJobs(from, to);
     const runs = [...this.list('runs', absentRuns(job)), ...this.list('runs', startedRuns(job))];
     const attempts = [...runs.flatMap((run) => run.attempts), ...this.list('attempts', `${job}\0`)];
     const stored = [
@@ -545,20 +488,24 @@ export class StateReader implements TableReader {
     return minutes.filter(({ minute }) => minute >= from && minute < to);
   }
 
+  /** The table is a ring buffer, so the period can continue at its beginning. */
+  #minutesOfAllJobs(from: number, to: number): readonly MinuteStats[] {
+    const found: MinuteStats[] = [];
+    const take = (_: string, stats: MinuteStats): boolean =>
+      stats.minute < from || stats.minute >= to || found.push(stats) > 0;
+    const ring = tableRange('minutes');
+    const [first, end] = [tableKey('minutes', minuteKey(from)), tableKey('minutes', minuteKey(to))];
+    if (to - from >= runLimits.statMinutes) this.scanRange('minutes', ring, take);
+    else if (minuteKey(from) < minuteKey(to)) this.scanRange('minutes', { from: first, to: end }, take);
+    else for (const part of [{ from: first }, { to: end }]) this.scanRange('minutes', { ...ring, ...part }, take);
+    return found;
+  }
+
   /** Visits the running executions of all jobs, until `visit` returns false. */
   eachOpenExecution(visit: (record: ExecutionRecord) => unknown): void {
     for (const run of this.latestEntries('open', { limit: Number.POSITIVE_INFINITY }).toReversed())
       for (const record of this.executionsOfRun(run))
         if (record.outcome === 'running' && visit(record) === false) return;
-  }
-
-  #scan<Name extends Table>(
-    table: Name,
-    range: RangeOptions,
-    visit: (key: string, value: RecordOf<Name>) => boolean,
-  ): void {
-    const { decode } = rowOf(table);
-    this.#store.range(range, (key, bytes) => visit(keyText(key), decode(bytes)));
   }
 }
 
@@ -591,32 +538,6 @@ class AccessReader implements AccessReads {
 }
 
 const storedOutputKey = (execution: ExecutionRecord): Uint8Array => tableKey('outputs', outputKey(execution));
-
-/**
- * Returns the statistics of the minutes with activity from `from` (inclusive) to `to` (exclusive), in no particular
- * order.
- */
-function minutesBetween(store: Store, from: number, to: number): MinuteStats[] {
-  const found: MinuteStats[] = [];
-  const take = (stats: MinuteStats): boolean => {
-    if (stats.minute >= from && stats.minute < to) found.push(stats);
-    return true;
-  };
-  const ring = tableRange('minutes');
-  const [first, end] = [tableKey('minutes', minuteKey(from)), tableKey('minutes', minuteKey(to))];
-  const isWhole = to - from >= runLimits.statMinutes;
-  const wraps = !isWhole && from % runLimits.statMinutes > to % runLimits.statMinutes;
-  const ranges = isWhole
-    ? [ring]
-    : wraps
-      ? [
-          { from: first, to: ring.to },
-          { from: ring.from, to: end },
-        ]
-      : [{ from: first, to: end }];
-  for (const range of ranges) store.range(range, (_, bytes) => take(rowOf('minutes').decode(bytes)));
-  return found;
-}
 
 /** Names contain no NUL, so the name followed by NUL is greater than the name and less than all following names. */
 const rangeAfter = (table: 'jobs' | 'progress', name: string): KeyRange => ({

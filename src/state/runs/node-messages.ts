@@ -17,10 +17,12 @@ import {
   stringMap,
   text,
 } from '../../encoding/shapes.ts';
+import { requester } from '../access/records.ts';
 import type { ExecutionStart } from '../machine/changes.ts';
+import { origin } from '../machine/command-results.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
-import { stopReason } from './records.ts';
+import { runSeries, stopReason } from './records.ts';
 
 /*
  * What the leader and the nodes tell each other about executions. The fields are in the order on the wire, so new ones
@@ -221,3 +223,23 @@ export const busyExecution = record({
   latestOutput: bytes,
 });
 export type BusyExecution = Static<typeof busyExecution>;
+
+/** A request to run a job now, which a server sends to the leader. */
+export const manualRun = {
+  name: text<JobName>(),
+  tags: nullable(stringMap),
+  origin,
+  by: optional(requester),
+  /** Whether the run is recorded as skipped if no node is found. */
+  notesRefusal: optional(flag),
+  input: optional(
+    record({ params: stringMap, command: optional(text()), env: optional(text()), node: optional(text<NodeName>()) }),
+  ),
+  /** The client's `Idempotency-Key`. */
+  key: optional(text()),
+  /** If set, the latest run is repeated, but only on these nodes. The tags of the job are ignored. */
+  nodes: optional(listOf(text<NodeName>())),
+  /** For a rerun on some nodes: the first run that it repeats, and the nodes that have succeeded since then. */
+  series: optional(runSeries),
+};
+export type ManualRun = Omit<StaticFields<typeof manualRun>, 'origin'>;

@@ -30,8 +30,7 @@ export const limits = {
 /** Receives an execution and, if it is stored in the record of its run, that record. Returns false to stop. */
 export type VisitExecution = (record: ExecutionRecord, run?: Run) => boolean;
 
-/** Visits the records of a table whose keys start with `prefix`, in order, starting at the key `from`. */
-type Scan = TableReader['scan'];
+type Scans = Pick<TableReader, 'scan'>;
 
 export const isEarlier = (a: ExecutionRecord, b: ExecutionRecord): boolean =>
   a.stamp === b.stamp ? compareBytewise(a.node, b.node) < 0 : a.stamp < b.stamp;
@@ -39,7 +38,7 @@ export const isEarlier = (a: ExecutionRecord, b: ExecutionRecord): boolean =>
 /** Number of attempts that are read ahead. */
 const ATTEMPTS_PER_READ = 64;
 
-function* separateAttempts(scan: Scan, job: JobName): Generator<ExecutionRecord, undefined> {
+function* separateAttempts(reads: Scans, job: JobName): Generator<ExecutionRecord, undefined> {
   for (let from: string | null = `${job}\0`; from !== null; ) {
     const [page, first]: [ExecutionRecord[], string] = [[], from];
     from = null;
@@ -47,21 +46,21 @@ function* separateAttempts(scan: Scan, job: JobName): Generator<ExecutionRecord,
       if (page.length === ATTEMPTS_PER_READ) from = key;
       return from === null && page.push(record) > 0;
     };
-    scan('attempts', `${job}\0`, add, first);
+    reads.scan('attempts', `${job}\0`, add, first);
     yield* page;
   }
 }
 
 /** Visits the executions of a job, sorted by stamp and then by node. */
-export function visitExecutions(scan: Scan, job: JobName, visit: VisitExecution): void {
-  const separate = separateAttempts(scan, job);
+export function visitExecutions(reads: Scans, job: JobName, visit: VisitExecution): void {
+  const separate = separateAttempts(reads, job);
   let next = separate.next().value;
   let isWanted = true;
   const visitSeparate = (isDue: (record: ExecutionRecord) => boolean): boolean => {
     for (; isWanted && next !== undefined && isDue(next); next = separate.next().value) isWanted = visit(next);
     return isWanted;
   };
-  scan('runs', startedRuns(job), (_, run) => {
+  reads.scan('runs', startedRuns(job), (_, run) => {
     for (const attempt of run.attempts)
       isWanted = visitSeparate((record) => isEarlier(record, attempt)) && visit(attempt, run);
     return visitSeparate(({ stamp }) => stamp <= run.runStamp);
@@ -70,7 +69,7 @@ export function visitExecutions(scan: Scan, job: JobName, visit: VisitExecution)
 }
 
 /** Returns all stored attempts of a run, sorted by stamp and then by node. */
-export function attemptsOf(scan: Scan, { job, runStamp, attempts, more }: Run): readonly ExecutionRecord[] {
+export function attemptsOf(reads: Scans, { job, runStamp, attempts, more }: Run): readonly ExecutionRecord[] {
   if (more === undefined) return attempts;
   const all = [...attempts];
   const add = (_: string, record: ExecutionRecord): boolean => {
@@ -79,19 +78,19 @@ export function attemptsOf(scan: Scan, { job, runStamp, attempts, more }: Run): 
     if (record.runStamp === runStamp && !isInRun) all.push(record);
     return all.length < attempts.length + more.count && record.stamp <= more.lastStamp;
   };
-  scan('attempts', `${job}\0`, add, `${job}\0${runStamp}`);
+  reads.scan('attempts', `${job}\0`, add, `${job}\0${runStamp}`);
   return all.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
 }
 
-/** Returns the attempt with this ID. `get` reads a record. */
+/** Returns the attempt with this ID. */
 export const findAttempt = (
-  { get }: Pick<TableReader, 'get'>,
+  reads: Pick<TableReader, 'get'>,
   job: JobName,
   at: Stamp,
   node: NodeName,
 ): ExecutionRecord | undefined =>
-  get('runs', keyOfRun(job, at))?.attempts.find((attempt) => attempt.node === node) ??
-  get('attempts', executionKey(job, at, node));
+  reads.get('runs', keyOfRun(job, at))?.attempts.find((attempt) => attempt.node === node) ??
+  reads.get('attempts', executionKey(job, at, node));
 
 const never = (): boolean => false;
 
@@ -187,11 +186,11 @@ export class RunLedger {
 
   executionsOf(ref: RunRef): readonly ExecutionRecord[] {
     const run = this.get(ref);
-    return run === undefined ? [] : attemptsOf(this.#reads.scan, run);
+    return run === undefined ? [] : attemptsOf(this.#reads, run);
   }
 
   visitExecutions(job: JobName, visit: VisitExecution): void {
-    visitExecutions(this.#reads.scan, job, visit);
+    visitExecutions(this.#reads, job, visit);
   }
 
   executions(job: JobName): readonly ExecutionRecord[] {

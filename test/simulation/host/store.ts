@@ -264,6 +264,10 @@ class SimulatedStore implements Store {
     const content = this.#content.copy();
     return {
       get: (key) => content.get(key)?.slice(),
+      read: (key, decode) => {
+        const value = content.get(key);
+        return value && decode(value.slice());
+      },
       range: (options, visit) => content.range(options, visit),
       close: () => undefined,
     };
