@@ -261,11 +261,9 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   const clockChange = count <= FIELDS_TO_DAY_RULES || cursor.isNull() ? null : clockChangeOf(cursor.string());
   const calendars = count <= FIELDS_TO_DAY_RULES + 1 || cursor.isNull() ? null : readCalendars(cursor);
   const hasPause = count > FIELDS_TO_PAUSE;
-  cursor.skip(Math.max(0, (hasPause ? FIELDS_TO_PAUSE : count) - FIELDS_TO_DAY_RULES - 2));
+  if (hasPause) cursor.skip(FIELDS_TO_PAUSE - FIELDS_TO_DAY_RULES - 2);
   const pauseAfterFailures = !hasPause || cursor.isNull() ? null : cursor.number();
-  cursor.skip(hasPause ? count - FIELDS_TO_PAUSE - 1 : 0);
-  const { successCount, errorCount, lastSuccess, lastError, status, next, failuresInRow } = progress;
-  const anchorMs = wallMs(cursor.number());
+  const { successCount, errorCount, lastSuccess, lastError, status, next, failuresInRow, anchorMs } = progress;
   const timing = timingText({ parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars });
   // Lists all fields, because object spread makes reading all jobs 10 % slower.
   return {

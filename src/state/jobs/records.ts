@@ -168,8 +168,6 @@ export type JobStatus = '' | (typeof endedStatuses)[number];
 
 /** What the server stores with a job's definition. It only changes when somebody edits the job or its children. */
 export const serverSettings = {
-  /** When the schedule was last changed. The intervals of `@every` are counted from this time (guarantee P8). */
-  anchorMs: amount<WallMs>(),
   /**
    * Only due times after this time and after `highWaterMs` are launched. Set when the job is created or enabled, and
    * when its schedule changes.
@@ -249,6 +247,11 @@ export const progressFields = {
   parentEnds: listOf(parentEnd),
   /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */
   skipsNext: flag,
+  /**
+   * The intervals of `@every` are counted from this time (guarantee P8): when the schedule was last changed or, with
+   * `after the last run`, when that run ended.
+   */
+  anchorMs: amount<WallMs>(),
 };
 export type Progress = StaticFields<typeof progressFields>;
 

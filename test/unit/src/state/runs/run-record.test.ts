@@ -6,6 +6,7 @@ import { IntlZones } from '../../../../../src/schedule/time-zones.ts';
 import { ScheduleRules } from '../../../../../src/state/jobs/definition/schedule-rules.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
+import { tables } from '../../../../../src/state/machine/tables.ts';
 import { planRerun } from '../../../../../src/state/reruns/plan.ts';
 import { dateOfRun } from '../../../../../src/state/runs/fill-run-dates.ts';
 import { OutcomeCache } from '../../../../../src/state/runs/history/outcome-cache.ts';
@@ -232,6 +233,17 @@ it('a launch causes at most six writes, including retention, and no reads for ha
   expect(harness.job('job-0')).toMatchObject({ successCount: 130 });
   expect(harness.job('job-0').executionsKept).toBeLessThan(110);
   expect(writes / (20 * names.length)).toBeLessThanOrEqual(6);
+});
+
+it("a run doesn't write the definition of its job, even if it moves the job's interval", () => {
+  const harness = adopted();
+  harness.setJob('a', { schedule: '@every 10s after the last run' });
+  const commit = vi.spyOn(harness.store, 'commit');
+  harness.nowMs = wallMs(T0 + 5_000);
+  harness.run('a');
+  harness.finishAll('a');
+  expect(harness.job('a').anchorMs).toBe(T0 + 5_000);
+  expect(commit.mock.calls.flatMap(([writes]) => writes).filter(({ key }) => key[0] === tables.jobs.code)).toEqual([]);
 });
 
 it.each([
