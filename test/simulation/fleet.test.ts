@@ -1,6 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { jobName } from '../../src/common/units.ts';
+import { splitEntry } from '../../src/state/machine/log-entries.ts';
 import { textOf } from '../support/api/api-harness.ts';
+import { watchCommitted } from './support/committed-log.ts';
 import { Fleet } from './support/fleet.ts';
 import type { OneNode } from './support/one-node.ts';
 import type { HttpEnd } from './support/simulated-http.ts';
@@ -211,6 +213,38 @@ describe('a change in progress when the leader dies', () => {
     const reader = fleet.awaitLeader().read();
     const launches = reader?.executions(jobName('a')).map(({ runStamp }) => runStamp);
     expect([launches?.length, new Set(launches).size]).toEqual([moments.length, moments.length]);
+  });
+
+  it('jobs that are saved together share a log entry, and each is saved or refused once if the leader dies', () => {
+    const fleet = new Fleet(7, { servers: 3, agents: 0 });
+    const entries = watchCommitted(fleet.servers);
+    fleet.awaitLeader();
+    fleet.simulation.runFor(3_000);
+    const moments = [0, 1, 2, 3, 5, 8, 13];
+    for (const afterMs of moments) {
+      const leader = fleet.awaitLeader();
+      const follower = fleet.servers.find((server) => server !== leader)!;
+      const statuses: Record<string, number | string> = {};
+      follower.http.together(() => {
+        for (const [name, parent] of Object.entries({ a: '', orphan: 'nobody', b: '' })) {
+          const job = { name: `${name}${afterMs}`, schedule: '@manually', executor: 'simulated', parent_job: parent };
+          follower.http.request('POST', '/v1/jobs', JSON.stringify(job), (end) => {
+            statuses[name] = statusOf(end);
+          });
+        }
+      });
+      fleet.simulation.runFor(afterMs);
+      leader.crash();
+      fleet.simulation.runUntil(() => Object.keys(statuses).length === 3, 20_000);
+      expect(statuses).toEqual({ a: 201, orphan: 404, b: 201 });
+      leader.node.start();
+      fleet.simulation.runFor(3_000);
+    }
+    expect(entries.some((entry) => splitEntry(entry).length === 3)).toBe(true);
+    const audit = fleet.awaitLeader().read()?.list('audit') ?? [];
+    expect(audit.flatMap(({ action, about }) => (action === 'job_set' ? about : [])).sort()).toEqual(
+      moments.flatMap((afterMs) => [`a${afterMs}`, `b${afterMs}`]).sort(),
+    );
   });
 });
 

@@ -4,6 +4,7 @@ import { jobName } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Fleet } from './fleet.ts';
 import { drawOne } from './fleet-faults.ts';
+import type { OneNode } from './one-node.ts';
 import type { HttpEnd } from './simulated-http.ts';
 
 /** Returns the status of the response. If there was none: 504 if the request may have been handled, and 503 if not. */
@@ -33,8 +34,16 @@ export class FleetClients {
 
   act(): void {
     const job = this.#random.below(2) === 0 ? this.#fresh.shift() : undefined;
-    if (job === undefined) this.#create();
-    else this.#run(job);
+    if (job !== undefined) {
+      this.#run(job);
+      return;
+    }
+    const server = drawOne(this.#random, this.#fleet.servers);
+    server.http.together(() => {
+      this.#create(server);
+      // Jobs that arrive together share a log entry.
+      if (this.#requests % 4 === 0) this.#create(server);
+    });
   }
 
   /** Checks that the state matches all responses, and that nothing happened twice. */
@@ -50,8 +59,7 @@ export class FleetClients {
     expect(wrong, 'P5: manual runs').toEqual([]);
   }
 
-  #create(): void {
-    const { http, node } = drawOne(this.#random, this.#fleet.servers);
+  #create({ http, node }: OneNode): void {
     this.#requests += 1;
     const name = `written-${this.#requests}`;
     const body = JSON.stringify({ name, schedule: '@manually', executor: 'simulated', tags: { dc: 'dc1:1' } });

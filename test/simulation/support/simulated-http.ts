@@ -72,6 +72,12 @@ export class SimulatedHttp {
     return this.#server.accept({ method, target, headers: noHeaders, body: bytes }, ended, null);
   }
 
+  /** The requests that `send` makes arrive in the same turn of the server's event loop. */
+  together(send: () => void): void {
+    if (this.#server === null) send();
+    else this.#server.together(send);
+  }
+
   /** Opens a WebSocket. `closed` is called once, even if the WebSocket was never opened. */
   connect(target: string, client: OpeningClient): void {
     if (this.#server === null) {
@@ -109,6 +115,7 @@ class SimulatedServer implements HttpServer {
   readonly #open = new Set<Open>();
   readonly #sockets = new Set<SimulatedSocket>();
   #whenDrained: (() => void) | null = null;
+  #together: Open[] | null = null;
 
   constructor(world: SimulatedWorld, handler: HttpHandler, address: Address) {
     this.#world = world;
@@ -143,10 +150,22 @@ class SimulatedServer implements HttpServer {
   accept(request: HttpRequest, ended: (end: HttpEnd) => void, client: OpeningClient | null): () => void {
     const exchange: Open = { request, ended, client, abortListeners: [], isAnswered: false };
     this.#open.add(exchange);
-    this.#travel(() => {
-      if (this.#open.has(exchange)) this.#handle(exchange);
-    });
+    if (this.#together !== null) this.#together.push(exchange);
+    else this.#arrive([exchange]);
     return () => this.#aborted(exchange);
+  }
+
+  together(send: () => void): void {
+    this.#together = [];
+    send();
+    this.#arrive(this.#together);
+    this.#together = null;
+  }
+
+  #arrive(exchanges: readonly Open[]): void {
+    this.#travel(() => {
+      for (const exchange of exchanges) if (this.#open.has(exchange)) this.#handle(exchange);
+    });
   }
 
   #handle(open: Open): void {
