@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
+import { oldestCompatibleRelease } from '../../src/common/version.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -109,6 +110,7 @@ it.each([
   { release: '7e5d4c4', job: 'secret' },
   { release: 'd773806', job: 'secret' },
   { release: 'c2391537', job: 'secret' },
+  { release: '09219287', job: 'secret' },
 ])('a data directory of release $release opens completely', { timeout: 120_000 }, async ({ release, job }) => {
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
@@ -124,6 +126,7 @@ it.each([
       // Newer releases may add keys.
       expect(lastingPart(target, JSON.parse(text)), target).toMatchObject(lastingPart(target, response) as object);
     }
+    expect(readFileSync(path.join(node.dataDir, 'oldest-release'), 'utf8').trim()).toBe(oldestCompatibleRelease);
     await untilResultsAreKnown(node, results);
     const dkron = new DkronClient(node);
     const before = await dkron.executions(job);
@@ -135,7 +138,7 @@ it.each([
   }
 });
 
-it.each(['d773806', 'c2391537'])(
+it.each(['d773806', 'c2391537', '09219287'])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {
     timeout: 120_000,

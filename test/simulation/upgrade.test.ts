@@ -1,5 +1,6 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { entryKey } from '../../actors/log/records.ts';
+import { logExtent } from '../../actors/log/recovery/examine.ts';
 import { Prng } from '../../bench/support/prng.ts';
 import { assert } from '../../src/common/assert.ts';
 import { logIndex } from '../../src/common/units.ts';
@@ -246,11 +247,53 @@ describe('entries that a release before the previous one has not applied', () =>
 });
 
 describe('a conversion', () => {
-  it.each([false, true])('continues after a crash at any step (power failure: %s)', (isPowerFailure) => {
+  beforeEach(() => {
     // Each job gets its own step, like the jobs of a large state.
     const usual = { ...conversionLimits };
     Object.assign(conversionLimits, { recordsPerStep: 20 });
-    onTestFinished(() => void Object.assign(conversionLimits, usual));
+    return () => void Object.assign(conversionLimits, usual);
+  });
+
+  it('that outlasts the log shows its progress, while its server answers /health and lets the others launch', () => {
+    const { entries, stores } = recordingOf(2);
+    const cluster = new UpgradedFleet(2, Array(3).fill({ state: stores[2], entries }), { keepsFewEntries: true });
+    const { fleet } = cluster;
+    const slow = fleet.node('s3');
+    cluster.slow.add('s3');
+    cluster.runFor(5_000);
+    const dueTimes = startTicking(cluster);
+    const statusOf = (target: string) => fleet.request(slow, 'GET', target);
+    expect(['/health', '/v1/jobs'].map(statusOf)).toMatchObject([200, 503].map((status) => ({ answer: { status } })));
+    // From now on, the leader only has a majority if the converting server stores the log.
+    const leader = fleet.awaitLeader();
+    crash(fleet.servers.find((server) => server !== leader && server !== slow) ?? null, false);
+    for (let at = 0; at < 150; at += 1) {
+      const job = { name: `job-${at}`, schedule: '@manually', executor: 'simulated' };
+      expect(fleet.request(leader, 'POST', '/v1/jobs', JSON.stringify(job))).toMatchObject({ answer: { status: 201 } });
+    }
+    fleet.simulation.runFor(12_000);
+    expect(logExtent(storeOf(leader, 'log')).compacted).toBeGreaterThan(entries.length);
+    expect(dueTimes.length).toBeGreaterThan(2);
+    // It would win this election if it took part.
+    crash(leader, false);
+    const isConverting = (): boolean => needsConversion(storeOf(slow));
+    expect(isConverting()).toBe(true);
+    while (isConverting()) {
+      expect(fleet.leader()).not.toBe(slow);
+      cluster.runFor(1_000);
+    }
+    cluster.runFor(10_000);
+    expect(readerOf(slow).job('job-149')).toBeDefined();
+    expect(readerOf(slow).meta().origin, 'it has copied no state').not.toBe(readerOf(leader).meta().origin);
+    expect(dueTimes).toEqual([...new Set(dueTimes)]);
+    const progress = slow.node.logLines.flatMap(({ message, fields }) =>
+      message.startsWith('converting') ? Number(fields?.converted) : [],
+    );
+    expect(progress).toEqual(progress.toSorted((a, b) => a - b));
+    expect(new Set(progress).size).toBeGreaterThan(2);
+  });
+
+  it.each([false, true])('continues after a crash at any step (power failure: %s)', (isPowerFailure) => {
     const recording = recordingOf(isPowerFailure ? 1 : 2);
     const [, , state] = recording.stores;
     const expected = expectedTables(state, recording);
@@ -260,7 +303,9 @@ describe('a conversion', () => {
       isInterrupted = false;
       // Before and after the step was flushed.
       for (const delayMs of [0, 3]) {
-        const cluster = new UpgradedFleet(steps + delayMs, [{ state, entries: recording.entries }], true);
+        const cluster = new UpgradedFleet(steps + delayMs, [{ state, entries: recording.entries }], {
+          hasLogOnly: true,
+        });
         const server = cluster.fleet.node('s1');
         afterWrites(
           server,
@@ -287,7 +332,7 @@ describe('a server of the previous release', () => {
     const [early, , late] = stores;
     const ahead = { state: late, entries, isCompacted: true };
     const behind = { state: early, entries: entries.slice(0, new StateReader(early).appliedIndex()) };
-    const cluster = new UpgradedFleet(seed, [ahead, ahead, behind], true);
+    const cluster = new UpgradedFleet(seed, [ahead, ahead, behind], { hasLogOnly: true });
     for (const name of previous) cluster.previous.add(name);
     return cluster;
   }

@@ -134,6 +134,19 @@ describe('paused schedules', needsBrowser, () => {
     });
   });
 
+  it('a skipped run causes no banner', async () => {
+    await create({ name: 'january', schedule: '0 0 0 1 1 *' });
+    await visit('/ui/jobs/january', async (page) => {
+      await page.getByRole('button', { name: 'Skip next run' }).click();
+      await page.getByRole('button', { name: 'Undo skip' }).waitFor();
+      const pauses = page.waitForResponse(/\/v1\/schedule-pauses/);
+      await page.reload();
+      expect(await (await pauses).text()).not.toContain('january');
+      await page.getByText('Skipped: a user').waitFor();
+      expect(await page.getByRole('complementary', { name: 'Paused schedules' }).getByText('january').count()).toBe(0);
+    });
+  });
+
   it('users who are limited to some jobs see the current pauses', async () => {
     await create({ name: 'shop-sync', schedule: '@every 1s' });
     const post = async (path: string, body: object, token = ''): Promise<{ readonly token: string }> => {

@@ -2,10 +2,11 @@ import { expect } from 'vitest';
 import type { LogCommand, SnapshotOpening, SnapshotQuestion } from '../../../actors/log/protocol.ts';
 import { encodeCompacted, encodeHardState, encodeLogEntry, entryKey, logKeys } from '../../../actors/log/records.ts';
 import { definition as stateDefinition } from '../../../actors/state/actor.ts';
+import { StateConversion } from '../../../actors/state/conversion.ts';
 import type { StateCommand } from '../../../actors/state/protocol.ts';
 import { SnapshotSender } from '../../../actors/state/snapshots.ts';
 import { assert } from '../../../src/common/assert.ts';
-import { logIndex, term } from '../../../src/common/units.ts';
+import { logIndex, monoMs, term } from '../../../src/common/units.ts';
 import { hosted } from '../../../src/runtime/actor-host.ts';
 import { type Actor, type Context, localRef } from '../../../src/runtime/types.ts';
 import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
@@ -13,7 +14,7 @@ import { STATE_HASH_FORMAT } from '../../../src/state/machine/state-hash.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Store, StoreName, StoreWrite } from '../../../src/store/port.ts';
 import { SortedBytes } from '../../support/fakes/sorted-bytes.ts';
-import { Fleet } from './fleet.ts';
+import { Fleet, type FleetShape } from './fleet.ts';
 import { type OneNode, onlooker } from './one-node.ts';
 import { recordsOf } from './previous-release.ts';
 import type { Entries } from './replica.ts';
@@ -76,6 +77,11 @@ function previousState(context: Context<StateCommand>, store: Store, replies: st
   };
 }
 
+const withSlowConversion = (context: Context<StateCommand>): Context<StateCommand> => ({
+  ...context,
+  arm: (key, atMs) => context.arm(key, key === StateConversion.timer ? monoMs(atMs + 5_000) : atMs),
+});
+
 /** Servers with the data of an earlier release. They are down until `start` is called. */
 export class UpgradedFleet {
   readonly fleet: Fleet;
@@ -86,18 +92,25 @@ export class UpgradedFleet {
   /** The replies that these servers got when they asked for a snapshot. */
   readonly replies: string[] = [];
 
-  constructor(seed: number, data: readonly LeftData[], hasLogOnly = false) {
+  /** The servers that pause for some seconds before each step of a conversion, as if their state were large. */
+  readonly slow = new Set<string>();
+
+  constructor(seed: number, data: readonly LeftData[], shape: Pick<FleetShape, 'hasLogOnly' | 'keepsFewEntries'> = {}) {
     const state = hosted({
       ...stateDefinition,
       start: (context, config, ports) =>
         this.previous.has(config.nodeName)
           ? previousState(context, ports.store.open('state', 'write'), this.replies)
-          : stateDefinition.start(context, config, ports),
+          : stateDefinition.start(
+              this.slow.has(config.nodeName) ? withSlowConversion(context) : context,
+              config,
+              ports,
+            ),
     } satisfies typeof stateDefinition);
     this.fleet = new Fleet(seed, {
       servers: data.length,
       agents: 0,
-      hasLogOnly,
+      ...shape,
       levelOf: () => this.level,
       adapt: ({ groups, children }) => ({
         groups,

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { oldestCompatibleRelease, version } from '../../../../src/common/version.ts';
 import {
+  checkRoomForConversion,
   DataDirectoryError,
   findUnimportedDkronData,
   hasLegacyOpenPorts,
@@ -58,6 +59,18 @@ describe('the data directory', () => {
     const before = readdirSync(directory);
     expect(() => takeDataDirectory(directory)).toThrow(`requires Carillon 9.10.0 or newer, but this is ${version}`);
     expect(readdirSync(directory)).toEqual(before);
+  });
+
+  it('is not converted if the disk has less room than the state needs, unless it has the current format', () => {
+    mkdirSync(join(directory, 'state'));
+    writeFileSync(join(directory, 'state', 'data.mdb'), Buffer.alloc(3 << 20));
+    storeOldestRelease(directory, '0.6.0');
+    expect(() => checkRoomForConversion(directory, 1 << 20)).toThrow(
+      /needs 3 MiB of free disk space, but only 1 MiB are free: .* The data is unchanged/,
+    );
+    checkRoomForConversion(directory, 3 << 20);
+    storeOldestRelease(directory);
+    checkRoomForConversion(directory, 0);
   });
 
   it('can be opened if the file that names the oldest release is damaged', () => {

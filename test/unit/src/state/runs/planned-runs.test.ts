@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { epoch, jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { CommandResult } from '../../../../../src/state/machine/command-results.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
@@ -120,6 +120,24 @@ describe('a planned run', () => {
     state.adoptRules();
     expect(plan({ id: 'r2' })).toEqual({ type: 'done' });
     expect(planned()).toHaveLength(MANY + 1);
+  });
+
+  it('needs the same reads and writes to be planned, read and cancelled, however many others are planned', () => {
+    const costOf = (id: string): readonly number[] => {
+      state.restart();
+      const { reads, visits } = state.store;
+      const commit = vi.spyOn(state.store, 'commit');
+      expect(plan({ id })).toEqual({ type: 'done' });
+      expect(findPlan(state.reader, a, id)?.result).toBeNull();
+      expect(state.apply({ type: 'cancelPlannedRun', atMs: run().atMs, job: a, id })).toEqual({ type: 'done' });
+      const writes = commit.mock.calls.flatMap(([batch]) => batch).length;
+      commit.mockRestore();
+      return [state.store.reads - reads, state.store.visits - visits, writes];
+    };
+    costOf('warm');
+    const first = costOf('first');
+    storeRuns(20 * MANY);
+    expect(costOf('last')).toEqual(first);
   });
 
   it('is refused for a disabled child job, and cannot start if the child job is disabled later', () => {
