@@ -1,9 +1,9 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { runInSlices } from '../../src/common/time-slices.ts';
-import { type JobName, monoMs, type NodeName, type WallMs, wallMsOf } from '../../src/common/units.ts';
+import { type JobName, monoMs, type NodeName, type Stamp, type WallMs, wallMsOf } from '../../src/common/units.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import { compareTitles, type JobLabel, titleOf } from '../../src/notifications/message-texts.ts';
-import { Outbox, SendRefused } from '../../src/notifications/outbox.ts';
+import { type Delivery, Outbox, SendRefused } from '../../src/notifications/outbox.ts';
 import type { WebhookSource } from '../../src/notifications/outgoing-messages.ts';
 import type { Senders } from '../../src/notifications/senders.ts';
 import { type NotificationSettings, reportsEveryRun } from '../../src/notifications/settings.ts';
@@ -137,18 +137,17 @@ class NotifierActor implements Actor<NotifierCommand> {
     this.#summaries = new SummarySchedule(rules);
     const reads = {
       tables: this.#reader,
-      job: (name: Parameters<StateReader['job']>[0]) => this.#reader.job(name),
+      job: (name: JobName) => this.#reader.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
       latestRuns: (name: JobName) => this.#reader.runs(name, runLimits.executionsPerJob),
-      executions: (job: ExecutionRecord['job'], runStamp: ExecutionRecord['runStamp']) =>
-        this.#reader.executionsOfRun({ job, runStamp }),
+      executions: (job: JobName, runStamp: Stamp) => this.#reader.executionsOfRun({ job, runStamp }),
       output: (record: ExecutionRecord) => this.#reader.output(record),
       untagged: () => this.#reader.untagged() ?? this.#defaultUntagged,
       webhook: (name: string) => this.#reader.get('webhooks', name),
       hasChannelElsewhere: (channel: GeneralChannel) => this.#others.has(channel),
       waitOf: (name: JobName, dueMs: WallMs) => new StoredOutcomes(this.#reader, name, rules, dueMs).waitOf(dueMs),
     };
-    const post = (delivery: Parameters<Outbox['post']>[0]): void => this.#outbox.post(delivery);
+    const post = (delivery: Delivery): void => this.#outbox.post(delivery);
     const webhooks: WebhookSource = {
       find: reads.webhook,
       secretOf: (name) => this.#secretOf(name, nodeName, ports.secretKeys),
@@ -162,7 +161,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     const others = new OtherServers(context, { nodeName, isEncrypted: config.isEncrypted === true });
     this.#others = others;
     const sending = { senders: others.assist(ports.senders), ownSenders: ports.senders, others };
-    this.#core = new NotifierCore({ nodeName, reads, labelOf, compareTitles }, settings);
+    this.#core = new NotifierCore({ reads, labelOf, compareTitles }, settings);
     const settled = (message: DueMessage): void => this.#core.problems.settled(message);
     this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, post, settled }, settings);
     this.#alarms = new Alarms({
@@ -176,7 +175,6 @@ class NotifierActor implements Actor<NotifierCommand> {
       runs: (name) => this.#reader.runs(name),
       openExecutions: (name) => this.#reader.openExecutions(name),
       latestExecutions: (name) => this.#reader.latestExecutions(name, runLimits.executionsPerJob),
-      run: (record) => ({ ...record, id: `${record.stamp}-${record.node}`, output: '', executions: [record] }),
     });
     this.#eachSecond();
     context.ready();
@@ -216,6 +214,10 @@ class NotifierActor implements Actor<NotifierCommand> {
   }
 
   receive(message: NotifierCommand, token: ReplyToken | null): void {
+    const reportDelivery = (failure: string | null): void => {
+      const report: TestReport = { failure };
+      this.#context.enter(() => token !== null && this.#context.reply(token, report));
+    };
     switch (message.type) {
       case 'leadership':
         this.#proposer.leadershipChanged(message);
@@ -266,19 +268,13 @@ class NotifierActor implements Actor<NotifierCommand> {
         });
         return;
       case 'sendForServer':
-        this.#deliveries.sendForServer(message.message, (failure) => {
-          const report: TestReport = { failure };
-          this.#context.enter(() => token !== null && this.#context.reply(token, report));
-        });
+        this.#deliveries.sendForServer(message.message, reportDelivery);
         return;
       case 'listChannels':
         if (token !== null) this.#context.reply(token, channelsIn(this.#settings));
         return;
       case 'sendTest':
-        this.#deliveries.test(message.to, this.#nowMs, (failure) => {
-          const report: TestReport = { failure };
-          this.#context.enter(() => token !== null && this.#context.reply(token, report));
-        });
+        this.#deliveries.test(message.to, this.#nowMs, reportDelivery);
         return;
       default:
         assertNever(message);

@@ -1,7 +1,7 @@
 import { assertNever } from '../../src/common/assert.ts';
-import { jobName, stamp, type WallMs, wallNs } from '../../src/common/units.ts';
+import { executionId, jobName, stamp, type WallMs, wallNsOf } from '../../src/common/units.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
-import type { NotifiedExecution } from '../../src/notifications/notification.ts';
+import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
 import { runNotification } from '../../src/notifications/notifications.ts';
 import { type Delivery, type Message, refuse } from '../../src/notifications/outbox.ts';
 import { createMails, createMessages, type WebhookSource } from '../../src/notifications/outgoing-messages.ts';
@@ -11,6 +11,7 @@ import type { NotificationSettings } from '../../src/notifications/settings.ts';
 import { type Recipient, readRecipient } from '../../src/state/notifications/recipients.ts';
 import type { DueMessage } from './core/combined-messages.ts';
 import type { Effect } from './core/effects.ts';
+import { soleExecution } from './core/executions.ts';
 import { generalChannels, type HandedMessage } from './core/handed-messages.ts';
 import {
   cronitorDelivery,
@@ -85,46 +86,14 @@ export class Deliveries {
 
   /** Sends a test message. Calls `done` once, with null if it was delivered and otherwise with the reason. */
   test(to: string, nowMs: WallMs, done: (failure: string | null) => void): void {
-    const nowNs = wallNs(BigInt(nowMs) * 1_000_000n);
+    const nowNs = wallNsOf(nowMs);
     const node = this.#options.nodeName;
     const ended = { startedAtNs: nowNs, finishedAtNs: nowNs, outcome: 'success', node } as const;
     const [job, runStamp] = [jobName('test'), stamp(nowNs)];
-    const summary = 'is a test of notifications. No action is required';
-    const output = `This ${summary}\n`;
-    const run: NotifiedExecution = {
-      ...ended,
-      id: `${nowNs}-${node}`,
-      job,
-      runStamp,
-      attempt: 1,
-      output,
-      executions: [ended],
-    };
-    const { webhook, preWebhook, cronitorEndpoint } = this.#settings;
+    const output = `This ${testSummary}\n`;
+    const run = soleExecution({ ...ended, id: executionId(runStamp, node), job, runStamp, attempt: 1, output });
     const read = readRecipient(to);
-    const messages: readonly Message[] =
-      to === 'webhook'
-        ? webhookDelivery(run, webhook, this.#options)
-        : to === 'pre_webhook'
-          ? webhookDelivery(run, preWebhook, this.#options)
-          : to === 'cronitor'
-            ? cronitorDelivery(run, cronitorEndpoint, 'complete', this.#options)
-            : read.ok
-              ? createMessages(
-                  read.recipient,
-                  // On-call services only show problems, so the test message is sent as a failure.
-                  {
-                    ...runNotification('success', run),
-                    summary,
-                    headline: () => summary,
-                    isTest: true,
-                    event: isNamed(read.recipient) ? 'failure' : 'success',
-                  },
-                  this.#settings,
-                  { ...this.#options, labelOf: () => ({ title: 'This', times: null }) },
-                )
-              : [];
-    const [message] = messages;
+    const [message] = this.#testMessages(to, read.ok ? read.recipient : null, run);
     if (message === undefined) done(read.ok ? 'it contains no recipient' : read.problem);
     else {
       // The user is waiting for the result. With a separate queue, the test message doesn't have to wait for other
@@ -132,6 +101,20 @@ export class Deliveries {
       const queue = `test ${to}`;
       this.#options.post({ ...message, queue, bytes: sizeOf(''), job, tries: 1, postponedMs: 0, settled: done });
     }
+  }
+
+  #testMessages(to: string, recipient: Recipient | null, run: NotifiedExecution): readonly Message[] {
+    const { webhook, preWebhook, cronitorEndpoint } = this.#settings;
+    if (to === 'webhook') return webhookDelivery(run, webhook, this.#options);
+    if (to === 'pre_webhook') return webhookDelivery(run, preWebhook, this.#options);
+    if (to === 'cronitor') return cronitorDelivery(run, cronitorEndpoint, 'complete', this.#options);
+    if (recipient === null) return [];
+    // On-call services only show problems, so the test message is sent as a failure.
+    const event = recipient.type === 'namedWebhook' ? 'failure' : 'success';
+    const texts = { summary: testSummary, headline: () => testSummary };
+    const notification: Notification = { ...runNotification('success', run), ...texts, event, isTest: true };
+    const context = { ...this.#options, labelOf: () => ({ title: 'This', times: null }) };
+    return createMessages(recipient, notification, this.#settings, context);
   }
 
   /** Makes one attempt to send a message for another server. Calls `done` with null if it was delivered. */
@@ -235,4 +218,4 @@ const noChannels: NotificationSettings = {
   slackTeams: {},
 };
 
-const isNamed = ({ type }: Recipient): boolean => type === 'namedWebhook';
+const testSummary = 'is a test of notifications. No action is required';

@@ -73,15 +73,9 @@ export function sequenceOf(to: string, { job: name, node }: NotifiedExecution, {
   return JSON.stringify(hasOneNode ? [to, name] : [to, name, node]);
 }
 
-/** Returns the subject that Dkron uses. People who have configured a template may have filters for it. */
-const dkronTexts = (
-  run: NotifiedExecution,
-  prefix: string,
-  text: string,
-): { readonly subject: string; readonly text: string } => ({
-  subject: `${prefix}${run.outcome === 'success' ? 'Success' : 'Failed'} ${run.job} execution report`,
-  text,
-});
+/** The subject that Dkron uses. People who have configured a template may have filters for it. */
+const dkronSubject = ({ outcome, job }: NotifiedExecution, prefix: string): string =>
+  `${prefix}${outcome === 'success' ? 'Success' : 'Failed'} ${job} execution report`;
 
 function mailDeliveries(
   run: NotifiedExecution,
@@ -96,7 +90,7 @@ function mailDeliveries(
   const texts =
     payload === ''
       ? mailTexts(notificationOf(run), labelOf(run.job), options)
-      : dkronTexts(run, account.subjectPrefix, fill(payload, run, nodeName));
+      : { subject: dkronSubject(run, account.subjectPrefix), text: fill(payload, run, nodeName) };
   const about = { bytes: sizeOf(texts.text), job: run.job };
   return createMails(ownerEmail, texts, account, senders).map((message) => ({
     ...message,

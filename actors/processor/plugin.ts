@@ -1,6 +1,7 @@
 import type { StringMap } from '../../src/common/string-map.ts';
 import { pluginLimits } from '../../src/executors/plugins/limits.ts';
 import type { PluginRunner, PluginSettings } from '../../src/executors/plugins/types.ts';
+import { isoTime } from '../../src/notifications/notifications.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import type { ProcessedExecution } from './protocol.ts';
@@ -21,8 +22,6 @@ function outputOf(output: Uint8Array): StringMap {
     ? { output: text }
     : { output: text, output_base64: Buffer.from(output).toString('base64') };
 }
-
-const timeOf = (ns: bigint): string => new Date(Number(ns / 1_000_000n)).toISOString();
 
 /**
  * Creates a processor that calls a plugin. The output that the plugin returns replaces the job's output. If the plugin
@@ -48,8 +47,8 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
       reporting_node,
       attempt,
       scheduled_at: new Date(scheduledAtMs).toISOString(),
-      started_at: timeOf(execution.startedAtNs),
-      finished_at: timeOf(execution.finishedAtNs),
+      started_at: isoTime(execution.startedAtNs),
+      finished_at: isoTime(execution.finishedAtNs),
       success,
       ...outputOf(output),
       config: own,

@@ -1,4 +1,4 @@
-import type { JobName, NodeName, WallMs } from '../common/units.ts';
+import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from '../common/units.ts';
 import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { causeOfFailure } from '../state/problems/causes.ts';
 import type { JobAlarm } from '../state/problems/records.ts';
@@ -55,7 +55,7 @@ const atTimeOf =
   (run: NotifiedExecution) =>
   (times: LocalTimes): string => {
     const { startedAtNs, finishedAtNs } = run;
-    const atMs = Number((finishedAtNs === 0n ? startedAtNs : finishedAtNs) / 1_000_000n);
+    const atMs = wallMsOf(finishedAtNs === 0n ? startedAtNs : finishedAtNs);
     return `${triggerOf(run, times)}at ${times.at(atMs)}`;
   };
 
@@ -162,23 +162,18 @@ const sinceHeadline =
 
 export function slowNotification(run: NotifiedExecution, after: string): Notification {
   const [what, duration] = [`has been running on ${run.node}`, `for more than ${after}`];
-  const startMs = Number(run.startedAtNs / 1_000_000n);
-  return notice('slow', run, `${what} ${duration}`, sinceHeadline(what, startMs, duration, run));
+  return notice('slow', run, `${what} ${duration}`, sinceHeadline(what, wallMsOf(run.startedAtNs), duration, run));
 }
 
-/** Reports a run that has used more than `limit`. `used` describes the amount, such as `2,480 MB of memory`. */
-const usageNotification = (
-  event: 'memory' | 'cpu',
-  run: NotifiedExecution,
-  used: string,
-  limit: string,
-): Notification => notice(event, run, `used ${used} on ${run.node}, more than ${limit}`);
+export function memoryNotification(run: NotifiedExecution, usedBytes: number, limit: string): Notification {
+  const megabytes = Math.round(usedBytes / 2 ** 20).toLocaleString('en');
+  return notice('memory', run, `used ${megabytes} MB of memory on ${run.node}, more than ${limit}`);
+}
 
-export const memoryNotification = (run: NotifiedExecution, usedBytes: number, limit: string): Notification =>
-  usageNotification('memory', run, `${Math.round(usedBytes / 2 ** 20).toLocaleString('en')} MB of memory`, limit);
-
-export const cpuNotification = (run: NotifiedExecution, usedMs: number, limit: string): Notification =>
-  usageNotification('cpu', run, `${Math.round(usedMs / 1_000).toLocaleString('en')} s of processor time`, limit);
+export function cpuNotification(run: NotifiedExecution, usedMs: number, limit: string): Notification {
+  const seconds = Math.round(usedMs / 1_000).toLocaleString('en');
+  return notice('cpu', run, `used ${seconds} s of processor time on ${run.node}, more than ${limit}`);
+}
 
 /** Reports a successful run that took less time than `least`. */
 export const fastNotification = (run: NotifiedExecution, took: string, least: string): Notification =>
@@ -225,10 +220,9 @@ export const lateNotification = (
   why: string,
 ): Notification => {
   const summary = `started ${formatDuration(startedAtMs - dueAtMs)} late on ${node}`;
-  const reason = why === '' ? '' : `: ${why}`;
   const headline: Notification['headline'] = (tell) =>
-    `${summary}${tell((times) => `at ${times.at(startedAtMs)}`)}${reason}`;
-  return { ...notice('late', job, `${summary}${reason}`, headline), cause: { key: why, title: why } };
+    withReason(`${summary}${tell((times) => `at ${times.at(startedAtMs)}`)}`, why);
+  return { ...notice('late', job, withReason(summary, why), headline), cause: { key: why, title: why } };
 };
 
 /** Returns the request body for webhooks without a template. `publicUrl` is empty if it isn't configured. */
@@ -264,4 +258,4 @@ export function notificationJson(
   });
 }
 
-const isoTime = (ns: bigint): string => new Date(Number(ns / 1_000_000n)).toISOString();
+export const isoTime = (at: WallNs): string => new Date(wallMsOf(at)).toISOString();

@@ -7,7 +7,7 @@ import {
   wallMsOf,
   wallMsOfInstant,
 } from '../../../src/common/units.ts';
-import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
+import type { Notification } from '../../../src/notifications/notification.ts';
 import { alarmNotification } from '../../../src/notifications/notifications.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
@@ -20,6 +20,7 @@ import { isPause } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunNote } from '../../../src/state/runs/records.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { millisecondsOf, repeatMsOf } from './durations.ts';
+import { idOf, withOutput } from './executions.ts';
 
 /**
  * A new leader reads all jobs to find those with alarms, but only this many per second. That takes a few milliseconds.
@@ -39,7 +40,6 @@ interface AlarmReads extends DelayReads {
   openExecutions(name: JobName): readonly ExecutionRecord[];
   /** Returns the latest executions of a job, newest first. */
   latestExecutions(name: JobName): readonly ExecutionRecord[];
-  run(execution: ExecutionRecord): NotifiedExecution;
   pauses(): readonly SchedulePause[];
   readonly rules: Pick<JobRules, 'next' | 'defaultTimezone' | 'offsetSeconds'>;
 }
@@ -159,13 +159,13 @@ export class Alarms {
       if (!isDue) return;
       const alarm = { ...given, raisedMs: nowMs, explanation: explain() };
       raised.push({
-        ...alarmNotification(name, alarm, execution === undefined ? null : this.#reads.run(execution)),
+        ...alarmNotification(name, alarm, execution === undefined ? null : withOutput(execution, '')),
         alarm,
       });
     };
     if (alarms.slowMs !== null && job.executionsRunning > 0) {
       for (const record of this.#reads.openExecutions(name)) {
-        const [sinceMs, execution] = [wallMsOf(record.startedAtNs), `${record.stamp}-${record.node}`];
+        const [sinceMs, execution] = [wallMsOf(record.startedAtNs), idOf(record)];
         if (nowMs > sinceMs + alarms.slowMs)
           report({ event: 'slow', sinceMs, limit: job.notify?.slowAfter ?? '', execution }, () => '', record);
       }

@@ -1,3 +1,4 @@
+import { executionId } from '../../../src/common/units.ts';
 import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
 import {
   failureNotification,
@@ -5,6 +6,8 @@ import {
   stoppedNotification,
   wasStopped,
 } from '../../../src/notifications/notifications.ts';
+import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { isTrialRun } from '../../../src/state/runs/runs.ts';
 
 /**
  * Whether the end of an execution shows if the job works. Otherwise, it was stopped or replaced, or it had a different
@@ -21,3 +24,18 @@ export function notificationOf(run: NotifiedExecution): Notification {
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export const outputText = (output: Uint8Array): string => decoder.decode(output);
+
+export const idOf = ({ stamp, node }: ExecutionRecord): string => executionId(stamp, node);
+
+/** `executions`: all stored executions of the same run. */
+export const withOutput = (
+  record: ExecutionRecord,
+  output: string,
+  executions: readonly ExecutionRecord[] = [record],
+): NotifiedExecution => ({ ...record, id: idOf(record), executions, output, isTrial: isTrialRun(record) });
+
+/** Completes an execution that isn't read from its record. It counts as the only one of its run. */
+export function soleExecution(known: Omit<NotifiedExecution, 'executions'>): NotifiedExecution {
+  const { node, outcome, startedAtNs, finishedAtNs } = known;
+  return { ...known, executions: [{ node, outcome, startedAtNs, finishedAtNs }] };
+}

@@ -1,8 +1,6 @@
 import { assertNever } from '../../../src/common/assert.ts';
 import {
-  executionId,
   type JobName,
-  type NodeName,
   type Stamp,
   stamp,
   type WallMs,
@@ -49,7 +47,7 @@ import { type Addressee, ownerOf, recipientsFor, splitAddresses } from './addres
 import { CombinedMessages, type DueMessage } from './combined-messages.ts';
 import { millisecondsOf, repeatMsOf } from './durations.ts';
 import type { Effect } from './effects.ts';
-import { concernsJob, notificationOf, outputText } from './executions.ts';
+import { concernsJob, idOf, notificationOf, outputText, soleExecution, withOutput } from './executions.ts';
 import { type GeneralChannel, generalChannels } from './handed-messages.ts';
 import { ProblemMessages } from './problem-messages.ts';
 
@@ -72,7 +70,6 @@ interface NotifierReads {
 }
 
 interface NotifierOptions {
-  readonly nodeName: NodeName;
   /** Returns how emails and chat messages refer to a job. */
   readonly labelOf: (job: JobName) => JobLabel;
   readonly reads: NotifierReads;
@@ -84,26 +81,17 @@ interface NotifierOptions {
 interface Step {
   readonly nowMs: WallMs;
   /**
-   * Whether the event belongs to a problem. People then hear of it from the record of the problem, and only programs are
-   * notified of the event itself.
+   * The ID of the problem to which the event belongs. People then hear of it from the record of the problem, and only
+   * programs are notified of the event itself.
    */
-  readonly hasProblem: boolean;
-  /** The ID of that problem. */
   readonly problem: string | undefined;
   readonly out: Effect[];
 }
 
 function collect(nowMs: WallMs, decide: (step: Step) => void, problem?: string): readonly Effect[] {
   const out: Effect[] = [];
-  decide({ nowMs, hasProblem: problem !== undefined, problem, out });
+  decide({ nowMs, problem, out });
   return out;
-}
-
-interface LateStart {
-  readonly job: JobName;
-  readonly node: NodeName;
-  readonly dueAtMs: WallMs;
-  readonly startedAtMs: WallMs;
 }
 
 type Ended = Extract<Change, { type: 'executionEnded' }>;
@@ -247,8 +235,7 @@ export class NotifierCore {
   }
 
   #runOf(record: ExecutionRecord, executions: readonly ExecutionRecord[]): NotifiedExecution {
-    const output = outputText(this.#options.reads.output(record));
-    return { ...record, id: idOf(record), executions, output, isTrial: isTrialRun(record) };
+    return withOutput(record, outputText(this.#options.reads.output(record)), executions);
   }
 
   /** Returns the execution that has made a run succeed. Null if it is no longer stored. */
@@ -271,51 +258,32 @@ export class NotifierCore {
     const { event } = notification;
     const job = this.#job(notification.job);
     if (job === undefined) return;
-    // Those who get an all-clear don't need a second message about the same success.
-    const awaiting =
-      step.hasProblem && event === 'success' ? recipientsFor(job, 'recovery').map((one) => JSON.stringify(one)) : [];
     for (const recipient of recipientsFor(job, event)) {
-      const hasProblem =
-        event === 'success'
-          ? awaiting.includes(JSON.stringify(recipient))
-          : step.hasProblem && problemEvents.has(event);
-      this.#postTo({ ...step, hasProblem }, recipient, notification);
+      const isTold = step.problem !== undefined && hearsFromProblem(job, recipient, event);
+      this.#postTo(step, recipient, notification, isTold);
     }
   }
 
   #opened(step: Step, change: Opened): void {
-    const { job, id, runStamp, node, scheduledAtMs, assignedAtNs, attempt } = change.start;
-    const [stored] = change.start.cause === 'manual' ? this.#options.reads.executions(job, runStamp) : [];
+    const { job, id, runStamp, node, scheduledAtMs, assignedAtNs, attempt, cause } = change.start;
     if (change.isMoved !== true) {
-      const begun = { startedAtNs: assignedAtNs, finishedAtNs: wallNs(0n), outcome: 'running', node } as const;
-      const { cause } = change.start;
+      const [stored] = cause === 'manual' ? this.#options.reads.executions(job, runStamp) : [];
       const isTrial = stored !== undefined && isTrialRun(stored);
       const startedBy = stored?.startedBy;
       const start = { cause, scheduledAtMs, isTrial, ...(startedBy === undefined ? {} : { startedBy }) };
-      const run: NotifiedExecution = {
-        id,
-        job,
-        runStamp,
-        attempt,
-        output: '',
-        ...start,
-        ...begun,
-        executions: [begun],
-      };
+      const begun = { startedAtNs: assignedAtNs, finishedAtNs: wallNs(0n), outcome: 'running', node } as const;
+      const run = soleExecution({ id, job, runStamp, attempt, output: '', ...start, ...begun });
       step.out.push({ type: 'executionBegan', run });
       this.#handOver(step, run, '', isTrial ? ['pre-webhook-endpoint'] : ['pre-webhook-endpoint', 'cronitor-endpoint']);
       const isReported = change.isReported === true && attempt === 1 && this.#isFirst('start', runStamp);
       if (isReported && !isTrial) this.#notify(step, runNotification('start', run));
     }
-    if (isLateStart(change) && this.#isFirstStart(change) && this.#isFirst('late', runStamp))
-      this.#reportLate(step, { job, node, dueAtMs: scheduledAtMs, startedAtMs: wallMsOf(assignedAtNs) });
-  }
-
-  #reportLate(step: Step, { job, node, ...times }: LateStart): void {
-    const { reads } = this.#options;
-    const pool = reads.job(job)?.pool ?? '';
-    const why = describeDelay(reads.waitOf(job, times.dueAtMs), pool, node);
-    this.#notify(step, lateNotification(job, node, times, why));
+    if (isLateStart(change) && this.#isFirstStart(change) && this.#isFirst('late', runStamp)) {
+      const { reads } = this.#options;
+      const why = describeDelay(reads.waitOf(job, scheduledAtMs), reads.job(job)?.pool ?? '', node);
+      const times = { dueAtMs: scheduledAtMs, startedAtMs: wallMsOf(assignedAtNs) };
+      this.#notify(step, lateNotification(job, node, times, why));
+    }
   }
 
   /** Whether the job has not started on another node before. During a rollout, the other nodes always start later. */
@@ -341,13 +309,7 @@ export class NotifierCore {
   }
 
   #endedAfterDeletion(step: Step, { execution, output, result }: DroppedEnd): void {
-    const run: NotifiedExecution = {
-      ...execution,
-      id: idOf(execution),
-      executions: [execution],
-      output: outputText(output),
-      isTrial: isTrialRun(execution),
-    };
+    const run = withOutput(execution, outputText(output));
     if (run.outcome !== 'success' || this.#gone?.runStamp !== run.runStamp) this.#gone = run;
     this.#checkUsage(step, run);
     this.#reportEnd(step, run);
@@ -495,7 +457,7 @@ export class NotifierCore {
       const { nowMs } = step;
       const lastMs = this.#reportedFailures.get(run.job) ?? Number.NEGATIVE_INFINITY;
       const isRepeated = row === null ? wasBroken : !row.isFirst;
-      if (isRepeated && !(nowMs - lastMs >= repeatMsOf(repeat ?? ''))) return;
+      if (isRepeated && !(nowMs - lastMs >= repeatMsOf(repeat))) return;
       this.#reportedFailures.set(run.job, nowMs);
     }
     this.#notify(step, failureNotification(run));
@@ -540,10 +502,10 @@ export class NotifierCore {
     return isFirst;
   }
 
-  /** Sends a notification to a recipient. Messages to people are combined. */
-  #postTo(step: Step, recipient: Recipient, notification: Notification): void {
+  /** Sends a notification to a recipient. Messages to people are combined, unless a problem tells them (`isTold`). */
+  #postTo(step: Step, recipient: Recipient, notification: Notification, isTold = step.problem !== undefined): void {
     const combine = (to: Recipient): void => {
-      if (!step.hasProblem) step.out.push(...this.#notifyPeople(this.#combined.add(to, notification, step.nowMs)));
+      if (!isTold) step.out.push(...this.#notifyPeople(this.#combined.add(to, notification, step.nowMs)));
     };
     if (recipient.type === 'mail') {
       const { valid, invalid } = splitAddresses(recipient.to);
@@ -575,8 +537,6 @@ export class NotifierCore {
 
 const hasChannel = (settings: NotificationSettings, channel: GeneralChannel): boolean =>
   (settings[generalChannels[channel]] || null) !== null;
-
-const idOf = ({ stamp, node }: ExecutionRecord): string => executionId(stamp, node);
 
 /** Deletes the oldest entry if there are too many. */
 function forgetOldest(recent: Set<string> | Map<string, unknown>): void {
@@ -628,18 +588,20 @@ const problemEvents: ReadonlySet<string> = new Set([
   'deadline',
 ]);
 
+/** Those who get an all-clear don't need a second message about the same success. */
+const hearsFromProblem = (job: Addressee, recipient: Recipient, event: Notification['event']): boolean =>
+  event === 'success'
+    ? recipientsFor(job, 'recovery').some((one) => JSON.stringify(one) === JSON.stringify(recipient))
+    : problemEvents.has(event);
+
 /**
  * Returns an execution that is no longer stored, because its job was deleted. For ephemeral jobs, the change contains its
  * output.
  */
 function goneRun(change: Ended): NotifiedExecution {
   const { output, measured } = change.ephemeral ?? {};
-  return {
-    ...change,
-    output: output === undefined ? '' : outputText(output),
-    executions: [change],
-    ...(measured === undefined ? {} : { measured }),
-  };
+  const text = output === undefined ? '' : outputText(output);
+  return soleExecution({ ...change, output: text, ...(measured === undefined ? {} : { measured }) });
 }
 
 /** Moves the entry of a renamed job. */

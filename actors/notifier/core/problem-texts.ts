@@ -1,4 +1,14 @@
-import { type JobName, nodeOf, type WallMs, wallMs, wallNs, wallNsOf } from '../../../src/common/units.ts';
+import {
+  type ExecutionId,
+  type JobName,
+  nodeOf,
+  type Stamp,
+  stamp,
+  type WallMs,
+  wallMs,
+  wallNs,
+  wallNsOf,
+} from '../../../src/common/units.ts';
 import { headlineOf, type JobLabel } from '../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
 import {
@@ -9,19 +19,21 @@ import {
   runNotification,
   withPause,
 } from '../../../src/notifications/notifications.ts';
-import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { describeDelay, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
-import { type BlockedJob, findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
+import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, JobAlarm, Problem, RunEvidence } from '../../../src/state/problems/records.ts';
+import type { LateStartCause } from '../../../src/state/runs/records.ts';
 import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
+import { soleExecution } from './executions.ts';
 import { type JobNews, LISTED_JOBS, listOf, listVerbs, sortedByTitle, verbOf } from './job-lists.ts';
 
 export interface TextSources {
   job(name: JobName): JobRecord | undefined;
   /** Reads an execution with its output. Without an ID, the one that explains the result of the run. */
-  run(job: JobName, runStamp: RunEvidence['run']['runStamp'], id?: string): NotifiedExecution | null;
+  run(job: JobName, runStamp: Stamp, id?: string): NotifiedExecution | null;
   labelOf(job: JobName): JobLabel;
   compareTitles(a: string, b: string): number;
 }
@@ -39,15 +51,8 @@ export type Sequel = 'first' | 'more' | 'again' | 'relapse';
 function runOfEvidence(job: JobName, { run, node, attempt, startedMs, error, line }: RunEvidence): NotifiedExecution {
   const outcome = run.state === 'lost' ? 'lost' : 'failed';
   const ended = { node, outcome, startedAtNs: wallNsOf(startedMs), finishedAtNs: wallNsOf(run.atMs) } as const;
-  return {
-    ...ended,
-    id: run.execution,
-    job,
-    runStamp: run.runStamp,
-    attempt,
-    output: `${error}\n${line}`,
-    executions: [ended],
-  };
+  const { execution: id, runStamp } = run;
+  return soleExecution({ ...ended, id, job, runStamp, attempt, output: `${error}\n${line}` });
 }
 
 /** Returns the message about one job. `isAlone`: whether it is sent by itself, so that it needs the output. */
@@ -65,13 +70,7 @@ function notificationOf(
   }
   const { state, runStamp, execution, dueMs, atMs } = latest.run;
   if (state === 'late') {
-    const why = kindOf(problem.cause) === 'late' ? '' : titleOfProblem(problem, null);
-    return lateNotification(
-      name,
-      latest.node,
-      { dueAtMs: dueMs, startedAtMs: atMs },
-      lateReasonOf(problem, latest) || why,
-    );
+    return lateNotification(name, latest.node, { dueAtMs: dueMs, startedAtMs: atMs }, lateReasonOf(problem, latest));
   }
   if (latest.reason !== null) {
     const fromMs = misses === latest.run.count ? dueMs : wallMs(Math.min(sinceMs, dueMs));
@@ -84,26 +83,26 @@ function notificationOf(
   return job !== undefined && isPausedByFailures(job) ? withPause(failure, job.failuresInRow) : failure;
 }
 
-function lateReasonOf({ cause: { code, values } }: Problem, { node }: RunEvidence): string {
-  if (code === 'no_server') return 'no server was available in time';
-  if (code === 'full_pool') return `the pool ${values[0]} was full`;
-  if (code === 'busy_node') return `${node} was busy or not available`;
-  if (code === 'awaited_node') return `${node} was not available`;
-  return code === 'earlier_runs' ? 'earlier runs were still active' : '';
+/** What the runs of a problem with this cause have waited for. */
+const waitsByCause: Partial<Record<Problem['cause']['code'], LateStartCause>> = {
+  no_server: 'launch',
+  full_pool: 'pool',
+  busy_node: 'node',
+  awaited_node: 'nodes',
+  earlier_runs: 'queue',
+};
+
+function lateReasonOf(problem: Problem, { node }: RunEvidence): string {
+  const { cause } = problem;
+  const wait = waitsByCause[cause.code];
+  if (wait !== undefined) return describeDelay(wait, cause.values[0] ?? '', node);
+  return kindOf(cause) === 'late' ? '' : titleOfProblem(problem, null);
 }
 
 function slowRun(job: JobName, { execution, sinceMs }: JobAlarm): NotifiedExecution {
-  const node = nodeOf(execution as Parameters<typeof nodeOf>[0]);
+  const node = nodeOf(execution as ExecutionId);
   const begun = { node, outcome: 'running', startedAtNs: wallNsOf(sinceMs), finishedAtNs: wallNs(0n) } as const;
-  return {
-    ...begun,
-    id: execution,
-    job,
-    runStamp: 0n as NotifiedExecution['runStamp'],
-    attempt: 1,
-    output: '',
-    executions: [begun],
-  };
+  return soleExecution({ ...begun, id: execution, job, runStamp: stamp(0n), attempt: 1, output: '' });
 }
 
 const countJobs = (count: number, adjective = ''): string => `${count} ${adjective}${count === 1 ? 'job' : 'jobs'}`;
@@ -127,15 +126,7 @@ export function writeNews(
   );
   const hints = [
     ...(times === null ? [] : describeTimes(problem, items, sequel, times)),
-    ...(isOver ? [] : describeRecovered(items)),
-    ...describeBlocked(
-      isOver
-        ? []
-        : findBlockedJobs(
-            sources,
-            items.map(({ affected }) => affected),
-          ),
-    ),
+    ...(isOver ? [] : [...describeRecovered(items), ...describeBlocked(sources, items)]),
     ...[...runbooks].slice(0, LISTED_RUNBOOKS).map((runbook) => `Runbook: ${runbook}`),
   ];
   const whole = { ...message, problems: [problem.id], ...(hints.length === 0 ? {} : { hint: hints.join('\n') }) };
@@ -176,7 +167,9 @@ function describeRecovered(items: readonly NewsItem[]): readonly string[] {
   return [items.length === 1 ? 'It has succeeded since.' : `These jobs have succeeded since: ${listNames(jobs)}.`];
 }
 
-function describeBlocked(blocked: readonly BlockedJob[]): readonly string[] {
+function describeBlocked(sources: TextSources, items: readonly NewsItem[]): readonly string[] {
+  const jobs = items.map(({ affected }) => affected);
+  const blocked = findBlockedJobs(sources, jobs);
   const [first] = blocked;
   if (first === undefined) return [];
   if (blocked.length === 1) return [`${first.job} will not start until ${first.after} succeeds.`];
@@ -203,14 +196,11 @@ function writeList(sources: TextSources, problem: Problem, items: readonly NewsI
 }
 
 /** The verb already says that the jobs started late. */
-const lateCauseOf = ({ cause: { code, values } }: Problem, title: string): string =>
-  code === 'full_pool'
-    ? `the pool ${values[0]} was full`
-    : code === 'busy_node'
-      ? `${values[0]} was busy or not available`
-      : code === 'awaited_node'
-        ? 'no node was available'
-        : title;
+function lateCauseOf({ cause: { code, values } }: Problem, title: string): string {
+  const [name = ''] = values;
+  if (code === 'full_pool' || code === 'busy_node') return describeDelay(waitsByCause[code] ?? null, name, name);
+  return code === 'awaited_node' ? 'no node was available' : title;
+}
 
 /** Returns the message that these jobs have recovered. The problem may still affect jobs of other recipients. */
 export function writeAllClear(

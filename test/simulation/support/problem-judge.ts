@@ -109,7 +109,7 @@ class ProblemJudge {
     };
     const labelOf = (title: string) => ({ title, times: null });
     const settings = { mail: null, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
-    return new NotifierCore({ nodeName: nodeName('judge'), reads, labelOf, compareTitles: () => 0 }, settings);
+    return new NotifierCore({ reads, labelOf, compareTitles: () => 0 }, settings);
   }
 
   #count(what: ProblemCase): void {

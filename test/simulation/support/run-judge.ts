@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { localRules } from '../../../actors/local-rules.ts';
 import { NotifierCore } from '../../../actors/notifier/core/notifier.ts';
-import { executionId, type JobName, nodeName, type Stamp, wallMs } from '../../../src/common/units.ts';
+import { executionId, type JobName, type Stamp, wallMs } from '../../../src/common/units.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
@@ -88,7 +88,7 @@ function createNotifier(reader: StateReader): NotifierCore {
   };
   const labelOf = (title: string) => ({ title, times: null });
   const settings = { mail: null, preWebhook: null, webhook: null, cronitorEndpoint: '', slackTeams: {} };
-  return new NotifierCore({ nodeName: nodeName('judge'), reads, labelOf, compareTitles: () => 0 }, settings);
+  return new NotifierCore({ reads, labelOf, compareTitles: () => 0 }, settings);
 }
 
 function runStampOf(change: Change): Stamp | undefined {

@@ -10,7 +10,6 @@ import { newSecretsKey, SecretKeys } from '../../../../src/security/secret-keys.
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { type Change, limits as changesLimits, isTroubleChange } from '../../../../src/state/machine/changes.ts';
 import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
-import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -460,12 +459,8 @@ describe('the notifier', () => {
   });
 
   it('reports a slow run and a job without a recent success only once', () => {
-    const run = (record: ExecutionRecord) => ({ ...record, id: 'x', output: '', executions: [] });
     const { reader } = state;
-    const alarms = new Alarms({
-      run,
-      ...alarmReads(reader),
-    });
+    const alarms = new Alarms(alarmReads(reader));
     const alarmsAfter = (minutes: number) =>
       alarms.check(wallMs(startMs + minutes * 60_000)).map(({ job, summary }) => `${job} ${summary}`);
     const startMs = state.nowMs;
@@ -562,10 +557,7 @@ describe('the notifier', () => {
     const notify = { on: ['missed'], to: ['mail:a@b.c'], overdueAfter: '1h' } as const;
     state.setJob('backup', { notify });
     const { reader } = state;
-    const alarms = new Alarms({
-      run: () => Promise.reject(new Error()) as never,
-      ...alarmReads(reader),
-    });
+    const alarms = new Alarms(alarmReads(reader));
     alarms.begin();
     const startMs = state.nowMs;
     const afterHours = (hours: number) => alarms.check(wallMs(startMs + hours * 3_600_000)).length;
@@ -600,7 +592,6 @@ describe('the notifier', () => {
         raisedAlarms: () => [],
         openExecutions: () => [],
         latestExecutions: () => [],
-        run: () => Promise.reject(new Error()) as never,
       };
       const pauses = () => reader.list('schedulePauses');
       const alarms = new Alarms({ ...none, pauses, notes: () => [], rules: testRules, job: () => job });

@@ -16,10 +16,7 @@ const nightly = { schedule: '0 0 2 * * *', timezone: 'UTC' };
 beforeEach(() => {
   state = new StateHarness();
   const { reader } = state;
-  alarms = new Alarms({
-    run: () => Promise.reject(new Error()) as never,
-    ...alarmReads(reader),
-  });
+  alarms = new Alarms(alarmReads(reader));
   alarms.begin();
   state.nowMs = atHour(-23);
 });
