@@ -1,5 +1,4 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { instantOfMs } from '../../../src/common/units.ts';
 import {
   count,
   listOf,
@@ -10,10 +9,10 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { AuditReads } from '../../../src/state/access/access.ts';
 import type { AuditRecord } from '../../../src/state/access/records.ts';
 import { runListLimits } from '../runs/limits.ts';
+import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { bulkChangeIn, type Matcher, matcherOf } from './search-words.ts';
@@ -40,7 +39,7 @@ const auditEntry = objectOf({
 });
 
 const auditJson = ({ atMs, ...entry }: AuditRecord): ValueOf<typeof auditEntry> => ({
-  at: formatInstant(instantOfMs(atMs)),
+  at: timeOf(atMs),
   ...entry,
 });
 

@@ -10,7 +10,6 @@ import {
 } from '../../../src/common/units.ts';
 import { decompressGzip, InputError, isGzip, utf8Of } from '../../../src/encoding/input-text.ts';
 import { oneOf, text } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import {
   type BackupHeader,
@@ -33,6 +32,7 @@ import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { local } from '../access/authentication.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';
+import { timeOf } from '../server/answers.ts';
 import { answered, fileContent, writeCodes } from '../server/documentation.ts';
 import type { ApiErrorCode } from '../server/errors.ts';
 import { sendChunks } from '../server/long-answers.ts';
@@ -92,7 +92,7 @@ const backup = route('GET /v1/backup', {
       source.close();
       if (cutOff !== null) warn('a backup was interrupted', { reason: cutOff });
     };
-    const head = { status: 200, headers: headersOf(node, formatInstant(instantOfMs(createdAtMs))) };
+    const head = { status: 200, headers: headersOf(node, timeOf(createdAtMs)) };
     // A backup contains the commands and outputs of all jobs, so the audit log shows who has received one.
     const by = { who: caller?.name ?? local.name, from: call.address, atMs: createdAtMs };
     const signed = writes.onBehalfOf(by, () => undefined);

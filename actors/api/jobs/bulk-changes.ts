@@ -1,4 +1,4 @@
-import { instantOfMs, type JobName, jobName } from '../../../src/common/units.ts';
+import { type JobName, jobName } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -13,7 +13,6 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { Role } from '../../../src/state/access/records.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import {
@@ -29,6 +28,7 @@ import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
+import { timeOf } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
@@ -92,7 +92,7 @@ export function changeJson(change: BulkChange): ValueOf<typeof changeSchema> {
     jobs: describeBulkChange(change),
     ...(named === 0 ? { selector: selectorJson(selector) } : {}),
     ...(names.length > 0 && names.length <= jobLimits.keptBulkChangeNames ? { names } : {}),
-    at: formatInstant(instantOfMs(by.atMs)),
+    at: timeOf(by.atMs),
     by: by.who,
     complete: isComplete,
     changed,

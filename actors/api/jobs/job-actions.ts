@@ -1,6 +1,5 @@
-import { executionId, instantOfMs, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
+import { executionId, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import { listOf, objectOf, oneOf, optional, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -9,6 +8,7 @@ import type { RunResult } from '../../../src/state/runs/records.ts';
 import { isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
+import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
 import { changedKeys, changesOf } from './job-changes.ts';
@@ -51,7 +51,7 @@ const listActions = route('GET /v1/jobs/:job/actions', {
       .filter(({ atMs }) => atMs >= sinceMs)
       .sort((a, b) => b.atMs - a.atMs)
       .slice(0, limits.listedJobActions)
-      .map(({ atMs, ...action }) => ({ at: formatInstant(instantOfMs(atMs)), ...action }));
+      .map(({ atMs, ...action }) => ({ at: timeOf(atMs), ...action }));
   },
 });
 

@@ -1,11 +1,11 @@
-import { instantOfMs, jobName } from '../../../src/common/units.ts';
+import { jobName } from '../../../src/common/units.ts';
 import { listOf, objectOf, text, time } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { childrenOf } from '../../../src/state/jobs/apply-rename.ts';
 import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import { isListed } from '../access/authentication.ts';
+import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -69,7 +69,7 @@ const listFormerNames = route('GET /v1/former-names', {
     state.list('formerNames').flatMap(({ name, atMs, by }) => {
       const job = currentName(state, name);
       const isShown = isListed(caller, job) && state.job(job) !== undefined;
-      return isShown ? [{ name, job, at: formatInstant(instantOfMs(atMs)), by }] : [];
+      return isShown ? [{ name, job, at: timeOf(atMs), by }] : [];
     }),
 });
 

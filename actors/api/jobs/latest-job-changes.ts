@@ -1,9 +1,9 @@
-import { instantOfMs, type JobName, jobName } from '../../../src/common/units.ts';
+import { type JobName, jobName } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, oneOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { AuditRecord } from '../../../src/state/access/records.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import { isListed } from '../access/authentication.ts';
+import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { changedKeys, changeOfRequest, type ShownChange } from './job-changes.ts';
@@ -61,7 +61,7 @@ function changeJson(job: JobName, change: ShownChange, { atMs, who }: AuditRecor
   return {
     job,
     id: String(id),
-    at: formatInstant(instantOfMs(atMs)),
+    at: timeOf(atMs),
     who,
     type,
     settings: type === 'changed' && before !== null && after !== null ? changedKeys(change) : [],

@@ -1,7 +1,6 @@
-import { instantOfMs } from '../../../src/common/units.ts';
 import { named, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { Cordon } from '../../../src/state/nodes/records.ts';
+import { timeOf } from '../server/answers.ts';
 
 export const cordonSchema = named(
   'Cordon',
@@ -11,5 +10,5 @@ export const cordonSchema = named(
 export const cordonJson = ({ node, by, sinceMs }: Cordon): ValueOf<typeof cordonSchema> => ({
   node,
   by,
-  since: formatInstant(instantOfMs(sinceMs)),
+  since: timeOf(sinceMs),
 });

@@ -1,4 +1,4 @@
-import { type ExecutionId, wallMsOf } from '../../../src/common/units.ts';
+import type { ExecutionId } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -16,6 +16,7 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { changedSettings, changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
 import { recentExecutions } from '../runs/execution-json.ts';
 import { recentExecution } from '../runs/execution-schemas.ts';
+import { startOf } from '../runs/execution-texts.ts';
 import { findExecution } from '../runs/executions.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
@@ -80,8 +81,6 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
 
 const lastGood = (state: StateReads, run: ExecutionRecord): ExecutionRecord | undefined =>
   state.executions(run.job).findLast(({ outcome, stamp }) => outcome === 'success' && stamp < run.stamp);
-
-const startOf = ({ startedAtNs }: ExecutionRecord): number => wallMsOf(startedAtNs);
 
 /** The settings of the job when the execution started. */
 const versionAt = (changes: readonly ShownChange[], run: ExecutionRecord): ShownChange['after'] | undefined =>

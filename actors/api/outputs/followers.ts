@@ -346,17 +346,15 @@ export class OutputFollowers extends ExecutionWatchers<OutputFollower> {
   }
 }
 
-/** The output of an execution that has ended. Null if it is no longer stored. */
-export function storedOutput(state: StateReads, job: JobName, id: ExecutionId): StoredOutput | null {
+/** The output of an execution, and its record. Null if it is running, or no longer stored. */
+export function storedOutput(
+  state: StateReads,
+  job: JobName,
+  id: ExecutionId,
+): (StoredOutput & { readonly execution: ExecutionRecord }) | null {
   const execution = state.execution(job, id);
-  return execution === undefined ? null : storedOutputOf(state, execution);
-}
-
-/** Null if the execution is running. */
-export function storedOutputOf(state: StateReads, execution: ExecutionRecord): StoredOutput | null {
+  if (execution === undefined || execution.outcome === 'running') return null;
   const { droppedBytes, outcome, finishedAtNs } = execution;
-  if (outcome === 'running') return null;
-  const endedAtMs = wallMsOf(finishedAtNs);
-  const marks = marksOf(execution);
-  return { output: state.output(execution), droppedBytes, hasErrorLine: outcome !== 'success', marks, endedAtMs };
+  const times = { marks: marksOf(execution), endedAtMs: wallMsOf(finishedAtNs) };
+  return { execution, output: state.output(execution), droppedBytes, hasErrorLine: outcome !== 'success', ...times };
 }

@@ -4,8 +4,9 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { type OutputEnd, OutputLines } from '../../../src/state/outputs/output-lines.ts';
 import { encodeText, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { keepRecent } from '../server/caches.ts';
 import type { Clock } from '../server/clock.ts';
-import { errorBytesOf, storedOutputOf } from './followers.ts';
+import { errorBytesOf, storedOutput } from './followers.ts';
 import type { OutputSnapshots } from './output-snapshots.ts';
 
 const limits = {
@@ -54,15 +55,14 @@ type Done = (lines: OutputLines | null) => void;
  * is running.
  */
 export function storedEnd(state: StateReads, job: JobName, id: ExecutionId): OutputEnd | null {
-  const execution = state.execution(job, id);
-  const stored = execution === undefined ? null : storedOutputOf(state, execution);
+  const stored = storedOutput(state, job, id);
   if (stored === null) return null;
   const { droppedBytes, output, marks } = stored;
-  const droppedLines = execution?.droppedLines ?? null;
+  const { droppedLines = null, measured } = stored.execution;
   const bytes = output.subarray(errorBytesOf(stored));
   // If the start of the response body was dropped, the headers of the HTTP request and its response are left out too.
   if (droppedBytes > 0) return { bytes, droppedBytes, droppedLines, marks };
-  return behindExchange(execution?.measured?.exchange ?? '', { bytes, droppedBytes, droppedLines: 0, marks });
+  return behindExchange(measured?.exchange ?? '', { bytes, droppedBytes, droppedLines: 0, marks });
 }
 
 /** Caches outputs that clients page through, so that their lines are counted only once. */
@@ -131,12 +131,7 @@ export class OpenOutputs {
   }
 
   #keep(id: ExecutionId, opened: Opened): void {
-    this.#opened.delete(id);
-    this.#opened.set(id, opened);
-    for (const oldest of this.#opened.keys()) {
-      if (this.#opened.size <= limits.openOutputs) break;
-      this.#opened.delete(oldest);
-    }
+    keepRecent(this.#opened, id, opened, limits.openOutputs);
     this.#cancelClosing();
     this.#cancelClosing = this.#sources.after(limits.openOutputMs, () => this.#opened.clear());
   }

@@ -10,6 +10,7 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
+import { endStates } from '../../../src/state/runs/run-results.ts';
 
 export const droppedBytes = {
   ...count,
@@ -76,7 +77,7 @@ export const foundOutputs = objectOf({
       owner: text,
       execution: text,
       started_at: time,
-      state: { type: 'string', enum: ['succeeded', 'failed', 'lost'] },
+      state: { type: 'string', enum: endStates },
       lines: { ...count, description: 'Number of lines that contain the text.' },
       line: { ...count, description: 'Number of the first line that contains the text.' },
       text: { ...text, description: 'The first line that contains the text, shortened if it is long.' },

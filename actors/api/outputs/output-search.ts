@@ -12,12 +12,12 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import { instant, integer, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { textPattern } from '../../../src/state/outputs/output-lines.ts';
 import { type Caller, isListed } from '../access/authentication.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import { stateOf } from '../runs/execution-texts.ts';
 import { runListLimits } from '../runs/limits.ts';
+import { timeOfNs } from '../server/answers.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type QueryValues, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
@@ -109,8 +109,6 @@ export const outputSearchRoutes = [findInOutputs];
 
 const stampAt = ([seconds, nanos]: Instant): Stamp => stamp(BigInt(seconds) * 1_000_000_000n + BigInt(nanos));
 
-const timeOf = (at: bigint): string => formatInstant(instantOfNs(wallNs(at)));
-
 const outputsJson = (
   { found, searched, reached }: FoundOutputs,
   ownerOf: (job: string) => string,
@@ -119,12 +117,12 @@ const outputsJson = (
     job: execution.job,
     owner: ownerOf(execution.job),
     execution: executionId(execution.stamp, execution.node),
-    started_at: timeOf(execution.startedAtNs),
+    started_at: timeOfNs(execution.startedAtNs),
     state: stateOf(execution),
     lines,
     line,
     text,
   })),
   searched,
-  reached: reached === null ? null : timeOf(reached),
+  reached: reached === null ? null : timeOfNs(wallNs(reached)),
 });

@@ -1,7 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { instantOfMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
@@ -10,6 +9,7 @@ import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-tim
 import { mayAccessJob } from '../access/authentication.ts';
 import { canSelect, limitSelector, maySelect, withVisibleNames } from '../jobs/job-selection.ts';
 import { forecastLimits } from '../schedules/limits.ts';
+import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -161,7 +161,7 @@ const skipNextRun = route('POST /v1/jobs/:job/skip', {
     const { name } = job;
     const dueMs = nextDueMs(services.rules, job, services.nowMs());
     if (dueMs === null) return refuse(noNextRun);
-    const at = formatInstant(instantOfMs(dueMs));
+    const at = timeOf(dueMs);
     return propose(services.writes, { type: 'skipNextRun', name, isSkipped: true }, () => ({ name, at }));
   },
 });

@@ -1,6 +1,5 @@
-import { instantOfNs, type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import { type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
@@ -12,7 +11,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Activity } from '../runs/activity.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
-import { timeOf, timeOrNull } from '../server/answers.ts';
+import { timeOf, timeOfNs, timeOrNull } from '../server/answers.ts';
 import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
 import type { causeSchema, ProblemState, ShownProblem } from './problem-schemas.ts';
 
@@ -113,7 +112,7 @@ function runDetails(
   const successMs = lastSuccess === null ? sinceMs : wallMsOfInstant(lastSuccess);
   const change = lastSuccess && state.jobChanges(job).find(({ by }) => by.atMs > successMs && by.atMs < startedMs);
   return {
-    at: formatInstant(instantOfNs(evidence.finishedAtNs)),
+    at: timeOfNs(evidence.finishedAtNs),
     execution,
     node,
     attempt,

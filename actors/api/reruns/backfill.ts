@@ -32,6 +32,7 @@ import type { DueOutcome } from '../../../src/state/runs/records.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';
 import { givenParams, inputOf } from '../runs/run-input.ts';
+import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { localTime } from '../server/query.ts';
 import { reject } from '../server/refusals.ts';
@@ -197,23 +198,17 @@ function statesOf(
   for (const { instant } of dueTimes) {
     const at = wallMsOfInstant(instant);
     const result = outcomes.isRepeated(at) ? 'succeeded' : outcomes.of(at)?.kind;
-    if (result !== undefined) states.set(at, backfillStates[result]);
+    if (result !== undefined) states.set(at, backfillState(result));
   }
   for (const { scheduledAtMs } of state.openRuns(name)) states.set(scheduledAtMs, 'running');
   return states;
 }
 
 /** Runs that failed on some of their nodes count as failed, because a backfill repeats them. */
-const backfillStates: Readonly<Record<DueOutcome, State>> = {
-  succeeded: 'succeeded',
-  failed: 'failed',
-  partially_failed: 'failed',
-  lost: 'lost',
-  stopped: 'stopped',
-  replaced: 'stopped',
-  missed: 'missed',
-  skipped: 'skipped',
-};
+function backfillState(result: DueOutcome): State {
+  if (result === 'partially_failed') return 'failed';
+  return result === 'replaced' ? 'stopped' : result;
+}
 
 /** A due time, which can have separate parameters. */
 const givenDueTime: Schema<{ readonly time: WallMs; readonly params?: StringMap | undefined }> = {
@@ -253,8 +248,7 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
     const dueTimes = [...paramsAt.keys()].sort((a, b) => a - b);
     const nowMs = services.nowMs();
     const wrong = findWrongTime(services, job, dueTimes);
-    if (wrong !== undefined)
-      reject('due_times', `${formatInstant(instantOfMs(wrong))} is not a past due time of job ${job.name}`);
+    if (wrong !== undefined) reject('due_times', `${timeOf(wrong)} is not a past due time of job ${job.name}`);
     const input = inputOf(params);
     const ownParams = dueTimes.map((time) => paramsAt.get(time) ?? {});
     const hasOwn = ownParams.some((own) => Object.keys(own).length > 0);

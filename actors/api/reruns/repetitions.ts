@@ -4,15 +4,14 @@ import { describeRepetition, endOrStartOf, findRepetition } from '../../../src/s
 import { runId, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type TriggerSources, triggerOf } from '../runs/run-members.ts';
+import { startedStates } from '../runs/run-schemas.ts';
 import { timeOf } from '../server/answers.ts';
 
 export const repeatedBy = {
   ...objectOf({
     run: { ...text, description: 'Id of that run.' },
     trigger: { ...text, description: 'What started that run, such as `rerun of 02:00 by ben`.' },
-    state: {
-      ...oneOf(['succeeded', 'failed', 'partially_failed', 'lost', 'stopped', 'replaced', 'running']),
-    },
+    state: oneOf(startedStates),
     execution: { ...text, description: 'Id of the last execution of that run.' },
     at: { ...time, description: 'When it ended or, while it is running, when it started.' },
     text: {

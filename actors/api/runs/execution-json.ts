@@ -22,7 +22,8 @@ import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
-import { timeOf } from '../server/answers.ts';
+import { timeOf, timeOfNs } from '../server/answers.ts';
+import { oncePerKey } from '../server/caches.ts';
 import type { Services } from '../server/services.ts';
 import { resultJson } from './execution-properties.ts';
 import type {
@@ -33,7 +34,6 @@ import type {
 } from './execution-schemas.ts';
 import { failureJson, latenessMs, stateOf, usualDurations } from './execution-texts.ts';
 import { nextAttempts, shownAttempt } from './next-attempts.ts';
-import { oncePerJob } from './per-job.ts';
 import { inputJson } from './run-input.ts';
 import { runOf } from './run-members.ts';
 import type { HeldTimes } from './running.ts';
@@ -47,7 +47,7 @@ export function datesFrom({
   state,
   rules,
 }: Pick<Services, 'state' | 'rules'>): (execution: ExecutionRecord) => ExecutionRecord {
-  const changesOf = oncePerJob((job) => state.jobChanges(job));
+  const changesOf = oncePerKey((job: JobName) => state.jobChanges(job));
   return (execution) => {
     const { input, job: name } = execution;
     if (input === undefined || !hasRunDates(input.params)) return execution;
@@ -139,7 +139,7 @@ export const busyJson = (
 ): ValueOf<typeof executionSchema> => ({
   id: busy.id,
   job_name: busy.job,
-  started_at: formatInstant(instantOfNs(busy.startedAtNs)),
+  started_at: timeOfNs(busy.startedAtNs),
   finished_at: notFinished,
   success: false,
   output: busy.latestOutput.length === 0 ? undefined : busy.latestOutput,

@@ -13,6 +13,8 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
+import { causes } from '../../../src/state/runs/records.ts';
+import { endStates } from '../../../src/state/runs/run-results.ts';
 import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
 import { recentProperties } from './execution-properties.ts';
 import { noted } from './launch-schemas.ts';
@@ -65,8 +67,8 @@ const keysOfRun = allOptional({ run: runIdSchema, trigger });
 export const recentExecution = objectOf({
   ...execution,
   output: optional({ ...bytesAsText, description: 'Always omitted here: get the execution to see its output.' }),
-  state: oneOf(['running', 'succeeded', 'failed', 'lost']),
-  cause: oneOf(['schedule', 'manual', 'parent']),
+  state: oneOf(['running', ...endStates]),
+  cause: oneOf(causes),
   scheduled_at: time,
   ...allOptional(recentProperties),
 });

@@ -1,7 +1,6 @@
-import { executionId, instantOfNs, type JobName } from '../../../src/common/units.ts';
+import { executionId, type JobName, type WallMs, wallMsOf } from '../../../src/common/units.ts';
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { latenessNs } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
@@ -10,7 +9,8 @@ import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { listedJobSchema } from '../jobs/job-schemas.ts';
-import { oncePerJob } from './per-job.ts';
+import { timeOfNs } from '../server/answers.ts';
+import { oncePerKey } from '../server/caches.ts';
 
 /** Returns the texts that explain why an execution failed. They are shortened, and omitted if they are empty. */
 export function failureJson(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord) {
@@ -30,6 +30,8 @@ export function stateOf(execution: ExecutionRecord): 'running' | 'succeeded' | '
   return outcome === 'success' || hasSucceeded(execution) ? 'succeeded' : outcome;
 }
 
+export const startOf = ({ startedAtNs }: ExecutionRecord): WallMs => wallMsOf(startedAtNs);
+
 export const durationMs = ({ startedAtNs, finishedAtNs }: ExecutionRecord): number =>
   finishedAtNs > startedAtNs ? Number((finishedAtNs - startedAtNs) / 1_000_000n) : 0;
 
@@ -45,7 +47,7 @@ export function usualMs(latest: readonly ExecutionRecord[]): number | null {
 
 /** Returns a function that works like `usualMs`, but reads the executions of each job only once. */
 export const usualDurations = (state: Pick<StateReads, 'latestExecutions'>): ((job: JobName) => number | null) =>
-  oncePerJob((job) => usualMs(state.latestExecutions(job, USUAL_SAMPLES)));
+  oncePerKey((job: JobName) => usualMs(state.latestExecutions(job, USUAL_SAMPLES)));
 
 /** The latest `count` executions of a job with the most recent one first, and their usual duration. */
 export function latestRunsJson(
@@ -57,7 +59,7 @@ export function latestRunsJson(
   const runs = latest.slice(0, count).map((record, at) => ({
     id: executionId(record.stamp, record.node),
     state: stateOf(record),
-    started_at: formatInstant(instantOfNs(record.startedAtNs)),
+    started_at: timeOfNs(record.startedAtNs),
     duration_ms: record.outcome === 'running' ? undefined : durationMs(record),
     stop: record.stop ?? undefined,
     awaits_retry:

@@ -1,13 +1,12 @@
-import { executionId, instantOfNs, type WallMs } from '../../../src/common/units.ts';
+import { executionId, type WallMs } from '../../../src/common/units.ts';
 import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { RecentPage, RecentQuery } from '../../../src/state/machine/reads.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { awaitsNode, type HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
-import { timeOf } from '../server/answers.ts';
+import { timeOf, timeOfNs } from '../server/answers.ts';
 import { page } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
@@ -137,7 +136,7 @@ const lateJson = (record: ExecutionRecord): Launch => ({
   job: record.job,
   state: 'late',
   ...startedJson(record),
-  started_at: formatInstant(instantOfNs(record.startedAtNs)),
+  started_at: timeOfNs(record.startedAtNs),
   late_ms: latenessMs(record),
 });
 

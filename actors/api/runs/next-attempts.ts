@@ -1,3 +1,4 @@
+import type { JobName } from '../../../src/common/units.ts';
 import { count, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import {
   describeNextAttempt,
@@ -7,8 +8,8 @@ import {
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { timeOf } from '../server/answers.ts';
+import { oncePerKey } from '../server/caches.ts';
 import type { Services } from '../server/services.ts';
-import { oncePerJob } from './per-job.ts';
 
 export const nextAttempt = {
   ...objectOf({
@@ -39,7 +40,7 @@ export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWor
 
 /** Returns a function that finds the retry of an execution. Its result is undefined if the execution isn't retried. */
 export function nextAttempts(sources: Sources): (execution: ExecutionRecord) => ShownAttempt | undefined {
-  const waitingWork = oncePerJob((job) => sources.state.waitingWork(job));
+  const waitingWork = oncePerKey((job: JobName) => sources.state.waitingWork(job));
   return (execution) => {
     if (execution.outcome !== 'failed') return undefined;
     const work = waitingWork(execution.job).find((one) => isNextAttempt(one, execution));

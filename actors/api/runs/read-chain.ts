@@ -22,9 +22,9 @@ import {
 } from '../../../src/state/runs/records.ts';
 import { statusOfResult } from '../../../src/state/runs/run-results.ts';
 import { isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { oncePerKey } from '../server/caches.ts';
 import { usualDurations } from './execution-texts.ts';
 import { runListLimits } from './limits.ts';
-import { oncePerJob } from './per-job.ts';
 import { runStates } from './run-schemas.ts';
 
 const limits = {
@@ -78,7 +78,7 @@ class ChainSearch {
   /** The jobs with several parents for which the runs of all parents were already looked up. */
   readonly #joined = new Set<JobName>();
   /** Returns the jobs that run after a job. */
-  readonly followersOf = oncePerJob((job) => (this.#state.job(job)?.dependentJobs ?? []).map(jobName));
+  readonly followersOf = oncePerKey((job: JobName) => (this.#state.job(job)?.dependentJobs ?? []).map(jobName));
   readonly found = new Map<Stamp, FoundRun>();
   /** The jobs that one of the runs would have triggered, but that were skipped. */
   readonly skipped = new Map<JobName, { readonly by: Stamp; readonly state: ChainState; readonly reason: string }>();

@@ -24,8 +24,8 @@ export const executionStates = [
   'skipped',
 ] as const;
 
-/** The states of a run in explanations and chains. */
-export const runStates = [
+/** The states of a run that has started on a node. */
+export const startedStates = [
   'succeeded',
   'failed',
   'partially_failed',
@@ -33,10 +33,10 @@ export const runStates = [
   'stopped',
   'replaced',
   'running',
-  'waiting',
-  'skipped',
-  'missed',
 ] as const;
+
+/** The states of a run in explanations and chains. */
+export const runStates = [...startedStates, 'waiting', 'skipped', 'missed'] as const;
 
 /** How a run ended. `missed`: it was due, but didn't start. `skipped`: it was left out on purpose. */
 export const runResults = ['succeeded', 'failed', 'partially_failed', 'lost', 'stopped', 'missed', 'skipped'] as const;

@@ -1,5 +1,6 @@
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import type { JobColumns, Slot } from '../jobs/job-index/columns.ts';
+import { oncePerKey } from '../server/caches.ts';
 import { agendaLimits } from './limits.ts';
 
 /** Selects the jobs of an agenda. */
@@ -58,13 +59,8 @@ function upcomingJobs(
 ): Pick<AgendaJobs, 'scheduled' | 'triggered'> {
   const groups = new Map<string, ScheduledJobs & { readonly jobs: JobName[] }>();
   const triggered: JobName[] = [];
-  /** The results of `hasNode`. They are cached because many jobs have the same tags. */
-  const known = new Map<string, boolean>();
-  const canRun = (pairs: string): boolean => {
-    const result = known.get(pairs) ?? hasNode(pairs);
-    known.set(pairs, result);
-    return result;
-  };
+  // Many jobs have the same tags.
+  const canRun = oncePerKey(hasNode);
   for (const slot of byName) {
     const timing = timings.get(slot);
     if (disabled.get(slot) || !isSelected(slot) || !canRun(tags.get(slot))) continue;

@@ -16,7 +16,7 @@ import type { WhyOutcome } from '../runs/why/situation.ts';
 import { runningOf } from '../runs/why/verdict.ts';
 import type { Services } from '../server/services.ts';
 import type { AgendaFilter, AgendaJobs } from './agenda-jobs.ts';
-import { DueMinutes, nextMinute } from './due-minutes.ts';
+import { DueMinutes } from './due-minutes.ts';
 import { ExpectedStarts } from './expected-starts.ts';
 
 /** The period and the filters of a requested agenda. */
@@ -115,29 +115,24 @@ export function* readAgenda(
   jobs: AgendaJobs,
   active: ReadonlyMap<JobName, WallMs | null>,
 ): TimeSliced<Agenda> {
-  const entries = new Entries(query.jobsPerEntry);
-  const hidden = new Set<JobName>();
   const nowMs = sources.nowMs();
+  const found: Found = { entries: new Entries(query.jobsPerEntry), hidden: new Set(), nowMs, active };
   if (query.toMs > nowMs) {
-    yield* addUpcoming(sources, query, jobs, { entries, hidden, nowMs });
-    yield* addTriggered(sources, query, jobs, { entries, hidden, nowMs });
-    addPlanned(sources, query, { entries, hidden, nowMs });
+    yield* addUpcoming(sources, query, jobs, found);
+    yield* addTriggered(sources, query, jobs, found);
+    addPlanned(sources, query, found);
   }
   if (query.fromMs <= nowMs) {
     const noted = yield* notedJobs(sources, query);
-    const names = new Set([...jobs.ended, ...active.keys(), ...noted]);
-    yield* addPast(sources, query, names, { entries, hidden, nowMs, active });
+    yield* addPast(sources, query, new Set([...jobs.ended, ...active.keys(), ...noted]), found);
   }
-  return { entries: entries.sorted(), hidden: hidden.size };
+  return { entries: found.entries.sorted(), hidden: found.hidden.size };
 }
 
 interface Found {
   readonly entries: Entries;
   readonly hidden: Set<JobName>;
   readonly nowMs: WallMs;
-}
-
-interface PastFound extends Found {
   readonly active: ReadonlyMap<JobName, WallMs | null>;
 }
 
@@ -153,9 +148,8 @@ function* addUpcoming(
     const isHidden = !hasFrequent && due.isFrequentAt(nowMs);
     steps += STEPS_PER_SCHEDULE;
     if (isHidden) for (const job of jobs) hidden.add(job);
-    for (let atMs = isHidden ? null : due.firstFrom(fromMs > nowMs ? fromMs : nowMs); atMs !== null && atMs < toMs; ) {
+    for (const atMs of isHidden ? [] : due.between(fromMs > nowMs ? fromMs : nowMs, toMs)) {
       entries.add('upcoming', '', jobs, { atMs, run: null });
-      atMs = due.firstFrom(nextMinute(atMs));
       steps += 1;
     }
     if (steps < STEPS_PER_SLICE) continue;
@@ -218,12 +212,7 @@ function* notedJobs({ state }: Sources, { fromMs }: AgendaQuery): TimeSliced<Rea
   return jobs;
 }
 
-function* addPast(
-  sources: Sources,
-  query: AgendaQuery,
-  names: ReadonlySet<JobName>,
-  found: PastFound,
-): TimeSliced<void> {
+function* addPast(sources: Sources, query: AgendaQuery, names: ReadonlySet<JobName>, found: Found): TimeSliced<void> {
   const frequencies = new Map<string, boolean>();
   const isFrequent = ({ timing, name }: ListedJob): boolean => {
     if (timing === '') return false;
@@ -247,7 +236,7 @@ function addRunsOf(
   { state, rules }: Sources,
   { fromMs, toMs, nodes, hasNode }: AgendaQuery,
   { name, tagPairs }: ListedJob,
-  { entries, active }: PastFound,
+  { entries, active }: Found,
 ): void {
   /** The entries in which this job was already counted. */
   const added = new Set<string>();

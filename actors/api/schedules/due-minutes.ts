@@ -7,8 +7,6 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-export const nextMinute = (atMs: WallMs): WallMs => wallMs(startOfMinute(atMs) + MINUTE_MS);
-
 /** Computes the minutes in which jobs are due that have the same schedule. */
 export class DueMinutes {
   readonly #timing: ReturnType<typeof readTimingText> & { readonly name: string };
@@ -24,11 +22,19 @@ export class DueMinutes {
   }
 
   /** Returns the first due time at or after `fromMs`. Null if there is none before the jobs expire. */
-  firstFrom(fromMs: WallMs): WallMs | null {
+  #firstFrom(fromMs: WallMs): WallMs | null {
     const { startsAtMs, expiresAtMs, anchorMs } = this.#timing;
     const afterMs = wallMs(Math.max(fromMs, startsAtMs ?? 0) - 1);
     const [dueMs = null] = this.#rules.dueTimes(this.#timing, anchorMs, afterMs);
     return dueMs === null || dueMs > (expiresAtMs ?? Number.POSITIVE_INFINITY) ? null : dueMs;
+  }
+
+  /** Yields the first due time in each minute of a period. `toMs` is exclusive. */
+  *between(fromMs: WallMs, toMs: WallMs): Generator<WallMs, void> {
+    for (let atMs = this.#firstFrom(fromMs); atMs !== null && atMs < toMs; ) {
+      yield atMs;
+      atMs = this.#firstFrom(wallMs(startOfMinute(atMs) + MINUTE_MS));
+    }
   }
 
   /**
@@ -38,11 +44,10 @@ export class DueMinutes {
   isFrequentAt(nowMs: WallMs): boolean {
     const most = agendaLimits.agendaRunsPerHour;
     const due: WallMs[] = [];
-    for (let atMs = this.firstFrom(nowMs); atMs !== null && atMs < nowMs + DAY_MS; ) {
+    for (const atMs of this.between(nowMs, wallMs(nowMs + DAY_MS))) {
       due.push(atMs);
       if (atMs - (due.at(-1 - most) ?? 0) < HOUR_MS) return true;
       if (due.length > 2 * most) return false;
-      atMs = this.firstFrom(nextMinute(atMs));
     }
     return false;
   }

@@ -3,7 +3,7 @@ import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/reco
 import { awaitedParents, awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import type { Services } from '../server/services.ts';
-import { DueMinutes, nextMinute } from './due-minutes.ts';
+import { DueMinutes } from './due-minutes.ts';
 
 interface ExpectedRuns {
   /** The start times in chronological order. If the job is running, the first one is in the past. */
@@ -60,11 +60,7 @@ export class ExpectedStarts {
     if (timing === '') return none;
     const due = new DueMinutes(this.#sources.rules, timing, name);
     const isFrequent = due.isFrequentAt(nowMs);
-    const startsMs: WallMs[] = [];
-    if (isFrequent && !hasFrequent) return { startsMs, isFrequent };
-    for (let atMs = due.firstFrom(nowMs); atMs !== null && atMs < toMs; atMs = due.firstFrom(nextMinute(atMs)))
-      startsMs.push(atMs);
-    return { startsMs, isFrequent };
+    return { startsMs: isFrequent && !hasFrequent ? [] : [...due.between(nowMs, toMs)], isFrequent };
   }
 
   #triggered(job: JobRecord): ExpectedRuns {

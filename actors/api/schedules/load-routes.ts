@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { instantOfMs, type JobName, jobName, startOfMinute, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { type JobName, jobName, startOfMinute, type WallMs, wallMs } from '../../../src/common/units.ts';
 import {
   count,
   integer,
@@ -13,10 +13,10 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { effectiveMove, moveSchedule } from '../../../src/schedule/moved-schedule.ts';
 import { busyNodes, type PlannedChain, spreadChains } from '../../../src/state/schedules/planned-load.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
+import { timeOf } from '../server/answers.ts';
 import { describeError } from '../server/errors.ts';
 import { reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -158,7 +158,7 @@ function* findLongest(
   let longest: DueChain[] = [];
   let [compared, total] = [0, 0];
   for (const [name, chain] of chains) {
-    const start = mayAccessJob(caller, name) ? firstStart(chain, 0, minutes) : null;
+    const start = mayAccessJob(caller, name) ? firstStart(chain, minutes) : null;
     if (start !== null) {
       total += 1;
       longest.push({ name, chain, start, weight: weightOf(chain) });
@@ -311,8 +311,6 @@ function selectChains({ chains, loads }: Forecast, caller: Caller | null, jobs: 
   }
   return { movable, problems };
 }
-
-const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
 
 /** Sums of fractions can be slightly too large, which must not add an execution. */
 const ROUNDING_ERROR = 1e-9;

@@ -3,6 +3,7 @@ import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts'
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { matchesTags } from '../../../src/state/nodes/targets.ts';
 import { type PlannedChain, PlannedLoad } from '../../../src/state/schedules/planned-load.ts';
+import { oncePerKey } from '../server/caches.ts';
 import type { Services } from '../server/services.ts';
 import { chainsOf, type JobLoad, StartTimes } from './job-loads.ts';
 
@@ -32,15 +33,10 @@ type Sources = Pick<Services, 'jobLoads' | 'rules' | 'cluster' | 'after'>;
 /** Computes the load for 24 hours from `fromMs` on. */
 export function forecastLoad(sources: Sources, fromMs: WallMs, done: (forecast: Forecast) => void): void {
   const live = liveTags(sources.cluster.regionMembers()).all;
-  const places = new Map<string, readonly number[]>();
-  const nodesOf = (place: string): readonly number[] => {
-    const known = places.get(place);
-    if (known !== undefined) return known;
+  const nodesOf = oncePerKey((place: string): readonly number[] => {
     const tags = JSON.parse(place);
-    const nodes = live.flatMap((own, at) => (matchesTags({ tags }, own) ? [at] : []));
-    places.set(place, nodes);
-    return nodes;
-  };
+    return live.flatMap((own, at) => (matchesTags({ tags }, own) ? [at] : []));
+  });
   const sizeOf = (place: string): number => nodesOf(place).length;
   sources.jobLoads.read((loads) =>
     runInSlices(compute(sources, fromMs, loads, sizeOf), sources.after, ({ load, chains }) =>
@@ -81,8 +77,8 @@ function* compute(
 /** Removes the time before the period from a list of numbers per minute. */
 export const inPeriod = (perMinute: Float64Array): Float64Array => perMinute.subarray(EARLIER_MINUTES);
 
-/** The first start of a chain in the period, in minutes from its beginning. Null if the chain doesn't start in it. */
-export function firstStart({ starts }: PlannedChain, from = 0, to = PERIOD_MINUTES): number | null {
-  const [minute] = starts.find(([at]) => at >= EARLIER_MINUTES + from && at < EARLIER_MINUTES + to) ?? [];
+/** The first start of a chain, in minutes from the beginning of the period. Null if there is none within `minutes`. */
+export function firstStart({ starts }: PlannedChain, minutes: number): number | null {
+  const [minute] = starts.find(([at]) => at >= EARLIER_MINUTES && at < EARLIER_MINUTES + minutes) ?? [];
   return minute === undefined ? null : minute - EARLIER_MINUTES;
 }

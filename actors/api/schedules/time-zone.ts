@@ -3,18 +3,13 @@ import type { JobDefinition } from '../../../src/state/jobs/records.ts';
 import { type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { reject } from '../server/refusals.ts';
 
-/** Rejects the request if it contains an unknown time zone. */
-export function checkTimezone(rules: Pick<JobRules, 'timezoneError'>, timezone: string | undefined): void {
-  if (timezone !== undefined && rules.timezoneError(timezone) !== null)
-    reject('timezone', `timezone must be a name such as Europe/Berlin, but is ${JSON.stringify(timezone)}`);
-}
-
 /** Returns the requested time zone for texts. If the request contains none, returns that of the job. */
 export function zoneOfTexts(
   rules: JobRules,
   timezone: string | undefined,
   job: Pick<JobDefinition, 'schedule' | 'timezone'> | undefined,
 ): Zone {
-  checkTimezone(rules, timezone);
+  if (timezone !== undefined && rules.timezoneError(timezone) !== null)
+    reject('timezone', `timezone must be a name such as Europe/Berlin, but is ${JSON.stringify(timezone)}`);
   return zoneOfJob(rules, timezone === undefined ? job : { schedule: '', timezone });
 }

@@ -1,6 +1,4 @@
-import { instantOfMs } from '../../../src/common/units.ts';
 import { count, lenient, listOf, named, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { secretsIn } from '../../../src/notifications/named-webhooks.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
@@ -13,6 +11,7 @@ import { secretLimits } from '../../../src/state/secrets/limits.ts';
 import type { SecretRecord } from '../../../src/state/secrets/records.ts';
 import { findReferencedSecrets, type SecretUser } from '../../../src/state/secrets/stored-secrets.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
+import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import type { Failure } from '../server/outcomes.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -49,7 +48,7 @@ function secretJson(
   const key = readSealingKeyId(sealed);
   return {
     name,
-    changed_at: formatInstant(instantOfMs(changedAtMs)),
+    changed_at: timeOf(changedAtMs),
     ...usersJson(state, caller, name),
     webhooks: webhooksWith(state, name),
     key,

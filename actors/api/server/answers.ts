@@ -1,4 +1,4 @@
-import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
+import { instantOfMs, instantOfNs, type WallMs, type WallNs } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { indentJson, jsonText } from '../../../src/encoding/json-writer.ts';
 import { type ApiError, codeOf, errorHeader, headerText, retryAfterOf, sentenceOf, statusOf } from './errors.ts';
@@ -140,3 +140,5 @@ function sniffedType(text: string): string {
 
 /** A time in UTC. */
 export const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
+
+export const timeOfNs = (at: WallNs): string => formatInstant(instantOfNs(at));

@@ -1,11 +1,10 @@
-import { instantOfMs } from '../../../src/common/units.ts';
 import { count, listOf, named, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { Variable } from '../../../src/state/variables/records.ts';
 import { variableKey } from '../../../src/state/variables/variables.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { checkUnused, usersJson } from '../secrets/secrets.ts';
+import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -44,7 +43,7 @@ const variableJson = (
 ): ValueOf<typeof variableSchema> => ({
   name,
   value,
-  changed_at: formatInstant(instantOfMs(changedAtMs)),
+  changed_at: timeOf(changedAtMs),
   ...usersJson(state, caller, variableKey(name)),
 });
 

@@ -1,12 +1,4 @@
-import {
-  compareInstants,
-  EPOCH_INSTANT,
-  type Instant,
-  type JobName,
-  jobName,
-  type WallMs,
-  wallMsOfInstant,
-} from '../../../../src/common/units.ts';
+import { compareInstants, EPOCH_INSTANT, type Instant, type JobName, jobName } from '../../../../src/common/units.ts';
 import { crontabKey } from '../../../../src/state/crontabs/crontab-key.ts';
 import { lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
 import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.ts';
@@ -14,6 +6,7 @@ import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import { type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
+import { keepRecent } from '../../server/caches.ts';
 import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
 
@@ -218,14 +211,12 @@ interface StuckJob {
   readonly lacks: 'node' | 'dueTime';
 }
 
-const isScheduled = (timing: string): boolean => timing !== '' && !timing.includes('\0@manually\0');
-
 /**
  * Whether a job with a schedule will never be due. `nextSecond`: its next due time by the schedule alone, as Unix time, or
  * negative if there is none. The job may expire before.
  */
 function lacksDueTime(nextSecond: number, timing: string): boolean {
-  if (!isScheduled(timing)) return false;
+  if (timing === '' || timing.includes('\0@manually\0')) return false;
   const { expiresAtMs } = readTimingText(timing);
   return nextSecond < 0 || (expiresAtMs !== null && nextSecond * 1_000 > expiresAtMs);
 }
@@ -243,19 +234,6 @@ export type EndOrder = Extract<JobSortField, 'last_run' | 'last_success' | 'last
 export interface EndedJob {
   readonly name: JobName;
   readonly at: number;
-}
-
-/** The properties of a job that a report about runs needs. */
-export interface IndexedJob {
-  readonly owner: string;
-  readonly status: string;
-  /** When executions of the job last succeeded and failed. 0 if there is no such execution. */
-  readonly lastSuccessMs: WallMs;
-  readonly lastErrorMs: WallMs;
-  /** Number of executions that have ended. */
-  readonly endCount: number;
-  /** Whether the job has due times. Other jobs are started by users or other jobs. */
-  readonly isScheduled: boolean;
 }
 
 /**
@@ -405,18 +383,9 @@ export class JobIndex {
   }
 
   /** Returns undefined if there is no such job. */
-  find(name: string): IndexedJob | undefined {
+  find(name: string): { readonly owner: string } | undefined {
     const slot = this.#slots.get(name);
-    if (slot === undefined) return undefined;
-    const { owners, statuses, lastSuccesses, lastErrors, successCounts, errorCounts, timings } = this.#columns;
-    return {
-      owner: owners.get(slot),
-      status: statuses.get(slot),
-      lastSuccessMs: wallMsOfInstant(lastSuccesses.get(slot) ?? EPOCH_INSTANT),
-      lastErrorMs: wallMsOfInstant(lastErrors.get(slot) ?? EPOCH_INSTANT),
-      endCount: successCounts.get(slot) + errorCounts.get(slot),
-      isScheduled: isScheduled(timings.get(slot)),
-    };
+    return slot === undefined ? undefined : { owner: this.#columns.owners.get(slot) };
   }
 
   /** The jobs of an owner, in no particular order. */
@@ -534,10 +503,7 @@ export class JobIndex {
     const key = JSON.stringify([disabled, status, owner, tags, metadata, search, words, prefix]);
     const known = this.#selections.get(key);
     const selection = known ?? new Selection([equal(this.#columns.alive, true), ...conditions], this.#slotCount);
-    this.#selections.delete(key);
-    this.#selections.set(key, selection);
-    const [oldest] = this.#selections.keys();
-    if (this.#selections.size > limits.keptSelections && oldest !== undefined) this.#selections.delete(oldest);
+    keepRecent(this.#selections, key, selection, limits.keptSelections);
     return selection;
   }
 

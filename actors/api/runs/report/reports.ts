@@ -7,6 +7,7 @@ import { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.t
 import { type ReportQuery, type RunReport, reportRuns } from '../../../../src/state/runs/report/report.ts';
 import type { JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { JobListing } from '../../jobs/job-index/listing.ts';
+import { keepRecent } from '../../server/caches.ts';
 import type { Clock } from '../../server/clock.ts';
 import { CoalescedRead } from '../../server/shared-reads.ts';
 
@@ -55,10 +56,7 @@ export class RunReports {
       const report =
         this.#reports.get(key) ??
         new CoalescedRead(() => makeReport(this.#sources, this.#index ?? index, query), this.#sources);
-      this.#reports.delete(key);
-      this.#reports.set(key, report);
-      const [oldest] = this.#reports.keys();
-      if (this.#reports.size > limits.cachedRunReports && oldest !== undefined) this.#reports.delete(oldest);
+      keepRecent(this.#reports, key, report, limits.cachedRunReports);
       report.get(done);
     });
   }

@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
-import { executionId, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import { executionId, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import type { GroupedJob } from '../../../../src/notifications/reported-problems.ts';
 import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
@@ -7,16 +7,17 @@ import { runLimits } from '../../../../src/state/runs/limits.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
 import { isRepetition, isRequestedRun } from '../../../../src/state/runs/runs.ts';
 import { type Caller, mayAccessJob } from '../../access/authentication.ts';
+import { compareTexts } from '../../jobs/job-index/stored-order.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { repetitionsOf } from '../../reruns/repetitions.ts';
 import { timeOf } from '../../server/answers.ts';
+import { oncePerKey } from '../../server/caches.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import { findJob, type Services } from '../../server/services.ts';
 import { durationMs, failureJson } from '../execution-texts.ts';
 import { runListLimits } from '../limits.ts';
-import { oncePerJob } from '../per-job.ts';
 import { runOf, type TriggerSources } from '../run-members.ts';
 import { runStatuses } from '../run-schemas.ts';
 import { type JobStates, readJobStates } from './groups.ts';
@@ -137,7 +138,6 @@ const jobJson = (
 });
 
 type Order = (a: ReportedRun, b: ReportedRun) => number;
-const compareTexts = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1);
 const orders: Readonly<Record<'scheduled_at' | 'job' | 'owner', Order>> = {
   scheduled_at: (a, b) => a.atMs - b.atMs,
   job: (a, b) => compareTexts(a.job, b.job),
@@ -213,7 +213,7 @@ function* runsJson(
 ): TimeSliced<readonly ValueOf<typeof reportedRun>[]> {
   const { state } = services;
   const shown: ValueOf<typeof reportedRun>[] = [];
-  const repetitions = oncePerJob((job) => repetitionsOf(services, job));
+  const repetitions = oncePerKey((job: JobName) => repetitionsOf(services, job));
   for (const { job, owner, atMs, result, status, reason, runStamp } of runs) {
     if (shown.length > 0 && shown.length % RUNS_PER_SLICE === 0) yield;
     const record =

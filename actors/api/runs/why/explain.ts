@@ -6,9 +6,9 @@ import { isPause } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { describeStart, describeTrigger } from '../../../../src/state/runs/runs.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
-import { latenessMs } from '../execution-texts.ts';
+import { latenessMs, startOf } from '../execution-texts.ts';
 import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
-import { ranFor, reachVerdict, resultOfAttempt, startOf } from './verdict.ts';
+import { ranFor, reachVerdict, resultOfAttempt } from './verdict.ts';
 import { listNodes } from './wait-texts.ts';
 
 /** Explains why a job ran or didn't run at a certain time: the answer, and the facts that led to it. */

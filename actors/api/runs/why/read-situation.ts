@@ -32,8 +32,9 @@ import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
+import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
-import { usualMs } from '../execution-texts.ts';
+import { startOf, usualMs } from '../execution-texts.ts';
 import type { DefinitionInForce, DueInfo, RunSituation, Situation } from './situation.ts';
 
 /** A definition with the period in which it was in force. The end is exclusive, and infinite for the current one. */
@@ -98,7 +99,7 @@ export class JobTimes {
     this.#executions = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
     this.#notes = state.notes(name);
     this.#jobZone = zoneOfJob(rules, this.#versions[0]?.job);
-    this.zone = timezone === undefined ? this.#jobZone : zoneOfJob(rules, { schedule: '', timezone });
+    this.zone = zoneOfTexts(rules, timezone, this.#versions[0]?.job);
   }
 
   /** Returns the latest time at which the job was due or ran. If there is none, returns its next due time or now. */
@@ -336,10 +337,7 @@ export class JobTimes {
     const found = times.filter((atMs) => atMs >= askedMs && atMs < endMs);
     if (found.length > 0) return wallMs(Math.min(...found));
     // Pages show when a late run started, so users also ask about this time.
-    const started = this.#executions.find(({ startedAtNs }) => {
-      const startedMs = wallMsOf(startedAtNs);
-      return startedMs >= askedMs && startedMs < endMs;
-    });
+    const started = this.#executions.find((one) => startOf(one) >= askedMs && startOf(one) < endMs);
     return started?.scheduledAtMs ?? askedMs;
   }
 
@@ -362,10 +360,9 @@ export class JobTimes {
   }
 
   #activeAt(atMs: WallMs): readonly ExecutionRecord[] {
-    return this.#executions.filter(({ startedAtNs, finishedAtNs, outcome }) => {
-      const startMs = wallMsOf(startedAtNs);
-      return startMs <= atMs && (outcome === 'running' || wallMsOf(finishedAtNs) > atMs);
-    });
+    return this.#executions.filter(
+      (one) => startOf(one) <= atMs && (one.outcome === 'running' || wallMsOf(one.finishedAtNs) > atMs),
+    );
   }
 
   /**

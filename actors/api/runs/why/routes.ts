@@ -16,7 +16,6 @@ import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { readLocalTime } from '../../../../src/state/schedules/local-time.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
-import { checkTimezone } from '../../schedules/time-zone.ts';
 import { localTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { route } from '../../server/route.ts';
@@ -95,9 +94,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     const hasResults = isJobName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
       changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
-    const { timezone } = query;
-    checkTimezone(services.rules, timezone);
-    const job = new JobTimes(services, name, changes, timezone);
+    const job = new JobTimes(services, name, changes, query.timezone);
     const atMs =
       (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
       reject(

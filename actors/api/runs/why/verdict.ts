@@ -1,4 +1,3 @@
-import { wallMsOf } from '../../../../src/common/units.ts';
 import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
@@ -12,7 +11,7 @@ import { hasSucceeded, isRunResult } from '../../../../src/state/runs/run-result
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
-import { durationMs, latenessMs } from '../execution-texts.ts';
+import { durationMs, latenessMs, startOf } from '../execution-texts.ts';
 import type { FactKind, Situation, Verdict } from './situation.ts';
 import { waitTexts } from './wait-texts.ts';
 
@@ -35,8 +34,6 @@ const repetitionText = ({ repetition, times }: Situation): string =>
   repetition === null ? '' : `. ${capital(describeRepetition(repetition, (atMs) => times.at(atMs)))}`;
 
 const LATE_MS = runLimits.lateStartThresholdMs;
-
-export const startOf = (run: ExecutionRecord): number => wallMsOf(run.startedAtNs);
 
 export const ranFor = (run: ExecutionRecord): string => formatDuration(durationMs(run));
 
@@ -95,9 +92,7 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
   const answers: Readonly<Record<RunResult, string>> = {
     succeeded: `Succeeded${onNode}${took}`,
     failed: `Failed${onNode}${took}`,
-    partially_failed: runs.every(hasSucceeded)
-      ? `Succeeded${onNode}${took}`
-      : 'Failed on some nodes and succeeded on others',
+    partially_failed: runs.every(hasSucceeded) ? `Succeeded${onNode}${took}` : endTexts.partially_failed,
     lost: `Lost: ${last.node} stopped responding during the run${last.late === null ? '' : ', and later reported that it failed'}`,
     stopped: `Stopped by ${last.stoppedBy ?? 'a user'} after ${ranFor(last)}`,
     replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,

@@ -1,29 +1,15 @@
 import { assertNever } from '../../../../src/common/assert.ts';
-import {
-  type ExecutionId,
-  instantOfNs,
-  type JobName,
-  jobName,
-  type NodeName,
-  wallNs,
-} from '../../../../src/common/units.ts';
-import { formatInstant } from '../../../../src/encoding/json-time.ts';
+import { type ExecutionId, type JobName, jobName, type NodeName, wallNs } from '../../../../src/common/units.ts';
 import { jsonText } from '../../../../src/encoding/json-writer.ts';
 import { isJobAction } from '../../../../src/state/access/access.ts';
 import type { AuditRecord } from '../../../../src/state/access/records.ts';
 import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import {
-  type Digits,
-  type EncodedChange,
-  type EventId,
-  formatId,
-  parseId,
-} from '../../../../src/state/machine/change-messages.ts';
+import { type EncodedChange, type EventId, formatId, parseId } from '../../../../src/state/machine/change-messages.ts';
 import { reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import type { RunNote } from '../../../../src/state/runs/records.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { pauseJson } from '../../pauses/pause-json.ts';
-import { timeOf } from '../answers.ts';
+import { timeOf, timeOfNs } from '../answers.ts';
 import { reject } from '../refusals.ts';
 
 /** Each topic has a bit, so that a set of topics fits into a number. */
@@ -119,26 +105,66 @@ export const messageOf = (id: EventId, { topic, type, details }: EventContent, a
 
 export function changeEvent(change: EncodedChange): EventContent {
   switch (change[0]) {
-    case 'jobSet':
-      return jobSetEvent(change);
+    case 'jobSet': {
+      const [, job, how, quarantine] = change;
+      const reason = how === 'disabled' ? (quarantine ?? undefined) : undefined;
+      return { topic: 'job', type: how, job, details: { job, reason } };
+    }
     case 'jobDeleted':
       return { topic: 'job', type: 'deleted', job: change[1], details: { job: change[1] } };
     case 'jobRenamed': {
       const [, job, to] = change;
       return { topic: 'job', type: 'renamed', job, details: { job, to } };
     }
-    case 'launchBegan':
-    case 'workOpened':
-    case 'launchEnded':
-    case 'launchNoted':
-    case 'parentEnded':
-      return launchEvent(change);
-    case 'executionOpened':
-    case 'executionEnded':
-    case 'executionStopping':
-    case 'executionWaiting':
-    case 'executionDropped':
-      return executionEvent(change);
+    case 'launchBegan': {
+      const [, job, launch, cause, scheduledAtMs] = change;
+      return { topic: 'launch', type: 'began', job, details: { job, launch, cause, due: timeOf(scheduledAtMs) } };
+    }
+    case 'workOpened': {
+      const [, job, launch, attempt, reason, dueAtMs, waitsFor] = change;
+      const details = { job, launch, attempt, reason, due: timeOf(dueAtMs), waits_for: waitsFor ?? undefined };
+      return { topic: 'launch', type: 'waits', job, details };
+    }
+    case 'launchEnded': {
+      const [, job, launch, status, result, isCorrection] = change;
+      const details = { job, launch, status, result: result ?? undefined };
+      return { topic: 'launch', type: isCorrection ? 'corrected' : 'ended', job, details };
+    }
+    case 'launchNoted': {
+      const [, job, note] = change;
+      return { topic: 'launch', type: note.result, job, details: noteDetails(note) };
+    }
+    case 'parentEnded': {
+      const [, job, parent, launch, status] = change;
+      return { topic: 'launch', type: 'parent_ended', job, details: { job, parent, launch, status } };
+    }
+    case 'executionOpened': {
+      const [, job, execution, launch, node, attempt, cause, scheduledAtMs] = change;
+      const details = { job, launch, execution, node, attempt, cause, due: timeOf(scheduledAtMs) };
+      return { topic: 'execution', type: 'started', job, details };
+    }
+    case 'executionEnded': {
+      const [, job, execution, launch, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes] = change;
+      const end = {
+        outcome,
+        started_at: timeOfNs(wallNs(BigInt(startedAtNs))),
+        finished_at: timeOfNs(wallNs(BigInt(finishedAtNs))),
+        output_bytes: outputBytes,
+      };
+      return { topic: 'execution', type: 'ended', job, details: { job, launch, execution, node, attempt, ...end } };
+    }
+    case 'executionStopping': {
+      const [, job, execution, launch, reason] = change;
+      return { topic: 'execution', type: 'stopping', job, details: { job, launch, execution, reason } };
+    }
+    case 'executionWaiting': {
+      const [, job, execution, launch, reason] = change;
+      return { topic: 'execution', type: 'waiting', job, details: { job, launch, execution, reason } };
+    }
+    case 'executionDropped': {
+      const [, job, execution] = change;
+      return { topic: 'execution', type: 'dropped', job, details: { job, execution } };
+    }
     case 'audited':
       return auditEvent(change[1]);
     case 'cordonSet': {
@@ -157,13 +183,6 @@ export function changeEvent(change: EncodedChange): EventContent {
   }
 }
 
-type Change<Type extends EncodedChange[0]> = Extract<EncodedChange, readonly [Type, ...unknown[]]>;
-
-function jobSetEvent([, job, how, quarantine]: Change<'jobSet'>): EventContent {
-  const reason = how === 'disabled' ? (quarantine ?? undefined) : undefined;
-  return { topic: 'job', type: how, job, details: { job, reason } };
-}
-
 function auditEvent({ who, from, action, about }: AuditRecord): EventContent {
   return {
     topic: 'audit',
@@ -171,75 +190,6 @@ function auditEvent({ who, from, action, about }: AuditRecord): EventContent {
     job: isJobAction(action) ? jobName(about) : null,
     details: { who, from, about },
   };
-}
-
-function launchEvent(
-  change: Change<'launchBegan' | 'workOpened' | 'launchEnded' | 'launchNoted' | 'parentEnded'>,
-): EventContent {
-  const topic = 'launch';
-  switch (change[0]) {
-    case 'launchBegan': {
-      const [, job, launch, cause, scheduledAtMs] = change;
-      return { topic, type: 'began', job, details: { job, launch, cause, due: timeOf(scheduledAtMs) } };
-    }
-    case 'workOpened': {
-      const [, job, launch, attempt, reason, dueAtMs, waitsFor] = change;
-      const details = { job, launch, attempt, reason, due: timeOf(dueAtMs), waits_for: waitsFor ?? undefined };
-      return { topic, type: 'waits', job, details };
-    }
-    case 'launchEnded': {
-      const [, job, launch, status, result, isCorrection] = change;
-      const details = { job, launch, status, result: result ?? undefined };
-      return { topic, type: isCorrection ? 'corrected' : 'ended', job, details };
-    }
-    case 'launchNoted': {
-      const [, job, note] = change;
-      return { topic, type: note.result, job, details: noteDetails(note) };
-    }
-    case 'parentEnded': {
-      const [, job, parent, launch, status] = change;
-      return { topic, type: 'parent_ended', job, details: { job, parent, launch, status } };
-    }
-    default:
-      return assertNever(change);
-  }
-}
-
-function executionEvent(
-  change: Change<'executionOpened' | 'executionEnded' | 'executionStopping' | 'executionWaiting' | 'executionDropped'>,
-): EventContent {
-  const topic = 'execution';
-  switch (change[0]) {
-    case 'executionOpened': {
-      const [, job, execution, launch, node, attempt, cause, scheduledAtMs] = change;
-      const details = { job, launch, execution, node, attempt, cause, due: timeOf(scheduledAtMs) };
-      return { topic, type: 'started', job, details };
-    }
-    case 'executionEnded': {
-      const [, job, execution, launch, node, attempt, outcome, startedAtNs, finishedAtNs, outputBytes] = change;
-      const end = {
-        outcome,
-        started_at: timeOfNs(startedAtNs),
-        finished_at: timeOfNs(finishedAtNs),
-        output_bytes: outputBytes,
-      };
-      return { topic, type: 'ended', job, details: { job, launch, execution, node, attempt, ...end } };
-    }
-    case 'executionStopping': {
-      const [, job, execution, launch, reason] = change;
-      return { topic, type: 'stopping', job, details: { job, launch, execution, reason } };
-    }
-    case 'executionWaiting': {
-      const [, job, execution, launch, reason] = change;
-      return { topic, type: 'waiting', job, details: { job, launch, execution, reason } };
-    }
-    case 'executionDropped': {
-      const [, job, execution] = change;
-      return { topic, type: 'dropped', job, details: { job, execution } };
-    }
-    default:
-      return assertNever(change);
-  }
 }
 
 export const leaderEvent = (leader: NodeName | null, isLeader: boolean): EventContent => ({
@@ -298,7 +248,6 @@ const noteDetails = ({ job, fromMs, toMs, count, reason }: RunNote) => ({
   count,
   reason: reasonText(reason),
 });
-const timeOfNs = (at: Digits): string => formatInstant(instantOfNs(wallNs(BigInt(at))));
 
 /** A piece of the output of an execution. */
 export interface OutputPiece {

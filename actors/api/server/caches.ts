@@ -1,0 +1,22 @@
+/** Returns a function that calls `read` only once for each key. It never forgets a result, so use it for one request. */
+export function oncePerKey<Key, Value extends NonNullable<unknown> | null>(
+  read: (key: Key) => Value,
+): (key: Key) => Value {
+  const known = new Map<Key, Value>();
+  return (key) => {
+    let value = known.get(key);
+    if (value === undefined) {
+      value = read(key);
+      known.set(key, value);
+    }
+    return value;
+  };
+}
+
+/** Makes this the last entry of the cache. If there are more than `most`, deletes the least recently used one. */
+export function keepRecent<Key, Value>(cache: Map<Key, Value>, key: Key, value: Value, most: number): void {
+  cache.delete(key);
+  cache.set(key, value);
+  const [oldest] = cache.keys();
+  if (cache.size > most && oldest !== undefined) cache.delete(oldest);
+}
