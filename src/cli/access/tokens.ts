@@ -5,18 +5,12 @@ import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { roles } from '../../state/access/records.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, objectsIn, storeLogin, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
+import { type ApiClient, objectIn, storeLogin, withApi } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions, nonEmpty, showList } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { type Column, painter, renderTable } from '../show/table.ts';
+import type { Column } from '../show/table.ts';
 
-const columns: readonly Column[] = [
-  { title: 'TOKEN' },
-  { title: 'ROLE' },
-  { title: 'JOBS' },
-  { title: 'CREATED' },
-  { title: 'EXPIRES' },
-];
+const columns: readonly Column[] = ['TOKEN', 'ROLE', 'JOBS', 'CREATED', 'EXPIRES'];
 
 const dayMs = 24 * 3_600_000;
 
@@ -39,7 +33,9 @@ export function addTokensCommand(program: Command, host: CliHost): void {
   ).action((name: string, options: CreateOptions) => createToken(name, options, host));
   addApiOptions(
     tokens.command('list').description('List the tokens, without their secret values').usage('[options]'),
-  ).action((options: ApiOptions) => listTokens(options, host));
+  ).action((options: ApiOptions) =>
+    showList({ path: 'v1/tokens', about: 'the tokens', columns, rowOf }, options, host),
+  );
   addApiOptions(tokens.command('revoke <name>').description('Revoke a token').usage('<name> [options]')).action(
     (name: string, options: ApiOptions) => revokeToken(name, options, host),
   );
@@ -79,20 +75,12 @@ function lifeOf(text: string): number | null {
   return ms;
 }
 
-async function listTokens({ api, json }: ApiOptions, host: CliHost): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const answer = await client.ask({ method: 'GET', path: 'v1/tokens', about: 'the tokens' });
-    if (json) host.output.out(`${answer.text}\n`);
-    else host.output.out(renderTable(columns, objectsIn(answer).map(rowOf), painter(host)));
-  });
-}
-
 const rowOf = (token: Listed<'GET /v1/tokens'>) => [
-  { text: textOf(token, 'name') },
-  { text: textOf(token, 'role') },
-  { text: textOf(token, 'jobs') === '' ? 'all' : `${textOf(token, 'jobs')}…` },
-  { text: textOf(token, 'created_at').slice(0, 10) },
-  { text: textOf(token, 'expires_at').slice(0, 10) || 'never' },
+  textOf(token, 'name'),
+  textOf(token, 'role'),
+  textOf(token, 'jobs') === '' ? 'all' : `${textOf(token, 'jobs')}…`,
+  textOf(token, 'created_at').slice(0, 10),
+  textOf(token, 'expires_at').slice(0, 10) || 'never',
 ];
 
 async function revokeToken(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {

@@ -19,9 +19,9 @@ import { CliError, type CliHost, InputFileError } from '../program/types.ts';
 import { type Column, painter, renderTable } from '../show/table.ts';
 
 const columns: readonly Column[] = [
-  { title: 'CALENDAR' },
+  'CALENDAR',
   { title: 'DAYS', align: 'right' },
-  { title: 'NEXT' },
+  'NEXT',
   { title: 'JOBS', align: 'right' },
 ];
 
@@ -82,11 +82,10 @@ function warnOfEnd(name: string, days: StringMap, host: CliHost): void {
   if (warning !== null) host.output.error(`Warning: ${visible(warning)}\n`);
 }
 
-function rowOf(calendar: Listed<'GET /v1/calendars'>, today: string): { readonly text: string }[] {
+function rowOf(calendar: Listed<'GET /v1/calendars'>, today: string): readonly string[] {
   const days = Object.entries(labelledDaysOf(calendar));
   const next = (days.find(([day]) => day >= today) ?? []).join(' ').trim();
-  const texts = [textOf(calendar, 'name'), String(days.length), next, String(numberOf(calendar, 'jobs'))];
-  return texts.map((text) => ({ text }));
+  return [textOf(calendar, 'name'), String(days.length), next, String(numberOf(calendar, 'jobs'))];
 }
 
 async function setCalendar(name: string, file: string, options: SetOptions, host: CliHost): Promise<void> {

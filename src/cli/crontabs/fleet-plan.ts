@@ -77,8 +77,8 @@ async function scheduleTable(groups: readonly ScheduleGroup[], isFull: boolean, 
   const paint = painter(host);
   const shown = isFull ? groups : groups.slice(0, maxRows);
   const table = renderTable(
-    [{ title: 'LINES', align: 'right' }, { title: 'SCHEDULE' }, { title: 'IN CARILLON' }],
-    shown.map(({ lines, written, job }) => [String(lines), written, describe(job)].map((text) => ({ text }))),
+    [{ title: 'LINES', align: 'right' }, 'SCHEDULE', 'IN CARILLON'],
+    shown.map(({ lines, written, job }) => [String(lines), written, describe(job)]),
     paint,
   );
   return `${paint('bold', 'Schedules of the lines that can move')}\n${table}${restText(groups.length - shown.length)}`;

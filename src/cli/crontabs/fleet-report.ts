@@ -110,8 +110,8 @@ const withReason = (hosts: readonly string[], reason: string): readonly string[]
   hosts.map((name) => `${visible(name)} (${reason})`);
 
 const hostColumns: readonly Column[] = [
-  { title: 'HOSTS' },
-  { title: 'STATE' },
+  'HOSTS',
+  'STATE',
   ...['READY', 'SWITCHED', 'DEAD', 'IGNORED', 'OTHER'].map((title) => ({ title, align: 'right' }) as const),
 ];
 
@@ -165,9 +165,7 @@ function hostTable({ hosts }: FleetReport, isFull: boolean, paint: Paint): strin
   const shown = isFull || same.length <= maxRows ? same : groupRows(same, ({ text }) => text);
   const table = renderTable(
     hostColumns,
-    shown.map(({ text, names, counts }) =>
-      [hostsText(names), visible(text), ...counts.map(rangeOf)].map((cell) => ({ text: cell })),
-    ),
+    shown.map(({ text, names, counts }) => [hostsText(names), visible(text), ...counts.map(rangeOf)]),
     paint,
   );
   return `${paint('bold', summaryOf(hosts))}\n\n${table}`;
@@ -209,11 +207,7 @@ function lineTable(lines: readonly JsonObject[], paint: Paint): string {
     ...(hasReasons ? [visible(textOf(line, 'reason'))] : []),
     ...(hasHashes ? [isRepeated(line) ? textOf(line, 'hash') : ''] : []),
   ]);
-  return renderTable(
-    columns.map((title) => ({ title })),
-    rows.map((row) => row.map((text) => ({ text }))),
-    paint,
-  );
+  return renderTable(columns, rows, paint);
 }
 
 /** The number of lines on all hosts. */

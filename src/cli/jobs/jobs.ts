@@ -15,6 +15,7 @@ import {
   forEachJob,
   nonEmpty,
   selectorTexts,
+  showAnswer,
 } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { addBackfillCommand } from '../reruns/backfill.ts';
@@ -167,35 +168,33 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
       // The last column is omitted if there are no notes, so that the other columns have more space.
       const rows = jobs.map((job) => [
         ...jobRow(job, host.clock.nowMs(), time, pauseEnds),
-        ...(isTold ? [{ text: notes.get(textOf(job, 'name')) ?? '' }] : []),
+        ...(isTold ? [notes.get(textOf(job, 'name')) ?? ''] : []),
       ]);
-      host.output.out(renderTable(isTold ? [...jobColumns, { title: 'WHY' }] : jobColumns, rows, painter(host)));
+      host.output.out(renderTable(isTold ? [...jobColumns, 'WHY'] : jobColumns, rows, painter(host)));
     }
   });
 }
 
 const jobColumns: readonly Column[] = [
-  { title: 'NAME' },
-  { title: 'SCHEDULE' },
-  { title: 'NEXT' },
-  { title: 'LAST RUN' },
-  { title: 'STATUS' },
+  'NAME',
+  'SCHEDULE',
+  'NEXT',
+  'LAST RUN',
+  'STATUS',
   { title: 'SUCCESSES', align: 'right' },
   { title: 'ERRORS', align: 'right' },
 ];
 
 function jobRow(job: AnyJob, nowMs: number, time: TimeFormat, pauseEnds: PauseEnds): readonly Cell[] {
-  const errors = numberOf(job, 'error_count');
   return [
-    { text: textOf(job, 'name') },
-    { text: parentsIn(job).length === 0 ? textOf(job, 'schedule') : afterText(job) },
-    pauseCell(job, time(pauseEnds(job))) ?? {
-      text: job.disabled === true ? '' : waitText(job, nowMs) || markedNext(job, time),
-    },
-    { text: time(lastEnd(job)) },
+    textOf(job, 'name'),
+    parentsIn(job).length === 0 ? textOf(job, 'schedule') : afterText(job),
+    pauseCell(job, time(pauseEnds(job))) ??
+      (job.disabled === true ? '' : waitText(job, nowMs) || markedNext(job, time)),
+    time(lastEnd(job)),
     job.disabled === true ? { text: 'disabled', style: 'dim' } : statusCell(textOf(job, 'status')),
-    { text: String(numberOf(job, 'success_count')) },
-    { text: String(errors) },
+    String(numberOf(job, 'success_count')),
+    String(numberOf(job, 'error_count')),
   ];
 }
 
@@ -226,7 +225,7 @@ function statusCell(status: string): Cell {
     case 'partially_failed':
       return { text: status, style: 'red' };
     default:
-      return { text: status };
+      return status;
   }
 }
 
@@ -318,11 +317,9 @@ function addChangeCommands(jobs: Command, host: CliHost): void {
   });
 }
 
-async function showHistory(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const answer = await client.ask({ method: 'GET', path: jobPath(name, '/changes'), about: `job ${visible(name)}` });
-    host.output.out(json ? `${answer.text}\n` : objectsIn(answer).map(changeText).join(''));
-  });
+async function showHistory(name: string, options: ApiOptions, host: CliHost): Promise<void> {
+  const request = { path: jobPath(name, '/changes'), about: `job ${visible(name)}` };
+  await showAnswer(request, options, host, (answer) => host.output.out(objectsIn(answer).map(changeText).join('')));
 }
 
 function changeText(change: Listed<'GET /v1/jobs/{job}/changes'>): string {

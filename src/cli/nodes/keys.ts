@@ -10,11 +10,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Column, painter, renderTable } from '../show/table.ts';
 
-const columns: readonly Column[] = [
-  { title: 'KEY' },
-  { title: 'NODES', align: 'right' },
-  { title: 'USED BY', align: 'right' },
-];
+const columns: readonly Column[] = ['KEY', { title: 'NODES', align: 'right' }, { title: 'USED BY', align: 'right' }];
 
 type KeyOptions = ApiOptions & { readonly force?: boolean };
 
@@ -70,9 +66,9 @@ async function changeKeys(request: Omit<ApiRequest, 'about'>, { api, json }: Api
     if (json) host.output.out(`${answer.text}\n`);
     else {
       const rows = objectsOf(report, 'keys').map((key) => [
-        { text: textOf(key, 'id') },
-        { text: String(numberOf(key, 'nodes')) },
-        { text: String(numberOf(key, 'using')) },
+        textOf(key, 'id'),
+        String(numberOf(key, 'nodes')),
+        String(numberOf(key, 'using')),
       ]);
       host.output.out(renderTable(columns, rows, painter(host)));
     }

@@ -9,13 +9,7 @@ import { type ApiOptions, addApiOptions, addServerOptions, settingsDifferencesIn
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 
-const columns: readonly Column[] = [
-  { title: 'NAME' },
-  { title: 'ADDRESS' },
-  { title: 'STATUS' },
-  { title: 'ROLE' },
-  { title: 'TAGS' },
-];
+const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'TAGS'];
 
 const styles: Readonly<Record<string, StyleName>> = { alive: 'green', leaving: 'yellow', failed: 'red', left: 'dim' };
 
@@ -144,19 +138,15 @@ function memberRow(member: Listed<'GET /v1/members'>, leader: string): readonly 
   const name = textOf(member, 'Name');
   const address = textOf(member, 'Addr');
   const status = textOf(member, 'statusText');
-  const style = styles[status];
   const cordoned: Cell = { text: `${status}, cordoned`, style: 'yellow' };
-  const shownStatus = isJsonObject(member.cordon)
-    ? cordoned
-    : { text: status, ...(style === undefined ? {} : { style }) };
   const role = tags.server === 'true' ? (name === leader ? 'leader' : 'server') : 'agent';
   const shownTags = Object.keys(tags).filter((key) => isShownTag(key, textOf(tags, key)));
   return [
-    { text: name },
-    { text: `${address.includes(':') ? `[${address}]` : address}:${numberOf(member, 'Port')}` },
-    shownStatus,
-    { text: role },
-    { text: shownTags.map((key) => `${key}=${textOf(tags, key)}`).join(' ') },
+    name,
+    `${address.includes(':') ? `[${address}]` : address}:${numberOf(member, 'Port')}`,
+    isJsonObject(member.cordon) ? cordoned : { text: status, style: styles[status] },
+    role,
+    shownTags.map((key) => `${key}=${textOf(tags, key)}`).join(' '),
   ];
 }
 

@@ -2,20 +2,12 @@ import type { Command } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import { CliError, type CliHost, type RecoverOptions } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable } from '../show/table.ts';
 
 /** The columns of Dkron's command, and two additional ones that show the progress of each server. */
-const columns: readonly Column[] = [
-  { title: 'Node' },
-  { title: 'ID' },
-  { title: 'Address' },
-  { title: 'State' },
-  { title: 'Voter' },
-  { title: 'Behind' },
-  { title: 'Silent' },
-];
+const columns: readonly Column[] = ['Node', 'ID', 'Address', 'State', 'Voter', 'Behind', 'Silent'];
 
 /**
  * Accepted for compatibility, but ignored. Dkron's command connects to the port for communication between nodes, but
@@ -45,13 +37,8 @@ export function addRaftCommand(program: Command, host: CliHost): void {
   ).action((options: ApiOptions & { readonly peerId: string }) => removePeer(options, host));
 }
 
-async function listPeers({ api, json }: ApiOptions, host: CliHost): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const answer = await client.ask({ method: 'GET', path: 'v1/servers', about: 'the servers' });
-    if (json) {
-      host.output.out(`${answer.text}\n`);
-      return;
-    }
+async function listPeers(options: ApiOptions, host: CliHost): Promise<void> {
+  await showAnswer({ path: 'v1/servers', about: 'the servers' }, options, host, async (answer, client) => {
     const addresses = await addressesOf(client);
     const servers = objectsOf(objectIn(answer), 'servers');
     host.output.out(
@@ -79,13 +66,13 @@ function peerRow(
   const shown = (key: 'entries_behind' | 'silent_ms', unit: string): string =>
     server[key] === null ? 'unknown' : `${numberOf(server, key)}${unit}`;
   return [
-    { text: name === '' ? '(unknown)' : name },
-    { text: textOf(server, 'id') },
-    { text: addresses.get(name) ?? '(unknown)' },
-    { text: textOf(server, 'state') },
-    { text: String(server.voter === true) },
-    { text: shown('entries_behind', '') },
-    { text: shown('silent_ms', ' ms') },
+    name === '' ? '(unknown)' : name,
+    textOf(server, 'id'),
+    addresses.get(name) ?? '(unknown)',
+    textOf(server, 'state'),
+    String(server.voter === true),
+    shown('entries_behind', ''),
+    shown('silent_ms', ' ms'),
   ];
 }
 

@@ -6,13 +6,7 @@ import { type ApiOptions, addApiOptions, nonEmpty, showList } from '../program/s
 import type { CliHost } from '../program/types.ts';
 import type { Column } from '../show/table.ts';
 
-const columns: readonly Column[] = [
-  { title: 'SUMMARY' },
-  { title: 'PERIOD' },
-  { title: 'TIME ZONE' },
-  { title: 'JOBS' },
-  { title: 'TO' },
-];
+const columns: readonly Column[] = ['SUMMARY', 'PERIOD', 'TIME ZONE', 'JOBS', 'TO'];
 
 interface SetOptions extends ApiOptions {
   readonly at: string;
@@ -72,7 +66,7 @@ const rowOf = (summary: JsonObject) => {
     textOf(summary, 'timezone') || 'default',
     textOf(summary, 'owner') || 'all',
     recipientsIn(summary),
-  ].map((text) => ({ text: visible(text) }));
+  ].map(visible);
 };
 
 function setSummary(name: string, options: SetOptions, host: CliHost): Promise<void> {

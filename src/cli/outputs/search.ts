@@ -31,14 +31,7 @@ export function addSearchCommand(executions: Command, host: CliHost): void {
   addApiOptions(search).action((text: string, options: SearchOptions) => searchOutputs(text, options, host));
 }
 
-const columns: readonly Column[] = [
-  { title: 'JOB' },
-  { title: 'ID' },
-  { title: 'STARTED' },
-  { title: 'STATUS' },
-  { title: 'LINE', align: 'right' },
-  { title: 'TEXT' },
-];
+const columns: readonly Column[] = ['JOB', 'ID', 'STARTED', 'STATUS', { title: 'LINE', align: 'right' }, 'TEXT'];
 
 async function searchOutputs(text: string, options: SearchOptions, host: CliHost): Promise<void> {
   const { api, json, since, before, owner, matchCase } = options;
@@ -73,12 +66,12 @@ function timeOf(text: string, nowMs: number): string {
 }
 
 const rowOf = (match: Answer<'GET /v1/executions/matches'>['matches'][number]) => [
-  { text: textOf(match, 'job') },
-  { text: textOf(match, 'execution') },
-  { text: shownTime(textOf(match, 'started_at')) },
-  { text: textOf(match, 'state') },
-  { text: String(numberOf(match, 'line')) },
-  { text: textOf(match, 'text').trim() },
+  textOf(match, 'job'),
+  textOf(match, 'execution'),
+  shownTime(textOf(match, 'started_at')),
+  textOf(match, 'state'),
+  String(numberOf(match, 'line')),
+  textOf(match, 'text').trim(),
 ];
 
 function summaryOf(found: number, result: Answer<'GET /v1/executions/matches'>): string {

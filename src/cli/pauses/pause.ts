@@ -18,14 +18,7 @@ import { jobPath } from '../runs/execution-requests.ts';
 import { isPaused } from '../schedules/next.ts';
 import { type Column, shownTime } from '../show/table.ts';
 
-const columns: readonly Column[] = [
-  { title: 'ID' },
-  { title: 'JOBS' },
-  { title: 'UNTIL' },
-  { title: 'ON RESUME' },
-  { title: 'BY' },
-  { title: 'REASON' },
-];
+const columns: readonly Column[] = ['ID', 'JOBS', 'UNTIL', 'ON RESUME', 'BY', 'REASON'];
 
 type SelectedOptions = ApiOptions & SelectorOptions;
 
@@ -89,10 +82,10 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
 const describe = (pause: Listed<'GET /v1/schedule-pauses'>): string => visible(textOf(pause, 'jobs'));
 
 const rowOf = (pause: Listed<'GET /v1/schedule-pauses'>) => [
-  { text: textOf(pause, 'id') },
-  { text: textOf(pause, 'jobs') },
-  { text: pause.ended === true ? 'now' : shownTime(textOf(pause, 'until')) },
-  ...(['on_resume', 'by', 'reason'] as const).map((key) => ({ text: textOf(pause, key) })),
+  textOf(pause, 'id'),
+  textOf(pause, 'jobs'),
+  pause.ended === true ? 'now' : shownTime(textOf(pause, 'until')),
+  ...(['on_resume', 'by', 'reason'] as const).map((key) => textOf(pause, key)),
 ];
 
 /** Ends the pause of this job or with this ID. Without either, ends all pauses that were created with the same options. */

@@ -8,7 +8,7 @@ import { CliError, type CliHost } from '../program/types.ts';
 import type { Column } from '../show/table.ts';
 
 const columns: readonly Column[] = [
-  { title: 'POOL' },
+  'POOL',
   { title: 'SIZE', align: 'right' },
   { title: 'JOBS', align: 'right' },
   { title: 'RUNNING', align: 'right' },
@@ -39,9 +39,9 @@ export function addPoolsCommand(program: Command, host: CliHost): void {
 }
 
 const rowOf = (pool: Listed<'GET /v1/pools'>) => [
-  { text: textOf(pool, 'name') },
-  { text: sizeOf(pool) },
-  ...(['jobs', 'running', 'waiting'] as const).map((key) => ({ text: String(numberOf(pool, key)) })),
+  textOf(pool, 'name'),
+  sizeOf(pool),
+  ...(['jobs', 'running', 'waiting'] as const).map((key) => String(numberOf(pool, key))),
 ];
 
 const sizeOf = (pool: Listed<'GET /v1/pools'>): string => (typeof pool.size === 'number' ? String(pool.size) : 'any');

@@ -44,12 +44,8 @@ export async function incidentText(client: ApiClient, job: AnyJob, timezone: str
   const done = await client.send({ method: 'GET', path: jobPath(name, `/actions?${query}`), about });
   const actions = done.status === 200 ? objectsIn(done).slice(0, listedActions) : [];
   if (actions.length === 0) return text;
-  const rows = actions.map((action) => [
-    { text: time(textOf(action, 'at')) },
-    { text: textOf(action, 'by') },
-    { text: textOf(action, 'text') },
-  ]);
-  return `${text}\n${renderTable([{ title: 'DONE SO FAR' }, { title: 'BY' }, { title: 'WHAT' }], rows, painter(host))}`;
+  const rows = actions.map((action) => [time(textOf(action, 'at')), textOf(action, 'by'), textOf(action, 'text')]);
+  return `${text}\n${renderTable(['DONE SO FAR', 'BY', 'WHAT'], rows, painter(host))}`;
 }
 
 export function acknowledgementText(acknowledged: JsonObject, time: TimeFormat): string {

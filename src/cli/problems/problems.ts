@@ -11,12 +11,12 @@ import type { TimeFormat } from '../show/time-zone.ts';
 import { showProblem } from './show-problem.ts';
 
 const causeColumns: readonly Column[] = [
-  { title: 'CAUSE' },
-  { title: 'SINCE' },
+  'CAUSE',
+  'SINCE',
   { title: 'JOBS', align: 'right' },
-  { title: 'STATE' },
-  { title: 'WHAT' },
-  { title: 'ACKNOWLEDGED BY' },
+  'STATE',
+  'WHAT',
+  'ACKNOWLEDGED BY',
 ];
 
 interface AcknowledgeOptions extends ApiOptions {
@@ -92,20 +92,19 @@ function causeRow(cause: Answer<'GET /v1/problems'>['causes'][number], time: Tim
   const title = textOf(cause, 'title');
   const state = textOf(cause, 'state').replace('_', ' ');
   return [
-    { text: textOf(cause, 'id') },
-    { text: time(textOf(cause, 'since')) },
-    { text: String(count) },
-    { text: state },
-    { text: count === 1 && !title.startsWith(`${only} `) ? `${only}: ${title}` : title },
-    { text: isJsonObject(acknowledged) ? textOf(acknowledged, 'who') : '' },
+    textOf(cause, 'id'),
+    time(textOf(cause, 'since')),
+    String(count),
+    state,
+    count === 1 && !title.startsWith(`${only} `) ? `${only}: ${title}` : title,
+    isJsonObject(acknowledged) ? textOf(acknowledged, 'who') : '',
   ];
 }
 
 const nodeRow = (
   { id, kind, since, title, acknowledged }: Answer<'GET /v1/problems'>['nodes'][number],
   time: TimeFormat,
-) =>
-  [id, time(since), '0', kind === 'node' ? 'down' : 'failed', title, acknowledged?.who ?? ''].map((text) => ({ text }));
+) => [id, time(since), '0', kind === 'node' ? 'down' : 'failed', title, acknowledged?.who ?? ''];
 
 async function acknowledge(
   cause: string,

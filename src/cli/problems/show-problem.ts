@@ -1,7 +1,7 @@
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { objectIn, withApi } from '../client/api-client.ts';
-import type { ApiOptions } from '../program/shared.ts';
+import { objectIn } from '../client/api-client.ts';
+import { type ApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
@@ -9,15 +9,9 @@ import { acknowledgementText } from './incident.ts';
 
 type Account = Answer<'GET /v1/problems/{problem}'>;
 
-export async function showProblem(id: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const answer = await client.ask({
-      method: 'GET',
-      path: `v1/problems/${encodeURIComponent(id)}`,
-      about: `problem ${visible(id)}`,
-    });
-    host.output.out(json ? `${answer.text}\n` : accountText(objectIn(answer), host));
-  });
+export async function showProblem(id: string, options: ApiOptions, host: CliHost): Promise<void> {
+  const request = { path: `v1/problems/${encodeURIComponent(id)}`, about: `problem ${visible(id)}` } as const;
+  await showAnswer(request, options, host, (answer) => host.output.out(accountText(objectIn(answer), host)));
 }
 
 const paragraph = (lines: readonly string[]): string => lines.map((line) => `${visible(line)}\n`).join('');
@@ -26,13 +20,7 @@ function accountText(problem: Account, host: CliHost): string {
   const { id, title, timezone, resolved_at: resolved, acknowledged, runs, log, jobs, blocked, actions } = problem;
   const time = timesIn(timezone);
   const table = (titles: readonly string[], rows: readonly (readonly string[])[]): string =>
-    rows.length === 0
-      ? ''
-      : renderTable(
-          titles.map((title) => ({ title })),
-          rows.map((row) => row.map((text) => ({ text }))),
-          painter(host),
-        );
+    rows.length === 0 ? '' : renderTable(titles, rows, painter(host));
   const work =
     acknowledged === null
       ? `Not acknowledged. To take over: carillon problems acknowledge ${id}`

@@ -4,6 +4,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnswerTo, ItemIn } from '../client/answer-types.ts';
 import {
   type ApiAnswer,
+  type ApiClient,
   apiVariable,
   caVariable,
   codeOf,
@@ -45,6 +46,20 @@ export function addApiOptions(command: Command): Command {
   return addServerOptions(command.option('--json', 'Print JSON'));
 }
 
+/** Requests a path. With `--json`, prints the response as it is, and otherwise passes it to `show`. */
+export async function showAnswer<Path extends string>(
+  request: { readonly path: Path; readonly about: string },
+  { api, json }: ApiOptions,
+  host: CliHost,
+  show: (answer: ApiAnswer<AnswerTo<'GET', Path>>, client: ApiClient) => Promise<void> | void,
+): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const answer = await client.ask({ method: 'GET', ...request });
+    if (json) host.output.out(`${answer.text}\n`);
+    else await show(answer, client);
+  });
+}
+
 interface ApiList<Path extends string> {
   readonly path: Path;
   /** What the list contains, such as `the pauses`. Used in error messages. */
@@ -56,14 +71,12 @@ interface ApiList<Path extends string> {
 /** Requests a list, and prints it as a table or as JSON. */
 export async function showList<Path extends string>(
   { path, about, columns, rowOf }: ApiList<Path>,
-  { api, json }: ApiOptions,
+  options: ApiOptions,
   host: CliHost,
 ): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const answer = await client.ask({ method: 'GET', path, about });
-    if (json) host.output.out(`${answer.text}\n`);
-    else host.output.out(renderTable(columns, objectsIn(answer).map(rowOf), painter(host)));
-  });
+  await showAnswer({ path, about }, options, host, (answer) =>
+    host.output.out(renderTable(columns, objectsIn(answer).map(rowOf), painter(host))),
+  );
 }
 
 export const selectorTexts = ['--selector <key=value>', 'Only jobs with this metadata; can be repeated'] as const;

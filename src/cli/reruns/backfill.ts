@@ -59,7 +59,7 @@ async function showProgress(client: ApiClient, name: string, { json }: BackfillO
   } else host.output.error(`${visible(name)} has no backfill in progress. To list past runs, use --from\n`);
 }
 
-const columns: readonly Column[] = [{ title: 'DUE' }, { title: 'THEN' }, { title: 'DETAILS' }];
+const columns: readonly Column[] = ['DUE', 'THEN', 'DETAILS'];
 
 /** Says when a failed run is retried, or which run has repeated it. */
 const detailsOf = (time: DueTime): string =>
@@ -79,9 +79,9 @@ async function listOrRun(client: ApiClient, name: string, options: BackfillOptio
   else if (times.length > 0) {
     const hasDetails = times.some((time) => detailsOf(time) !== '');
     const rows = times.map((time) => [
-      { text: shownTime(textOf(time, 'time')) },
-      { text: textOf(time, 'state') },
-      ...(hasDetails ? [{ text: detailsOf(time) }] : []),
+      shownTime(textOf(time, 'time')),
+      textOf(time, 'state'),
+      ...(hasDetails ? [detailsOf(time)] : []),
     ]);
     host.output.out(renderTable(hasDetails ? columns : columns.slice(0, 2), rows, painter(host)));
   }

@@ -78,36 +78,23 @@ type Rerun = Listed<'GET /v1/reruns'>;
 type Step = Answer<'GET /v1/reruns/{rerun}'>['steps'][number];
 
 /** Columns of the table of runs that a rerun would repeat. The last columns are omitted if they would be empty. */
-const stepColumns: readonly Column[] = [
-  { title: 'SCHEDULED' },
-  { title: 'JOB' },
-  { title: 'OUTCOME' },
-  { title: 'PARAMETERS' },
-  { title: 'TRIGGERS' },
-];
-const leftOutColumns: readonly Column[] = [
-  { title: 'LEFT OUT' },
-  { title: 'RUNS', align: 'right' },
-  { title: 'FIRST' },
-  { title: 'REASON' },
+const stepColumns: readonly Column[] = ['SCHEDULED', 'JOB', 'OUTCOME', 'PARAMETERS', 'TRIGGERS'];
+const leftOutColumns: readonly Column[] = ['LEFT OUT', { title: 'RUNS', align: 'right' }, 'FIRST', 'REASON'];
+
+const stepRow = (step: Plan['steps'][number] | Step) => [
+  shownTime(textOf(step, 'scheduled_at')),
+  textOf(step, 'job'),
+  textOf(step, 'outcome'),
+  shownParams(step.params),
+  listOf(step, 'triggers').join(' '),
 ];
 
-const stepRow = (step: Plan['steps'][number] | Step) =>
-  [
-    shownTime(textOf(step, 'scheduled_at')),
-    textOf(step, 'job'),
-    textOf(step, 'outcome'),
-    shownParams(step.params),
-    listOf(step, 'triggers').join(' '),
-  ].map((text) => ({ text }));
-
-const leftOutRow = (runs: Plan['left_out'][number]) =>
-  [
-    textOf(runs, 'job'),
-    String(numberOf(runs, 'runs')),
-    shownTime(textOf(runs, 'from')),
-    shownReason(textOf(runs, 'reason')),
-  ].map((text) => ({ text }));
+const leftOutRow = (runs: Plan['left_out'][number]) => [
+  textOf(runs, 'job'),
+  String(numberOf(runs, 'runs')),
+  shownTime(textOf(runs, 'from')),
+  shownReason(textOf(runs, 'reason')),
+];
 
 async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost): Promise<void> {
   const { from, to, state, skipRecovered, run, atOnce, json, wait } = options;
@@ -149,7 +136,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
 function showPlan(plan: Plan, host: CliHost): void {
   const paint = painter(host);
   const steps = objectsOf(plan, 'steps').map(stepRow);
-  const isShown = stepColumns.map((_, at) => at < 3 || steps.some((row) => row[at]?.text !== ''));
+  const isShown = stepColumns.map((_, at) => at < 3 || steps.some((row) => row[at] !== ''));
   const leftOut = objectsOf(plan, 'left_out').map(leftOutRow);
   const tables = [
     {
@@ -168,10 +155,10 @@ function showPlan(plan: Plan, host: CliHost): void {
 
 const rerunColumns: readonly Column[] = [
   { title: 'ID', align: 'right' },
-  { title: 'KIND' },
-  { title: 'STARTED' },
-  { title: 'BY' },
-  { title: 'STATE' },
+  'KIND',
+  'STARTED',
+  'BY',
+  'STATE',
   { title: 'RUNS', align: 'right' },
   { title: 'SUCCEEDED', align: 'right' },
   { title: 'FAILED', align: 'right' },
@@ -180,17 +167,16 @@ const rerunColumns: readonly Column[] = [
   { title: 'WAITING', align: 'right' },
 ];
 
-const rerunRow = (rerun: Rerun) =>
-  [
-    String(numberOf(rerun, 'id')),
-    textOf(rerun, 'kind'),
-    shownTime(textOf(rerun, 'started_at')),
-    textOf(rerun, 'started_by'),
-    textOf(rerun, 'state'),
-    ...(['total', 'succeeded', 'failed', 'cancelled', 'running', 'waiting'] as const).map((key) =>
-      String(numberOf(rerun, key)),
-    ),
-  ].map((text) => ({ text }));
+const rerunRow = (rerun: Rerun) => [
+  String(numberOf(rerun, 'id')),
+  textOf(rerun, 'kind'),
+  shownTime(textOf(rerun, 'started_at')),
+  textOf(rerun, 'started_by'),
+  textOf(rerun, 'state'),
+  ...(['total', 'succeeded', 'failed', 'cancelled', 'running', 'waiting'] as const).map((key) =>
+    String(numberOf(rerun, key)),
+  ),
+];
 
 async function listReruns(client: ApiClient, { json }: RerunOptions, host: CliHost): Promise<void> {
   // Scripts expect that all entries in the JSON output are reruns of the kind that `--run` starts.
@@ -247,10 +233,10 @@ async function showRerun(client: ApiClient, id: string, { json }: RerunOptions, 
   const paint = painter(host);
   const rows = objectsOf(rerun, 'steps').map((step) => [
     ...stepRow(step).slice(0, 2),
-    { text: stepState(step) },
-    { text: shownReason(textOf(step, 'reason')) },
+    stepState(step),
+    shownReason(textOf(step, 'reason')),
   ]);
-  const columns = [{ title: 'SCHEDULED' }, { title: 'JOB' }, { title: 'STATE' }, { title: 'REASON' }];
+  const columns = ['SCHEDULED', 'JOB', 'STATE', 'REASON'];
   host.output.out(`${renderTable(rerunColumns, [rerunRow(rerun)], paint)}\n${renderTable(columns, rows, paint)}`);
 }
 

@@ -59,13 +59,13 @@ async function findChain(client: ApiClient, run: string) {
 }
 
 const columns: readonly Column[] = [
-  { title: 'JOB' },
-  { title: 'STATE' },
-  { title: 'STARTED' },
+  'JOB',
+  'STATE',
+  'STARTED',
   { title: 'TOOK', align: 'right' },
-  { title: 'TIME' },
-  { title: 'AFTER' },
-  { title: 'WHY' },
+  'TIME',
+  'AFTER',
+  'WHY',
 ];
 
 const styles: Readonly<Record<string, StyleName>> = { succeeded: 'green', failed: 'red', lost: 'red', running: 'cyan' };
@@ -84,15 +84,14 @@ function rowOf(run: JsonObject, runs: readonly JsonObject[], axis: Axis): readon
   const parents = Array.isArray(run.after) ? run.after.map((at) => textOf(runs[Number(at)] ?? {}, 'job')) : [];
   const lateMs = numberOf(run, 'late_ms');
   const late = lateMs === 0 ? '' : `${formatDuration(lateMs)} late: ${textOf(run, 'delay')}`;
-  const style = styles[state];
   return [
-    { text: textOf(run, 'job') },
-    { text: state.replaceAll('_', ' '), ...(style === undefined ? {} : { style }) },
-    { text: shownTime(started) },
-    { text: shownDuration(started, ended) },
-    { text: barOf(started, ended, axis) },
-    { text: [...new Set(parents)].join(' ') },
-    { text: textOf(run, 'reason') || late },
+    textOf(run, 'job'),
+    { text: state.replaceAll('_', ' '), style: styles[state] },
+    shownTime(started),
+    shownDuration(started, ended),
+    barOf(started, ended, axis),
+    [...new Set(parents)].join(' '),
+    textOf(run, 'reason') || late,
   ];
 }
 

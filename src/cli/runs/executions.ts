@@ -8,7 +8,7 @@ import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { addLogsCommand } from '../outputs/logs.ts';
 import { addSearchCommand } from '../outputs/search.ts';
-import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, shownDuration } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
@@ -101,24 +101,24 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
       const nowMs = host.clock.nowMs();
       const time = await timeFormatFor(client, job);
       const rows = executions.map((execution) => [
-        { text: textOf(execution, 'job_name') },
+        textOf(execution, 'job_name'),
         ...executionRow(execution, nowMs, time),
         whyCell(execution),
       ]);
-      host.output.out(renderTable([{ title: 'JOB' }, ...executionColumns, { title: 'WHY' }], rows, painter(host)));
+      host.output.out(renderTable(['JOB', ...executionColumns, 'WHY'], rows, painter(host)));
     }
   });
 }
 
 export const executionColumns: readonly Column[] = [
-  { title: 'ID' },
-  { title: 'STARTED' },
+  'ID',
+  'STARTED',
   { title: 'DURATION', align: 'right' },
-  { title: 'STATUS' },
-  { title: 'NODE' },
+  'STATUS',
+  'NODE',
   { title: 'ATTEMPT', align: 'right' },
-  { title: 'RUN' },
-  { title: 'TRIGGER' },
+  'RUN',
+  'TRIGGER',
 ];
 
 /** If the execution is still running, its duration is the time since its start. */
@@ -126,14 +126,14 @@ export function executionRow(execution: AnyExecution, nowMs: number, time: TimeF
   const startedAt = textOf(execution, 'started_at');
   const end = isRunning(execution) ? new Date(nowMs).toISOString() : textOf(execution, 'finished_at');
   return [
-    { text: textOf(execution, 'id') },
-    { text: time(startedAt) },
-    { text: shownDuration(startedAt, end) },
+    textOf(execution, 'id'),
+    time(startedAt),
+    shownDuration(startedAt, end),
     statusCell(execution),
-    { text: textOf(execution, 'node_name') },
-    { text: String(numberOf(execution, 'attempt')) },
-    { text: textOf(execution, 'run') },
-    { text: textOf(execution, 'trigger') },
+    textOf(execution, 'node_name'),
+    String(numberOf(execution, 'attempt')),
+    textOf(execution, 'run'),
+    textOf(execution, 'trigger'),
   ];
 }
 
@@ -155,14 +155,9 @@ function addShowCommand(executions: Command, host: CliHost): void {
   ).action((run: string, options: ApiOptions) => showRun(run, options, host));
 }
 
-async function showRun(run: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const path = `v1/runs/${encodeURIComponent(run)}` as const;
-    const answer = await client.ask({ method: 'GET', path, about: `run ${visible(run)}` });
-    if (json) {
-      host.output.out(`${answer.text}\n`);
-      return;
-    }
+async function showRun(run: string, options: ApiOptions, host: CliHost): Promise<void> {
+  const path = `v1/runs/${encodeURIComponent(run)}` as const;
+  await showAnswer({ path, about: `run ${visible(run)}` }, options, host, async (answer, client) => {
     const found = objectIn(answer);
     const time = await timeFormatFor(client, textOf(found, 'job'));
     const about = [textOf(found, 'job'), time(textOf(found, 'scheduled_at')), textOf(found, 'trigger')];
@@ -175,34 +170,27 @@ async function showRun(run: string, { api, json }: ApiOptions, host: CliHost): P
 
 const attemptColumns: readonly Column[] = [
   { title: 'ATTEMPT', align: 'right' },
-  { title: 'STATUS' },
-  { title: 'STARTED' },
+  'STATUS',
+  'STARTED',
   { title: 'DURATION', align: 'right' },
-  { title: 'ID' },
-  { title: 'WHY' },
+  'ID',
+  'WHY',
 ];
 
 /** For an attempt that hasn't started yet, `STARTED` is its earliest start time. */
 function attemptRow(attempt: AnyExecution, nowMs: number, time: TimeFormat): readonly Cell[] {
-  const number = { text: String(numberOf(attempt, 'attempt')) };
+  const number = String(numberOf(attempt, 'attempt'));
   if (textOf(attempt, 'state') === 'waiting') {
-    const due = { text: time(textOf(attempt, 'due_at')) };
-    return [
-      number,
-      { text: 'waiting', style: 'yellow' },
-      due,
-      { text: '' },
-      { text: '' },
-      { text: textOf(attempt, 'reason') },
-    ];
+    const due = time(textOf(attempt, 'due_at'));
+    return [number, { text: 'waiting', style: 'yellow' }, due, '', '', textOf(attempt, 'reason')];
   }
-  const [id = { text: '' }, started = id, duration = id, status = id] = executionRow(attempt, nowMs, time);
+  const [id = '', started = id, duration = id, status = id] = executionRow(attempt, nowMs, time);
   return [number, status, started, duration, id, whyCell(attempt)];
 }
 
-function whyCell(execution: AnyExecution): Cell {
+function whyCell(execution: AnyExecution): string {
   const parts = [nestedText(execution, 'next_attempt', 'text'), httpStatusText(execution), reasonOf(execution)];
-  return { text: stopText(execution) || parts.filter((part) => part !== '').join(': ') };
+  return stopText(execution) || parts.filter((part) => part !== '').join(': ');
 }
 
 interface StopOptions extends ApiOptions {

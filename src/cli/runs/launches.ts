@@ -19,13 +19,7 @@ interface LaunchesOptions extends ApiOptions {
 const states = ['missed', 'skipped', 'held', 'queued', 'late', 'lost'];
 const styles: Readonly<Record<string, StyleName>> = { missed: 'red', lost: 'red', held: 'yellow', queued: 'yellow' };
 
-const columns: readonly Column[] = [
-  { title: 'JOB' },
-  { title: 'STATE' },
-  { title: 'DUE' },
-  { title: 'TIMES', align: 'right' },
-  { title: 'WHY' },
-];
+const columns: readonly Column[] = ['JOB', 'STATE', 'DUE', { title: 'TIMES', align: 'right' }, 'WHY'];
 
 export function addLaunchesCommand(program: Command, host: CliHost): void {
   const launches = program
@@ -70,13 +64,12 @@ async function listLaunches(
 
 function launchRow(launch: Listed<'GET /v1/launches'>, time: TimeFormat): readonly Cell[] {
   const state = textOf(launch, 'state');
-  const style = styles[state];
   return [
-    { text: textOf(launch, 'job') },
-    style === undefined ? { text: state } : { text: state, style },
-    { text: time(textOf(launch, 'from') || textOf(launch, 'scheduled_at')) },
-    { text: String(numberOf(launch, 'count') || 1) },
-    { text: reasonOf(launch) },
+    textOf(launch, 'job'),
+    { text: state, style: styles[state] },
+    time(textOf(launch, 'from') || textOf(launch, 'scheduled_at')),
+    String(numberOf(launch, 'count') || 1),
+    reasonOf(launch),
   ];
 }
 

@@ -35,14 +35,7 @@ interface PlannedOptions extends ApiOptions {
   readonly cancel?: string;
 }
 
-const columns: readonly Column[] = [
-  { title: 'ID' },
-  { title: 'JOB' },
-  { title: 'AT' },
-  { title: 'PARAMETERS' },
-  { title: 'BY' },
-  { title: 'NOT RUN BECAUSE' },
-];
+const columns: readonly Column[] = ['ID', 'JOB', 'AT', 'PARAMETERS', 'BY', 'NOT RUN BECAUSE'];
 
 export function addPlannedCommand(jobs: Command, host: CliHost): void {
   const planned = jobs
@@ -100,10 +93,10 @@ async function skipNext(name: string, { api, json }: ApiOptions, host: CliHost):
 }
 
 const rowOf = (run: Listed<'GET /v1/planned-runs'>, time: TimeFormat) => [
-  { text: textOf(run, 'id') },
-  { text: textOf(run, 'job') },
-  { text: time(textOf(run, 'at')) },
-  { text: shownParams(run.params) },
-  { text: textOf(run, 'by') },
-  { text: textOf(run, 'reason') },
+  textOf(run, 'id'),
+  textOf(run, 'job'),
+  time(textOf(run, 'at')),
+  shownParams(run.params),
+  textOf(run, 'by'),
+  textOf(run, 'reason'),
 ];

@@ -45,13 +45,7 @@ export function addRunsCommand(program: Command, host: CliHost): void {
   addApiOptions(runs).action((job: string | undefined, options: RunsOptions) => showRuns(job, options, host));
 }
 
-const columns: readonly Column[] = [
-  { title: 'JOB' },
-  { title: 'DUE' },
-  { title: 'STATUS' },
-  { title: 'RUN' },
-  { title: 'WHY' },
-];
+const columns: readonly Column[] = ['JOB', 'DUE', 'STATUS', 'RUN', 'WHY'];
 const styles: Readonly<Record<string, StyleName>> = { failed: 'red', missed: 'red', succeeded: 'green' };
 /** The server returns at most this number of runs per request. */
 const pageLength = 100;
@@ -105,13 +99,12 @@ function summaryOf(counts: Answer<'GET /v1/runs/summary'>['runs']): string {
 
 function rowOf(run: Listed<'GET /v1/runs'>, time: TimeFormat): readonly Cell[] {
   const status = textOf(run, 'status');
-  const style = styles[status];
   const repeated = nestedText(run, 'repeated_by', 'text');
   return [
-    { text: textOf(run, 'job') },
-    { text: time(textOf(run, 'scheduled_at')) },
-    { text: status, ...(style === undefined ? {} : { style }) },
-    { text: textOf(run, 'run') },
-    { text: visible([textOf(run, 'reason') || reasonOf(run), repeated].filter((part) => part !== '').join('; ')) },
+    textOf(run, 'job'),
+    time(textOf(run, 'scheduled_at')),
+    { text: status, style: styles[status] },
+    textOf(run, 'run'),
+    visible([textOf(run, 'reason') || reasonOf(run), repeated].filter((part) => part !== '').join('; ')),
   ];
 }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { objectIn, withApi } from '../client/api-client.ts';
+import { objectIn } from '../client/api-client.ts';
 import { incidentText } from '../problems/incident.ts';
-import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { nextText } from '../schedules/next.ts';
 import { statusWord } from '../show/status-word.ts';
@@ -25,14 +25,9 @@ export function addStatusCommand(program: Command, host: CliHost): void {
 
 const listedExecutions = 5;
 
-async function showJob(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const about = `job ${visible(name)}`;
-    const answer = await client.ask({ method: 'GET', path: jobPath(name), about });
-    if (json) {
-      host.output.out(`${answer.text}\n`);
-      return;
-    }
+async function showJob(name: string, options: ApiOptions, host: CliHost): Promise<void> {
+  const about = `job ${visible(name)}`;
+  await showAnswer({ path: jobPath(name), about }, options, host, async (answer, client) => {
     const job = objectIn(answer);
     const executions = await executionsOf(client, name);
     const latest = objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/why'), about }));

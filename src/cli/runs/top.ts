@@ -72,20 +72,15 @@ const headLines = 3;
 const keys = 'q quit   s sort   r reverse   ↑ ↓ PgUp PgDn scroll';
 
 const runningColumns: readonly Column[] = [
-  { title: 'JOB' },
+  'JOB',
   { title: 'FOR', align: 'right' },
-  { title: 'NODE' },
+  'NODE',
   { title: 'ATTEMPT', align: 'right' },
-  { title: 'EXECUTION' },
-  { title: 'WRITES' },
+  'EXECUTION',
+  'WRITES',
 ];
-const waitingColumns: readonly Column[] = [{ title: 'JOB' }, { title: 'DUE' }, { title: 'REASON' }];
-const failingColumns: readonly Column[] = [
-  { title: 'JOB' },
-  { title: 'STATUS' },
-  { title: 'LAST ERROR' },
-  { title: 'ERRORS', align: 'right' },
-];
+const waitingColumns: readonly Column[] = ['JOB', 'DUE', 'REASON'];
+const failingColumns: readonly Column[] = ['JOB', 'STATUS', 'LAST ERROR', { title: 'ERRORS', align: 'right' }];
 
 /** Returns how many lines the screen has between the header and the line with the keys. */
 export const pageLines = ({ rows }: ScreenSize): number => Math.max(1, rows - headLines - 1);
@@ -139,22 +134,22 @@ export function bodyLines({ nowMs, snapshot, recent }: Frame, view: View, paint:
   const now = new Date(nowMs).toISOString();
   const runningRows = sorted(running, view).map(({ job, started_at: startedAt, node, attempt, execution, output }) => [
     { text: job, style: 'cyan' as const },
-    { text: shownDuration(startedAt, now) },
-    { text: node },
-    { text: String(attempt) },
-    { text: execution },
+    shownDuration(startedAt, now),
+    node,
+    String(attempt),
+    execution,
     { text: output, style: 'dim' as const },
   ]);
   const waitingRows = (waiting ?? []).map(({ job, scheduled_at: due, reason }) => [
     { text: job, style: 'yellow' as const },
-    { text: time(due) },
-    { text: reason },
+    time(due),
+    reason,
   ]);
   const failingRows = failing.map(({ job, status, last_error: lastError, error_count: errors }) => [
     { text: job, style: 'red' as const },
-    { text: status },
-    { text: time(lastError) },
-    { text: String(errors) },
+    status,
+    time(lastError),
+    String(errors),
   ]);
   const order = `sorted by ${view.sort}${view.isReversed ? ', reversed' : ''}`;
   return [

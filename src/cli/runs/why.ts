@@ -2,14 +2,14 @@ import type { Command } from 'commander';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
+import { objectIn, objectsOf } from '../client/api-client.ts';
 import { incidentText } from '../problems/incident.ts';
-import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { jobPath } from './execution-requests.ts';
 
-const columns: readonly Column[] = [{ title: 'WHEN' }, { title: 'WHAT' }, { title: 'DETAILS' }];
+const columns: readonly Column[] = ['WHEN', 'WHAT', 'DETAILS'];
 
 export function addWhyCommand(program: Command, host: CliHost): void {
   const why = program
@@ -25,15 +25,10 @@ export function addWhyCommand(program: Command, host: CliHost): void {
   );
 }
 
-async function explain(job: string, time: string | undefined, { api, json }: ApiOptions, host: CliHost): Promise<void> {
+async function explain(job: string, time: string | undefined, options: ApiOptions, host: CliHost): Promise<void> {
   const query = new URLSearchParams(time === undefined ? {} : { at: time });
-  await withApi(api, host, async (client) => {
-    const path = `${jobPath(job, '/why')}?${query}` as const;
-    const answer = await client.ask({ method: 'GET', path, about: `job ${visible(job)}` });
-    if (json) {
-      host.output.out(`${answer.text}\n`);
-      return;
-    }
+  const path = `${jobPath(job, '/why')}?${query}` as const;
+  await showAnswer({ path, about: `job ${visible(job)}` }, options, host, async (answer, client) => {
     const explanation = objectIn(answer);
     const asked = `${visible(job)}, ${shownTime(textOf(explanation, 'at'))}`;
     const sentences = [textOf(explanation, 'answer'), textOf(explanation, 'detail')].filter((text) => text !== '');
@@ -47,7 +42,7 @@ async function explain(job: string, time: string | undefined, { api, json }: Api
 }
 
 const factRow = (fact: Answer<'GET /v1/jobs/{job}/why'>['facts'][number]) => [
-  { text: shownTime(textOf(fact, 'at')) },
-  { text: textOf(fact, 'kind').replaceAll('_', ' ') },
-  { text: textOf(fact, 'text') },
+  shownTime(textOf(fact, 'at')),
+  textOf(fact, 'kind').replaceAll('_', ' '),
+  textOf(fact, 'text'),
 ];

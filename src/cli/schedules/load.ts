@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { objectIn, objectsOf } from '../client/api-client.ts';
+import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 
@@ -20,17 +20,12 @@ export function addLoadCommand(program: Command, host: CliHost): void {
 
 const hourMs = 3_600_000;
 
-async function showLoad({ api, json }: ApiOptions, host: CliHost): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const answer = await client.ask({ method: 'GET', path: 'v1/forecast/load', about: 'the load' });
-    if (json) {
-      host.output.out(`${answer.text}\n`);
-      return;
-    }
+async function showLoad(options: ApiOptions, host: CliHost): Promise<void> {
+  await showAnswer({ path: 'v1/forecast/load', about: 'the load' }, options, host, (answer) => {
     const load = objectIn(answer);
     const pools = objectsOf(load, 'pools').filter(({ size }) => typeof size === 'number');
     const columns: readonly Column[] = [
-      { title: 'FROM' },
+      'FROM',
       { title: 'BUSY NODES', align: 'right' },
       { title: 'RUNS', align: 'right' },
       ...pools.map((pool): Column => ({ title: `POOL ${textOf(pool, 'name')}`, align: 'right' })),
@@ -40,21 +35,23 @@ async function showLoad({ api, json }: ApiOptions, host: CliHost): Promise<void>
       Math.max(0, ...numbersIn(list).slice(hour * perHour, (hour + 1) * perHour));
     const fromMs = Date.parse(textOf(load, 'from'));
     const rows = Array.from({ length: Math.ceil(numbersIn(load.runs).length / perHour) }, (_, hour) => [
-      { text: shownTime(new Date(fromMs + hour * hourMs).toISOString()) },
-      { text: `${mostIn(load.busy_nodes, hour)} of ${numberOf(load, 'matching_nodes') || numberOf(load, 'nodes')}` },
-      { text: String(mostIn(load.runs, hour)) },
-      ...pools.map((pool) => ({ text: `${mostIn(pool.runs, hour)} of ${numberOf(pool, 'size')}` })),
+      shownTime(new Date(fromMs + hour * hourMs).toISOString()),
+      `${mostIn(load.busy_nodes, hour)} of ${numberOf(load, 'matching_nodes') || numberOf(load, 'nodes')}`,
+      String(mostIn(load.runs, hour)),
+      ...pools.map((pool) => `${mostIn(pool.runs, hour)} of ${numberOf(pool, 'size')}`),
     ]);
-    const slower = objectsOf(load, 'slower').map((job) =>
-      [textOf(job, 'job'), durationOf(job, 'before_ms'), durationOf(job, 'now_ms')].map((text) => ({ text })),
-    );
+    const slower = objectsOf(load, 'slower').map((job) => [
+      textOf(job, 'job'),
+      durationOf(job, 'before_ms'),
+      durationOf(job, 'now_ms'),
+    ]);
     host.output.out(renderTable(columns, rows, painter(host)));
     if (slower.length > 0) host.output.out(`\n${renderTable(slowerColumns, slower, painter(host))}`);
   });
 }
 
 const slowerColumns: readonly Column[] = [
-  { title: 'GETTING SLOWER' },
+  'GETTING SLOWER',
   { title: 'BEFORE', align: 'right' },
   { title: 'NOW', align: 'right' },
 ];

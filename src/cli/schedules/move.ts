@@ -43,7 +43,7 @@ const minutesOf =
     return (text.startsWith('-') ? -1 : 1) * (durationMs / 60_000);
   };
 
-const columns: readonly Column[] = [{ title: 'JOB' }, { title: 'SCHEDULE' }, { title: 'NEW SCHEDULE' }];
+const columns: readonly Column[] = ['JOB', 'SCHEDULE', 'NEW SCHEDULE'];
 
 async function moveJobs(names: readonly string[], options: MoveOptions, host: CliHost): Promise<void> {
   const { api, by, spread, dryRun, yes, json } = options;
@@ -67,7 +67,7 @@ async function moveJobs(names: readonly string[], options: MoveOptions, host: Cl
     host.output.error(`${visible(textOf(one, 'job'))} is not moved: it ${visible(textOf(one, 'problem'))}\n`);
   if (json && dryRun) host.output.out(`${answer.text}\n`);
   else if (!json) {
-    const rows = moves.map((one) => (['job', 'before', 'after'] as const).map((key) => ({ text: textOf(one, key) })));
+    const rows = moves.map((one) => (['job', 'before', 'after'] as const).map((key) => textOf(one, key)));
     const peak = `Highest number of active runs in the next 24 hours: ${peakOf(plan.before)} → ${peakOf(plan.after)}\n`;
     if (moves.length > 0) host.output.out(`${renderTable(columns, rows, painter(host))}${peak}`);
     else host.output.error('No job is moved\n');

@@ -4,16 +4,11 @@ import { visible } from '../../encoding/visible-text.ts';
 import { secretLimits } from '../../state/secrets/limits.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable } from '../show/table.ts';
 
-const columns: readonly Column[] = [
-  { title: 'SECRET' },
-  { title: 'CHANGED' },
-  { title: 'JOBS', align: 'right' },
-  { title: 'USED BY' },
-];
+const columns: readonly Column[] = ['SECRET', 'CHANGED', { title: 'JOBS', align: 'right' }, 'USED BY'];
 
 export function addSecretsCommand(program: Command, host: CliHost): void {
   const secrets = program.command('secrets').description('Manage encrypted passwords and keys for jobs');
@@ -42,13 +37,8 @@ export function addSecretsCommand(program: Command, host: CliHost): void {
   ).action((options: ApiOptions) => rekeySecrets(options, host));
 }
 
-async function listSecrets({ api, json }: ApiOptions, host: CliHost): Promise<void> {
-  await withApi(api, host, async (client) => {
-    const answer = await client.ask({ method: 'GET', path: 'v1/secrets', about: 'the secrets' });
-    if (json) {
-      host.output.out(`${answer.text}\n`);
-      return;
-    }
+async function listSecrets(options: ApiOptions, host: CliHost): Promise<void> {
+  await showAnswer({ path: 'v1/secrets', about: 'the secrets' }, options, host, (answer) => {
     const secrets = objectsIn(answer);
     host.output.out(renderTable(columns, secrets.map(rowOf), painter(host)));
     for (const secret of secrets) {
@@ -62,12 +52,12 @@ async function listSecrets({ api, json }: ApiOptions, host: CliHost): Promise<vo
   });
 }
 
-function rowOf(secret: Listed<'GET /v1/secrets'>): { readonly text: string }[] {
+function rowOf(secret: Listed<'GET /v1/secrets'>): readonly string[] {
   const changed = textOf(secret, 'changed_at').replace(/\.\d+/, '');
   const users = listOf(secret, 'used_by');
   const count = numberOf(secret, 'jobs');
   const more = count > users.length ? ', …' : '';
-  return [textOf(secret, 'name'), changed, String(count), users.join(', ') + more].map((text) => ({ text }));
+  return [textOf(secret, 'name'), changed, String(count), users.join(', ') + more];
 }
 
 async function setSecret(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {

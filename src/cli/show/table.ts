@@ -2,38 +2,41 @@ import { visible } from '../../encoding/visible-text.ts';
 import { formatDuration } from '../../state/schedules/local-time.ts';
 import type { CliHost } from '../program/types.ts';
 
-export interface Cell {
+interface StyledText {
   readonly text: string;
-  readonly style?: StyleName;
+  readonly style?: StyleName | undefined;
 }
 
-export interface Column {
-  readonly title: string;
-  /** Columns with numbers should be aligned to the right. */
-  readonly align?: 'left' | 'right';
-}
+export type Cell = string | StyledText;
+
+/** The title of a column. Columns with numbers should be aligned to the right. */
+export type Column = string | { readonly title: string; readonly align?: 'left' | 'right' };
 
 const gap = '  ';
 
 /** Renders a table with column titles. Each row has one cell per column. Empty cells are shown as `-`. */
 export function renderTable(columns: readonly Column[], rows: readonly (readonly Cell[])[], paint: Paint): string {
-  const titles = columns.map(({ title }): Cell => ({ text: title, style: 'bold' }));
-  const lines = [titles, ...rows].map((row) => row.map(({ text, ...rest }) => ({ ...rest, text: visible(text) })));
+  const heads = columns.map((column) => (typeof column === 'string' ? { title: column } : column));
+  const titles = heads.map(({ title }): Cell => ({ text: title, style: 'bold' }));
+  const lines = [titles, ...rows].map((row) => row.map(visibleCell));
   const widths = columns.map((_, index) =>
     lines.reduce((widest, row) => Math.max(widest, lengthOf(row[index]?.text ?? '')), 0),
   );
   return lines
     .map((row) => {
-      const cells = row.map((cell, index) => pad(cell, widths[index] ?? 0, columns[index], paint));
+      const cells = row.map((cell, index) => pad(cell, widths[index] ?? 0, heads[index]?.align === 'right', paint));
       return `${cells.join(gap).trimEnd()}\n`;
     })
     .join('');
 }
 
-function pad({ text, style }: Cell, width: number, column: Column | undefined, paint: Paint): string {
+const visibleCell = (cell: Cell): StyledText =>
+  typeof cell === 'string' ? { text: visible(cell) } : { ...cell, text: visible(cell.text) };
+
+function pad({ text, style }: StyledText, width: number, isRight: boolean, paint: Paint): string {
   const blanks = ' '.repeat(width - lengthOf(text));
   const painted = style === undefined ? text : paint(style, text);
-  return column?.align === 'right' ? blanks + painted : painted + blanks;
+  return isRight ? blanks + painted : painted + blanks;
 }
 
 const lengthOf = (text: string): number => [...text].length;

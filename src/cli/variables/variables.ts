@@ -6,13 +6,7 @@ import { type ApiOptions, addApiOptions, answersYes, showList } from '../program
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Column, shownTime } from '../show/table.ts';
 
-const columns: readonly Column[] = [
-  { title: 'NAME' },
-  { title: 'VALUE' },
-  { title: 'CHANGED' },
-  { title: 'JOBS', align: 'right' },
-  { title: 'USED BY' },
-];
+const columns: readonly Column[] = ['NAME', 'VALUE', 'CHANGED', { title: 'JOBS', align: 'right' }, 'USED BY'];
 
 interface SetOptions extends ApiOptions {
   readonly yes?: true;
@@ -37,14 +31,13 @@ export function addVarsCommand(program: Command, host: CliHost): void {
   ).action((name: string, options: ApiOptions) => deleteVariable(name, options, host));
 }
 
-const rowOf = (variable: JsonObject) =>
-  [
-    textOf(variable, 'name'),
-    textOf(variable, 'value'),
-    shownTime(textOf(variable, 'changed_at')),
-    String(numberOf(variable, 'jobs')),
-    usersOf(variable),
-  ].map((text) => ({ text }));
+const rowOf = (variable: JsonObject) => [
+  textOf(variable, 'name'),
+  textOf(variable, 'value'),
+  shownTime(textOf(variable, 'changed_at')),
+  String(numberOf(variable, 'jobs')),
+  usersOf(variable),
+];
 
 function usersOf(variable: JsonObject): string {
   const names = listOf(variable, 'used_by');
