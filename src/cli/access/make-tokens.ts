@@ -6,7 +6,7 @@ import { resolvePath } from '../../config/file.ts';
 import { type KeyPair, makeAuthority, type Validity } from '../../security/certificates.ts';
 import { makeJoinToken, type NodeKind } from '../../security/join-token.ts';
 import { type ClusterKey, isClusterKey, keyOfText } from '../../security/keyring.ts';
-import { CliError, type CliHost } from '../program/types.ts';
+import { CliError, type CliHost, messageOf } from '../program/types.ts';
 
 interface TokenRequest {
   readonly kind: NodeKind;
@@ -94,6 +94,6 @@ function tryTo<Result>(path: string, work: () => Result): Result {
   try {
     return work();
   } catch (error) {
-    throw new CliError(`${path}: ${error instanceof Error ? error.message : String(error)}`);
+    throw new CliError(`${path}: ${messageOf(error)}`);
   }
 }

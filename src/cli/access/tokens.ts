@@ -1,18 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import type { Command } from 'commander';
-import { goDurationMs } from '../../encoding/go-text.ts';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { roles } from '../../state/access/records.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, storeLogin, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions, nonEmpty, showList } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs, showList } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import type { Column } from '../show/table.ts';
 
 const columns: readonly Column[] = ['TOKEN', 'ROLE', 'JOBS', 'CREATED', 'EXPIRES'];
-
-const dayMs = 24 * 3_600_000;
 
 interface CreateOptions extends ApiOptions {
   readonly role: string;
@@ -68,8 +65,7 @@ async function createToken(name: string, { api, json, ...options }: CreateOption
 /** Parses the lifetime of a token. Null if it never expires. */
 function lifeOf(text: string): number | null {
   if (text === 'never') return null;
-  const days = /^(\d{1,5})d$/.exec(text)?.[1];
-  const ms = days === undefined ? goDurationMs(text) : Number(days) * dayMs;
+  const ms = parseDurationMs(text);
   if (ms === null || ms <= 0)
     throw new CliError(`--expires: "${text}" is not valid: expected a duration such as 90d or 12h, or never`);
   return ms;

@@ -2,6 +2,7 @@ import { isJsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, codeOf, listOf, objectIn, refusalOf } from '../client/api-client.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { quantity } from '../show/words.ts';
 
 /** The cluster from which a backup was created. */
 export interface FormerCluster {
@@ -92,7 +93,7 @@ export async function takeOverAgents(client: ApiClient, { id, agents }: FormerCl
 }
 
 function report({ taken, problems }: TakeOverProgress, isComplete: boolean, host: CliHost): void {
-  const count = `${taken.length} ${taken.length === 1 ? 'node' : 'nodes'}`;
+  const count = quantity(taken.length, 'node');
   host.output.out(`Moved ${count} to this cluster${taken.length === 0 ? '' : `: ${taken.map(visible).join(' ')}`}\n`);
   const waitedS = WAIT_MS / 1_000;
   const sentences = [...problems].map(([node, reason]) => {

@@ -28,7 +28,7 @@ import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { type ApiAnswer, type ApiClient, listOf, objectIn, refusalOf } from '../client/api-client.ts';
 import { standardInput } from '../jobs/apply/job-files.ts';
 import { UnsupportedJobs, warningsOf } from '../jobs/job-notes.ts';
-import { CliError, type CliHost, type ExitCode, exitCodes } from '../program/types.ts';
+import { CliError, type CliHost, type ExitCode, exitCodes, messageOf } from '../program/types.ts';
 import { Progress } from '../show/table.ts';
 import { checkVersion, disableFrame, disableList } from './disabled-jobs.ts';
 
@@ -153,7 +153,7 @@ const withoutBackups = ({ url }: ApiClient): CliError =>
 
 const broken = (error: unknown): CliError =>
   new CliError(
-    `the backup was not received completely (${error instanceof Error ? error.message : String(error)}): repeat the command`,
+    `the backup was not received completely (${messageOf(error)}): repeat the command`,
     exitCodes.unreachable,
   );
 
@@ -161,7 +161,7 @@ async function onDisk<Result>(path: string, work: () => Promise<Result>): Promis
   try {
     return await work();
   } catch (error) {
-    throw new CliError(`${path} can't be written (${error instanceof Error ? error.message : String(error)})`);
+    throw new CliError(`${path} can't be written (${messageOf(error)})`);
   }
 }
 
@@ -296,7 +296,7 @@ async function opened(path: string): Promise<FileHandle> {
 }
 
 const unreadable = (path: string, error: unknown): CliError =>
-  new CliError(`${path} can't be read (${error instanceof Error ? error.message : String(error)})`);
+  new CliError(`${path} can't be read (${messageOf(error)})`);
 
 const maxProblems = 20;
 

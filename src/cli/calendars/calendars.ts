@@ -15,8 +15,9 @@ import type { Listed } from '../client/answer-types.ts';
 import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { labelledDaysOf } from '../jobs/job-notes.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
-import { CliError, type CliHost, InputFileError } from '../program/types.ts';
+import { CliError, type CliHost, InputFileError, messageOf } from '../program/types.ts';
 import { type Column, painter, renderTable } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
 
 const columns: readonly Column[] = [
   'CALENDAR',
@@ -127,7 +128,7 @@ async function readText(file: string, { input, config }: CliHost): Promise<strin
     if (bytes === null) throw new Error(`is larger than ${most} bytes`);
     return calendarTextOf(bytes, most);
   } catch (error) {
-    throw new CliError(`${file}: ${error instanceof Error ? error.message : String(error)}`);
+    throw new CliError(`${file}: ${messageOf(error)}`);
   }
 }
 
@@ -150,7 +151,7 @@ async function change(
     const done =
       body === null
         ? `Deleted the calendar ${visible(name)}`
-        : `The calendar ${visible(name)} now has ${Object.keys(days).length} ${Object.keys(days).length === 1 ? 'day' : 'days'}`;
+        : `The calendar ${visible(name)} now has ${quantity(Object.keys(days).length, 'day')}`;
     host.output.out(json ? `${answer.text}\n` : `${done}\n`);
     if (body !== null) warnOfEnd(name, days, host);
   });

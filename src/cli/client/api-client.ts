@@ -17,7 +17,7 @@ import { isLoopback } from '../../platform/loopback.ts';
 import { inEtc } from '../../platform/system.ts';
 import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-files.ts';
 import { OWN_TOKEN_FILE } from '../../state/access/access.ts';
-import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { CliError, type CliHost, exitCodes, messageOf } from '../program/types.ts';
 import type { AnswerTo, ItemIn, ObjectIn } from './answer-types.ts';
 import { withCommands } from './route-commands.ts';
 
@@ -300,7 +300,7 @@ function readAuthorities(host: ConfigHost, name: string, file: string): string {
   try {
     text = host.readFile(path);
   } catch (error) {
-    throw new CliError(`${name}: ${path} can't be read: ${error instanceof Error ? error.message : String(error)}`);
+    throw new CliError(`${name}: ${path} can't be read: ${messageOf(error)}`);
   }
   if (text === undefined) throw new CliError(`${name}: ${path} does not exist`);
   if (certificatesIn(text).length === 0) throw new CliError(`${name}: ${path} contains no certificate in PEM format`);
@@ -643,7 +643,7 @@ function readClusters(path: string, host: ConfigHost): ReadonlyMap<string, reado
     if (text === undefined) return null;
     value = parse(text) ?? {};
   } catch (error) {
-    const [reason] = (error instanceof Error ? error.message : String(error)).split('\n');
+    const [reason] = messageOf(error).split('\n');
     throw new CliError(`--cluster: ${path} can't be read: ${reason}`);
   }
   const isMap = typeof value === 'object' && value !== null && !Array.isArray(value);

@@ -22,6 +22,7 @@ import { lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { withApi } from '../client/api-client.ts';
 import { lineRef, metadataOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { quantity } from '../show/words.ts';
 import { findChangedLines } from './changed-lines.ts';
 import { findEndingEmails, findSwitchProblems, isTaken, type SwitchedLines } from './switch-checks.ts';
 import {
@@ -30,7 +31,6 @@ import {
   isConfirmed,
   isDisabled,
   optionsText,
-  quantity,
   rememberDisabledJobs,
   serverOptions,
   setAllDisabled,

@@ -6,8 +6,8 @@ import { type FiledJob, jobsInText } from '../jobs/apply/job-files.ts';
 import { originOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { Progress } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
 import { type FleetOptions, type FleetReport, hostsIn, hostsText, missingHosts, readFleet } from './fleet-report.ts';
-import { quantity } from './switch-steps.ts';
 
 /** Options of the commands that change crontabs. */
 export interface MoveOptions extends FleetOptions {

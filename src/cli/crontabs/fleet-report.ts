@@ -4,7 +4,7 @@ import { type ApiClient, listOf, objectIn, objectsOf, withApi } from '../client/
 import type { ApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Column, type Paint, painter, renderTable } from '../show/table.ts';
-import { quantity } from './switch-steps.ts';
+import { quantity } from '../show/words.ts';
 
 export interface FleetOptions extends ApiOptions {
   readonly tag?: ReadonlyMap<string, string>;

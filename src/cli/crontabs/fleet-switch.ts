@@ -12,6 +12,7 @@ import { jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { painter } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
 import {
   failIfHostsAreMissing,
   type Moved,
@@ -29,7 +30,7 @@ import { countIn, hostsText, planText } from './fleet-report.ts';
 import { readOwnersFile } from './owner-rules.ts';
 import { type ShareOptions, shareLines } from './shared-lines.ts';
 import { sendTestEmail } from './switch-checks.ts';
-import { isConfirmed, optionsText, quantity, serverOptions, wordOf } from './switch-steps.ts';
+import { isConfirmed, optionsText, serverOptions, wordOf } from './switch-steps.ts';
 
 export interface SwitchOptions extends MoveOptions, ShareOptions {
   readonly withoutEmail?: true;

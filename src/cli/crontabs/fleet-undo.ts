@@ -6,6 +6,7 @@ import { plainRules, storedJobs } from '../jobs/apply/command.ts';
 import { changeText } from '../jobs/apply/plan.ts';
 import { jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { quantity } from '../show/words.ts';
 import { differencesFrom } from './changed-lines.ts';
 import {
   failIfHostsAreMissing,
@@ -22,7 +23,7 @@ import {
 } from './fleet-moves.ts';
 import { countIn, hostsText } from './fleet-report.ts';
 import { hostOf } from './shared-lines.ts';
-import { isConfirmed, isDisabled, quantity, rememberDisabledJobs } from './switch-steps.ts';
+import { isConfirmed, isDisabled, rememberDisabledJobs } from './switch-steps.ts';
 
 /** Refuses to return a line to cron on some hosts only, if it runs once for all of them. */
 function checkSharedLines(undone: ReadonlySet<string>, stored: readonly JsonObject[]): void {

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { textOf } from '../../encoding/input-text.ts';
 import { type OwnerRule, readOwnerRules } from '../../importers/crontab/job-owners.ts';
 import { fileBytes } from '../jobs/apply/job-files.ts';
-import { CliError, type CliHost } from '../program/types.ts';
+import { CliError, type CliHost, messageOf } from '../program/types.ts';
 
 /** The value of `--owners` in the help of commands. */
 export const ownersOption = [
@@ -17,6 +17,6 @@ export function readOwnersFile(path: string | undefined, { config }: CliHost): r
   try {
     return readOwnerRules(textOf(readFileSync(resolve(config.workingDirectory, path)), fileBytes));
   } catch (error) {
-    throw new CliError(`--owners ${path}: ${error instanceof Error ? error.message : String(error)}`);
+    throw new CliError(`--owners ${path}: ${messageOf(error)}`);
   }
 }

@@ -6,6 +6,7 @@ import { type ApiClient, codeOf, listOf, objectIn, objectsIn, sentenceOf } from 
 import { findLocalMailProblemOf } from '../jobs/job-notes.ts';
 import type { CliOutput } from '../program/types.ts';
 import { runOnce } from '../runs/run-once.ts';
+import { quantity } from '../show/words.ts';
 
 /** The lines of a crontab that are replaced by jobs. `lines` contains the job for each line number. */
 export interface SwitchedLines {
@@ -88,7 +89,7 @@ export async function findEndingEmails(
   output: CliOutput,
 ): Promise<string | null> {
   const mailed = mailedLines(taken).filter(({ mailTo }) => mailTo === undefined);
-  const about = `cron sends the output of ${mailed.length === 1 ? '1 line' : `${mailed.length} lines`} by email to the users of the lines. Carillon won't send these emails, because`;
+  const about = `cron sends the output of ${quantity(mailed.length, 'line')} by email to the users of the lines. Carillon won't send these emails, because`;
   const answer = await client.send({ method: 'GET', path: 'v1/settings', about: 'the settings' });
   if (answer.status === 200 && objectIn(answer).mail_server === false)
     return mailed.length === 0

@@ -6,13 +6,12 @@ import { type ApiClient, objectIn, objectsIn } from '../client/api-client.ts';
 import { isComputedKey } from '../jobs/apply/plan.ts';
 import { importKeysOf, jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
 import { answersYes } from '../program/shared.ts';
-import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
+import { CliError, type CliHost, exitCodes, messageOf, untilInterrupted } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
+import { quantity } from '../show/words.ts';
 
 /** Signals that end the command when its SSH connection is lost, or when its session ends. */
 const endingSignals = ['SIGHUP', 'SIGTERM'] as const;
-
-export const quantity = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 /** Returns the options that have a value, as text for a command that the user can copy. */
 export const optionsText = (options: readonly (readonly [name: string, value: string | null | undefined])[]): string =>
@@ -104,7 +103,7 @@ export async function withRollback(
     const left = [...lost, ...names.map((name) => `job ${name}`)];
     const advice = left.length === 0 ? 'nothing was changed' : `these could not be restored: ${left.join(', ')}`;
     throw new CliError(
-      `${error instanceof Error ? error.message : String(error)}; ${advice}`,
+      `${messageOf(error)}; ${advice}`,
       error instanceof CliError ? error.exitCode : exitCodes.refused,
     );
   }

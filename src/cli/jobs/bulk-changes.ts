@@ -12,6 +12,7 @@ import {
   selectorOf,
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
+import { quantity } from '../show/words.ts';
 import { standardInput } from './apply/job-files.ts';
 
 interface BulkOptions extends ApiOptions, SelectorOptions {
@@ -123,7 +124,7 @@ async function completion(
 
 function describe(change: BulkChange): string {
   const changed = numberOf(change, 'changed');
-  const count = `${changed} ${changed === 1 ? 'job' : 'jobs'}`;
+  const count = quantity(changed, 'job');
   const id = visible(textOf(change, 'id'));
   if (change.complete !== true) return `The server continues to change jobs (${count} so far, ID ${id})\n`;
   const action = textOf(change, 'action');

@@ -9,11 +9,13 @@ import {
   addApiOptions,
   addSelectorOptions,
   answersYes,
+  collect,
   type SelectorOptions,
   selectorOf,
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { lineDifferences } from '../show/line-differences.ts';
+import { quantity } from '../show/words.ts';
 import { changeLine } from './apply/plan.ts';
 import { requestBulkChange } from './bulk-changes.ts';
 
@@ -23,8 +25,6 @@ interface ChangeOptions extends ApiOptions, SelectorOptions {
   readonly dryRun?: true;
   readonly yes?: true;
 }
-
-const collect = (text: string, before: readonly string[] = []): readonly string[] => [...before, text];
 
 export function addChangeSettingsCommand(jobs: Command, host: CliHost): void {
   const change = jobs
@@ -67,7 +67,7 @@ async function changeJobs(names: readonly string[], options: ChangeOptions, host
   else if (!json) host.output.out(planText(plan));
   const [changed, refused] = [numberOf(plan, 'changed'), numberOf(plan, 'refused')];
   if (dryRun) {
-    if (refused > 0) throw new CliError(`${counted(refused)} can't have these settings`, exitCodes.refused);
+    if (refused > 0) throw new CliError(`${quantity(refused, 'job')} can't have these settings`, exitCodes.refused);
     return;
   }
   if (changed === 0) {
@@ -75,14 +75,12 @@ async function changeJobs(names: readonly string[], options: ChangeOptions, host
     if (json) host.output.out(`${JSON.stringify({ changed: 0 })}\n`);
     return;
   }
-  if (!yes && !(await answersYes(`Change ${counted(changed)}?`, host))) {
+  if (!yes && !(await answersYes(`Change ${quantity(changed, 'job')}?`, host))) {
     host.output.error('No job was changed\n');
     return;
   }
   await requestBulkChange('v1/bulk-changes', JSON.stringify({ action: 'change', ...wish }), options, host);
 }
-
-const counted = (jobs: number): string => `${jobs} ${jobs === 1 ? 'job' : 'jobs'}`;
 
 type Preview = Answer<'POST /v1/bulk-changes/preview'>;
 
@@ -105,7 +103,7 @@ function planText(plan: Preview): string {
   const more = changed - changes.reduce((sum, group) => sum + numberOf(group, 'jobs'), 0);
   const unchanged = numberOf(plan, 'jobs') - changed - refused;
   const counts = [`${changed} to change`, `${unchanged} unchanged`, ...(refused === 0 ? [] : [`${refused} invalid`])];
-  return `${[...lines, ...(more === 0 ? [] : [`… and ${counted(more)} with other differences`]), ...problems, counts.join(', ')].join('\n')}\n`;
+  return `${[...lines, ...(more === 0 ? [] : [`… and ${quantity(more, 'job')} with other differences`]), ...problems, counts.join(', ')].join('\n')}\n`;
 }
 
 const shownValue = (value: unknown): string | null => (typeof value === 'string' ? value : null);

@@ -21,7 +21,7 @@ import {
 } from '../../state/secrets/masked-command.ts';
 import { objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
-import { CliError, type CliHost } from '../program/types.ts';
+import { CliError, type CliHost, messageOf } from '../program/types.ts';
 import type { Setting } from './apply/file-settings.ts';
 import { contentOfText } from './apply/job-files.ts';
 import { jobYaml, yamlOf } from './apply/job-yaml.ts';
@@ -185,7 +185,7 @@ function readIfExists(file: string): string | null {
     return readFileSync(file, 'utf8');
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
-    throw new CliError(`${visible(file)} can't be read: ${error instanceof Error ? error.message : String(error)}`);
+    throw new CliError(`${visible(file)} can't be read: ${messageOf(error)}`);
   }
 }
 
@@ -194,7 +194,7 @@ function writing(path: string, write: () => void): void {
   try {
     write();
   } catch (error) {
-    throw new CliError(`${visible(path)} can't be written: ${error instanceof Error ? error.message : String(error)}`);
+    throw new CliError(`${visible(path)} can't be written: ${messageOf(error)}`);
   }
 }
 

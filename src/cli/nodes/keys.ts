@@ -6,7 +6,7 @@ import type { NodeKind } from '../../security/join-token.ts';
 import { isClusterKey, keyIdText, keyOfText } from '../../security/keyring.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { type ApiRequest, objectIn, objectsOf, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, collect } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Column, painter, renderTable } from '../show/table.ts';
 
@@ -118,7 +118,7 @@ export function addCertsCommand(program: Command, host: CliHost): void {
         'carillon.certs',
       )
       .option('--days <number>', 'Number of days until the tokens expire', '365')
-      .option('--address <name>', 'Additional name or IP address for the HTTPS certificate; can be repeated', gathered)
+      .option('--address <name>', 'Additional name or IP address for the HTTPS certificate; can be repeated', collect)
       .action(async (names: readonly string[], { dir, days, address = [] }: CertsOptions) => {
         const lasts = Number(days);
         if (!Number.isInteger(lasts) || lasts < 1 || lasts > maxDays)
@@ -131,5 +131,3 @@ export function addCertsCommand(program: Command, host: CliHost): void {
   add('server', 'Create a join token for each of these servers. Servers store the jobs and schedule them');
   add('agent', 'Create a join token for each of these agents. Agents only run jobs');
 }
-
-const gathered = (text: string, before: readonly string[] = []): readonly string[] => [...before, text];

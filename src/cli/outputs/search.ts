@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import { goDurationMs } from '../../encoding/go-text.ts';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
 
 interface SearchOptions extends ApiOptions {
   readonly since: string;
@@ -53,15 +53,12 @@ async function searchOutputs(text: string, options: SearchOptions, host: CliHost
   });
 }
 
-const dayMs = 86_400_000;
-
 /**
  * Converts a duration such as `24h` or `7d` to a time by subtracting it from the current time. Other texts are returned
  * unchanged, and the server validates them.
  */
 function timeOf(text: string, nowMs: number): string {
-  const days = /^(\d{1,5})d$/.exec(text)?.[1];
-  const ms = days === undefined ? goDurationMs(text) : Number(days) * dayMs;
+  const ms = parseDurationMs(text);
   return ms === null ? text : new Date(nowMs - ms).toISOString();
 }
 
@@ -75,8 +72,7 @@ const rowOf = (match: Answer<'GET /v1/executions/matches'>['matches'][number]) =
 ];
 
 function summaryOf(found: number, result: Answer<'GET /v1/executions/matches'>): string {
-  const searched = numberOf(result, 'searched');
-  const outputs = searched === 1 ? '1 output' : `${searched} outputs`;
+  const outputs = quantity(numberOf(result, 'searched'), 'output');
   const reached = textOf(result, 'reached');
   const what = `${found === 0 ? 'No matches' : found === 1 ? '1 match' : `${found} matches`} in ${outputs}`;
   return reached === '' ? what : `${what}. To search earlier runs, add --before ${visible(reached)}`;

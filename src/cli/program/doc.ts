@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { version } from '../../common/version.ts';
 import { allCommands, type CommandEntry, commandTable } from './command-table.ts';
-import { CliError, type CliHost } from './types.ts';
+import { CliError, type CliHost, messageOf } from './types.ts';
 
 const defaultDirectory = '/tmp/carillondoc/';
 
@@ -21,7 +21,7 @@ export function addDocCommand(program: Command, host: CliHost): void {
       try {
         writePages(commandTable(program), dir, host);
       } catch (error) {
-        throw new CliError(`can't write into ${dir}: ${error instanceof Error ? error.message : String(error)}`);
+        throw new CliError(`can't write into ${dir}: ${messageOf(error)}`);
       }
     });
 }

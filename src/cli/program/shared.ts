@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { goDurationMs } from '../../encoding/go-text.ts';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnswerTo, ItemIn } from '../client/answer-types.ts';
@@ -81,6 +82,9 @@ export async function showList<Path extends string>(
 
 export const selectorTexts = ['--selector <key=value>', 'Only jobs with this metadata; can be repeated'] as const;
 
+/** Collects the values of an option that can be repeated. */
+export const collect = (text: string, before: readonly string[] = []): readonly string[] => [...before, text];
+
 /** Collects the values of an option `key=value` that can be repeated. */
 const pairsOf =
   (option: string) =>
@@ -127,6 +131,12 @@ export const selectorOf = ({ owner, jobs, tag, selector }: SelectorOptions): Rea
   ...(tag === undefined ? {} : { tags: Object.fromEntries(tag) }),
   ...(selector === undefined ? {} : { metadata: Object.fromEntries(selector) }),
 });
+
+/** Parses a duration of Go, such as `12h`, or a number of days, such as `7d`. Null if the text is neither. */
+export function parseDurationMs(text: string): number | null {
+  const days = /^(\d{1,5})d$/.exec(text)?.[1];
+  return days === undefined ? goDurationMs(text) : Number(days) * 86_400_000;
+}
 
 /** Of `--count`. */
 export function parseCount(text: string): number {

@@ -156,3 +156,5 @@ export async function untilInterrupted<Result>(
     release();
   }
 }
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

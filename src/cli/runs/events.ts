@@ -6,8 +6,8 @@ import { withApi } from '../client/api-client.ts';
 import { streamEvents } from '../client/event-stream.ts';
 import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts';
 import { type CliHost, untilInterrupted } from '../program/types.ts';
-import { statusWord } from '../show/status-word.ts';
 import { type Paint, painter, type StyleName, shownDuration } from '../show/table.ts';
+import { statusWord } from '../show/words.ts';
 import { shownReason } from './execution-requests.ts';
 
 interface EventsOptions extends ApiOptions {

@@ -21,6 +21,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, type Screen, type ScreenSize } from '../program/types.ts';
 import { type Column, type Paint, painter, renderTable, type StyleName, shownDuration } from '../show/table.ts';
 import { timesIn } from '../show/time-zone.ts';
+import { quantity } from '../show/words.ts';
 import { eventText } from './events.ts';
 
 const introducer = '\u001b';
@@ -115,7 +116,7 @@ function headOf({ api, nowMs, snapshot, problem }: Frame, paint: Paint): readonl
   const count = (number: number, what: string, style: StyleName): string =>
     number > 0 ? paint(style, `${number} ${what}`) : `${number} ${what}`;
   const counts = [
-    jobs === 1 ? '1 job' : `${jobs} jobs`,
+    quantity(jobs, 'job'),
     count(running.length, 'running', 'cyan'),
     ...(waiting === null ? [] : [count(waiting.length, 'waiting', 'yellow')]),
     count(failing.length, 'failing', 'red'),

@@ -7,6 +7,7 @@ import { requestBulkChange } from '../jobs/bulk-changes.ts';
 import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable } from '../show/table.ts';
+import { quantity } from '../show/words.ts';
 
 interface MoveOptions extends ApiOptions {
   readonly by?: number;
@@ -73,7 +74,7 @@ async function moveJobs(names: readonly string[], options: MoveOptions, host: Cl
     else host.output.error('No job is moved\n');
   }
   if (dryRun || moves.length === 0) return;
-  const question = `Move ${moves.length === 1 ? '1 job' : `${moves.length} jobs`}?`;
+  const question = `Move ${quantity(moves.length, 'job')}?`;
   if (!yes && !(await answersYes(question, host))) return;
   await requestBulkChange(
     'v1/bulk-changes',

@@ -10,6 +10,7 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
+import { quantity } from '../show/words.ts';
 
 interface NextOptions extends ApiOptions {
   readonly count: number;
@@ -129,7 +130,7 @@ export const isPaused = (job: AnyJob): boolean => job.paused_after_failures !== 
 
 export function pausedText(job: AnyJob): string {
   const failures = numberOf(job, 'paused_after_failures');
-  return `after ${failures} ${failures === 1 ? 'failure' : 'failures'} in a row; to resume: carillon resume ${textOf(job, 'name')}`;
+  return `after ${quantity(failures, 'failure')} in a row; to resume: carillon resume ${textOf(job, 'name')}`;
 }
 
 /**

@@ -20,6 +20,7 @@ import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
 import { type ApiOptions, addApiOptions, addSelector, answersYes } from '../../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
 import { Progress, painter } from '../../show/table.ts';
+import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { refuseFormerNames } from '../rename.ts';
 import { type JobFiles, readJobs, standardInput } from './job-files.ts';
@@ -109,12 +110,7 @@ async function checkFiles(path: string | undefined, options: CheckOptions, host:
   planSettings({ filed: files.settings, stored: [], prunes: false });
   report(files.warnings + warningsWithoutServer(jobs, host), options, host);
   if (others.length > 0) host.output.error(`Note: these parent jobs must exist on the server: ${listed(others)}\n`);
-  host.output.out(
-    `${countOf(
-      jobs.map((job) => textOf(job, 'name')),
-      'job',
-    )} checked\n`,
-  );
+  host.output.out(`${quantity(jobs.length, 'job')} checked\n`);
 }
 
 /** Prints warnings, or throws them as an error with `--strict`. */
@@ -233,8 +229,6 @@ function checkThatItCanAsk(file: string, { terminal }: CliHost): void {
   if (terminal.ask === null) throw new CliError(`can't ask for confirmation without a terminal: ${advice}`);
 }
 
-const countOf = ({ length }: readonly string[], noun: string): string => `${length} ${noun}${length === 1 ? '' : 's'}`;
-
 const listed = (names: readonly string[]): string => {
   const more = names.length - maxListedNames;
   return `${names.slice(0, maxListedNames).map(visible).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
@@ -253,32 +247,32 @@ function noteScopes(plan: Plan, { scopes, hasOtherFiles }: JobFiles, options: Ap
   if (missing.length > 0) {
     const are = missing.length === 1 ? 'is' : 'are';
     host.output.error(
-      `Note: ${countOf(missing, 'job')} of ${listed(declared)} ${are} missing from the input, but ${are} not deleted: ${listed(missing)}. ` +
+      `Note: ${quantity(missing.length, 'job')} of ${listed(declared)} ${are} missing from the input, but ${are} not deleted: ${listed(missing)}. ` +
         'If Carillon runs them instead of cron now, keep them. Otherwise, delete them with --prune\n',
     );
   }
   if (stayEnabled.length > 0) {
     host.output.error(
-      `Note: ${countOf(stayEnabled, 'job')} with "disabled: true" in the input ${stayEnabled.length === 1 ? 'was' : 'were'} enabled after the import, and will stay enabled: ${listed(stayEnabled)}. ` +
+      `Note: ${quantity(stayEnabled.length, 'job')} with "disabled: true" in the input ${stayEnabled.length === 1 ? 'was' : 'were'} enabled after the import, and will stay enabled: ${listed(stayEnabled)}. ` +
         'If cron still runs their lines, disable the jobs: carillon jobs disable NAME\n',
     );
   }
   if (willBeDisabled.length > 0) {
     host.output.error(
-      `Warning: ${countOf(willBeDisabled, 'imported job')} will be disabled, as in the input: ${listed(willBeDisabled)}. ` +
+      `Warning: ${quantity(willBeDisabled.length, 'imported job')} will be disabled, as in the input: ${listed(willBeDisabled)}. ` +
         'If --switch has commented out their lines in cron, nothing will run them. To enable the jobs again: carillon jobs enable NAME\n',
     );
   }
   if (prunedImports.length > 0) {
     host.output.error(
-      `Warning: --prune will delete ${countOf(prunedImports, 'enabled imported job')}: ${listed(prunedImports)}. ` +
+      `Warning: --prune will delete ${quantity(prunedImports.length, 'enabled imported job')}: ${listed(prunedImports)}. ` +
         'If cron no longer runs their lines, nothing will run them. To keep the jobs, add them to the files, or limit --prune with --selector. ' +
         'To restore a deleted job: carillon jobs undo NAME\n',
     );
   }
   if (lines.length > 0) {
     host.output.error(
-      `Warning: neither cron nor Carillon runs ${countOf(lines, 'crontab line')}, because --switch commented out the lines and their jobs don't exist: ${listed(lines)}. ` +
+      `Warning: neither cron nor Carillon runs ${quantity(lines.length, 'crontab line')}, because --switch commented out the lines and their jobs don't exist: ${listed(lines)}. ` +
         'To return the lines to cron: carillon jobs import --machine --switch --undo\n',
     );
   }
@@ -330,7 +324,7 @@ function warnOfRunCounts(rehearsals: Rehearsals, host: CliHost): void {
   const names = [...rehearsals].filter(([, { needsConfirmation }]) => needsConfirmation).map(([name]) => name);
   if (names.length === 0) return;
   host.output.error(
-    `Warning: ${countOf(names, 'job')} will run at least 10 times as often as before: ${listed(names)}\n`,
+    `Warning: ${quantity(names.length, 'job')} will run at least 10 times as often as before: ${listed(names)}\n`,
   );
 }
 

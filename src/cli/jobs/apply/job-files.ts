@@ -16,7 +16,7 @@ import {
   sectionKeys,
 } from '../../../state/jobs/definition/file-format.ts';
 import { type FieldType, keyOf, namedFields } from '../../../state/jobs/job-fields.ts';
-import { CliError, type CliHost } from '../../program/types.ts';
+import { CliError, type CliHost, messageOf } from '../../program/types.ts';
 import { type FiledSetting, readSection, type Setting } from './file-settings.ts';
 import { ownName, withOwnKeys } from './foreign-keys.ts';
 import { withPlaceholderModeInJson } from './placeholder-mode.ts';
@@ -404,5 +404,3 @@ const decoded = (bytes: Uint8Array): string => textOf(bytes, fileBytes);
 
 const problemsOf = (error: unknown): readonly string[] =>
   error instanceof JobFileError ? error.problems : [messageOf(error)];
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

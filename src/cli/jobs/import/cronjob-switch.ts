@@ -24,7 +24,6 @@ import {
   isConfirmed,
   isDisabled,
   optionsText,
-  quantity,
   setAllDisabled,
   staysDisabled,
   uninterrupted,
@@ -33,6 +32,7 @@ import {
   withRollback,
 } from '../../crontabs/switch-steps.ts';
 import { CliError, type CliHost, exitCodes } from '../../program/types.ts';
+import { quantity } from '../../show/words.ts';
 import { type Change, changeText, planWrite } from '../apply/plan.ts';
 import { foreignKeys, lineRef, metadataOf } from '../apply/scopes.ts';
 import { findRefusedJobs } from './cronjob-checks.ts';

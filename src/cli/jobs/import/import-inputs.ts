@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InputError, lenientTextOf } from '../../../encoding/input-text.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
-import { type CliHost, InputFileError } from '../../program/types.ts';
+import { type CliHost, InputFileError, messageOf } from '../../program/types.ts';
 import { fileBytes, filesAt, standardInput } from '../apply/job-files.ts';
 
 /** A text that contains a crontab, or jobs of another scheduler. */
@@ -40,7 +40,7 @@ export async function readInputs(path: string, host: CliHost): Promise<readonly 
     if (inputs.length > 0) return inputs;
   } catch (error) {
     if (error instanceof InputError) throw new InputFileError(`${nameOfInput(file)} ${error.message}`);
-    throw new InputFileError(`${nameOfInput(file)}: ${error instanceof Error ? error.message : String(error)}`);
+    throw new InputFileError(`${nameOfInput(file)}: ${messageOf(error)}`);
   }
   throw new InputFileError(`${path} contains no .yaml, .yml, .json or .xml files`);
 }

@@ -3,7 +3,7 @@ import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts'
 import { visible } from '../../../encoding/visible-text.ts';
 import { readAccess } from '../../../executors/kubernetes/access.ts';
 import { ApiRefusal, type Call, KubernetesClient } from '../../../executors/kubernetes/client.ts';
-import { CliError, type CliHost, exitCodes } from '../../program/types.ts';
+import { CliError, type CliHost, exitCodes, messageOf } from '../../program/types.ts';
 
 /** The Kubernetes API can't be used from here. The message doesn't say what to do instead. */
 export class NoKubernetesAccess extends CliError {
@@ -80,7 +80,7 @@ function failUnlessOverloaded(why: Error): void {
 }
 
 function errorOf(error: unknown, about: string): CliError {
-  const message = `${about}: ${visible(error instanceof Error ? error.message : String(error))}`;
+  const message = `${about}: ${visible(messageOf(error))}`;
   if (!(error instanceof ApiRefusal) || error.status === 401) return new NoKubernetesAccess(message);
   return error.status === 403 ? new NoKubernetesAccess(message, true) : new CliError(message, exitCodes.refused);
 }
