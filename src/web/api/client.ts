@@ -48,6 +48,9 @@ export class ApiError extends Error {
 /** Returns the text of an error, for the user. */
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
+/** Returns the code of an error, or an empty string if it isn't from the server. */
+export const codeOf = (error: unknown): string => (error instanceof ApiError ? error.code : '');
+
 /** Dispatches a `missing` event when a request was rejected because its token is missing or invalid. */
 export const tokenMissing = new EventTarget();
 

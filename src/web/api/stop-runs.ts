@@ -1,6 +1,5 @@
-import { forEachJob, type Refusal } from './actions.ts';
 import { type ActiveRun, activeRunsIn, notEnded } from './active-runs.ts';
-import { request } from './client.ts';
+import { codeOf, messageOf, request } from './client.ts';
 import { listedLaunches } from './server-limits.ts';
 
 export async function loadActiveRuns(jobs: readonly string[], signal?: AbortSignal): Promise<readonly ActiveRun[]> {
@@ -9,6 +8,13 @@ export async function loadActiveRuns(jobs: readonly string[], signal?: AbortSign
   // In this order, a run that starts between the two requests is in both lists. Otherwise, it would be in neither.
   const waiting = await load('waiting');
   return activeRunsIn([...(await load('running')), ...waiting], jobs);
+}
+
+interface Refusal {
+  readonly job: string;
+  readonly execution: string;
+  readonly code: string;
+  readonly message: string;
 }
 
 export interface StopResult {
@@ -31,28 +37,34 @@ export async function stopRuns(runs: readonly ActiveRun[], progress: (ended: num
     progress(runs.length - notEnded(runs, active).length);
     return active;
   };
-  // Runs that wait come first. Otherwise, they could start as soon as the others have ended.
-  const inOrder = runs.toSorted((a, b) => Number(b.toStop.includes(b.id)) - Number(a.toStop.includes(a.id)));
-  const jobs = new Map(inOrder.flatMap(({ job, toStop }) => toStop.map((execution) => [execution, job])));
-  const sending = forEachJob(
-    [...jobs.keys()],
-    (execution) =>
-      request('POST /v1/jobs/{job}/executions/{execution}/stop', {
-        path: { job: jobs.get(execution) ?? '', execution },
-      }),
-    () => undefined,
-  );
+  const sending = requestStops(runs);
   // With hundreds of runs, the first ones end long before the last ones are stopped.
   let failed: readonly Refusal[] | null = null;
   const showProgress = () => pause().then(loadActive).then(nothing, nothing);
   while (failed === null) failed = await Promise.race([sending, showProgress()]);
-  const notStopped = new Set(failed.map(({ job: execution }) => execution));
+  const notStopped = new Set(failed.map(({ execution }) => execution));
   const stopped = runs
     .map((run) => ({ ...run, toStop: run.toStop.filter((execution) => !notStopped.has(execution)) }))
     .filter(({ toStop }) => toStop.length > 0);
   while (notEnded(stopped, await loadActive()).length > 0) await pause();
-  const refusals = failed
-    .filter(({ code }) => code !== 'execution_ended')
-    .map((refusal) => ({ ...refusal, job: jobs.get(refusal.job) ?? '' }));
-  return { stopped: stopped.length, refusals };
+  return { stopped: stopped.length, refusals: failed.filter(({ code }) => code !== 'execution_ended') };
+}
+
+const requestsAtOnce = 8;
+
+/** Asks the server to stop the runs, a few at a time. Returns the requests that it has refused. */
+async function requestStops(runs: readonly ActiveRun[]): Promise<readonly Refusal[]> {
+  // Runs that wait come first. Otherwise, they could start as soon as the others have ended.
+  const inOrder = runs.toSorted((a, b) => Number(b.toStop.includes(b.id)) - Number(a.toStop.includes(a.id)));
+  const paths = inOrder.flatMap(({ job, toStop }) => toStop.map((execution) => ({ job, execution }))).values();
+  const refusals: Refusal[] = [];
+  const work = async (): Promise<void> => {
+    for (const path of paths) {
+      await request('POST /v1/jobs/{job}/executions/{execution}/stop', { path }).catch((error: unknown) =>
+        refusals.push({ ...path, code: codeOf(error), message: messageOf(error) }),
+      );
+    }
+  };
+  await Promise.all(Array.from({ length: requestsAtOnce }, work));
+  return refusals;
 }

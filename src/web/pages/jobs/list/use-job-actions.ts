@@ -1,7 +1,7 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { RecentExecution, RunInput } from '../../../../../dist/api-types.d.ts';
-import { jobActions, refusalOf } from '../../../api/actions.ts';
+import { jobActions } from '../../../api/actions.ts';
 import type { StartedRuns } from '../../../api/active-runs.ts';
 import {
   type BulkChange,
@@ -11,6 +11,7 @@ import {
   participleOf,
   undoChange,
 } from '../../../api/bulk-changes.ts';
+import { codeOf, messageOf } from '../../../api/client.ts';
 import { type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useWho } from '../../../api/session.ts';
@@ -201,7 +202,4 @@ function titleOf(kind: ActionKind, jobs: readonly string[], error: unknown): str
 const partOf = (count: number, all: number): string =>
   `${count.toLocaleString(locale)} of ${all.toLocaleString(locale)} jobs ${count === 1 ? 'was' : 'were'}`;
 
-function reasonOf(error: unknown): Pick<Refused, 'code' | 'message'> {
-  const { code, message } = refusalOf('', error);
-  return { code, message };
-}
+const reasonOf = (error: unknown) => ({ code: codeOf(error), message: messageOf(error) });
