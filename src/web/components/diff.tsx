@@ -1,5 +1,6 @@
 import type { JobChange } from '../../../dist/api-types.d.ts';
 import { linesBetween } from '../format/changed-lines.ts';
+import { capital } from '../format/formats.ts';
 
 export type Setting = JobChange['settings'][number];
 
@@ -52,7 +53,7 @@ export function settingsTitle(settings: readonly Setting[]): string {
   const [only] = settings;
   if (first === undefined) return 'Settings';
   if (settings.length === 1 && only?.key === 'disabled') return only.after === null ? 'Enabled' : 'Disabled';
-  const start = first.slice(0, 1).toUpperCase() + first.slice(1);
+  const start = capital(first);
   if (settings.length === 1) return start;
   return settings.length === 2 ? `${start} and ${second}` : `${start} and ${settings.length - 1} more settings`;
 }

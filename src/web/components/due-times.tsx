@@ -1,4 +1,5 @@
 import { Fragment } from 'react';
+import type { Preview } from '../../../dist/api-types.d.ts';
 import { useCalendars } from '../api/calendars.ts';
 import { useClusterZone } from '../api/cluster-zone.ts';
 import { fromNow } from '../format/duration.ts';
@@ -62,10 +63,7 @@ export function DueTimes({ times, zone, leftOut = [] }: Props) {
   );
 }
 
-export interface LeftOutTime {
-  readonly time: string;
-  readonly why: string;
-}
+export type LeftOutTime = NonNullable<Preview['left_out']>[number];
 
 /** Explains why a time is skipped. If the reason is a calendar that has a name for the day, that name is displayed. */
 function Reason({ of: { time, why } }: { readonly of: LeftOutTime }) {

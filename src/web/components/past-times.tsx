@@ -5,14 +5,15 @@ import type { Job, Operations } from '../../../dist/api-types.d.ts';
 import { request } from '../api/client.ts';
 import { useLiveQuery } from '../api/live.ts';
 import { roughly } from '../format/duration.ts';
-import { countText } from '../format/formats.ts';
+import { countText, pairTexts } from '../format/formats.ts';
 import { commonParams, defaultRules, type ParamRules, paramsAt } from '../format/run-params.ts';
-import { timeOfDay, whenWords } from '../format/time-of-day.ts';
+import { fieldTime, timeOfDay, whenWords } from '../format/time-of-day.ts';
 import { scheduledDuringBackfill } from '../format/waiting.ts';
 import { Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
 import { ParamRulesFields } from './param-rules.tsx';
 import { State } from './state.tsx';
+import { toggled } from './toggled.ts';
 import { useAttempt } from './use-attempt.ts';
 
 type DueTime = Operations['GET /v1/jobs/{job}/backfill']['answer']['due_times'][number];
@@ -40,10 +41,7 @@ const minuteMs = 60_000;
 const shownDays = 7;
 
 /** Returns the local date in the format of date fields, such as "2026-12-01". */
-function dayOf(atMs: number): string {
-  const at = new Date(atMs);
-  return new Date(atMs - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
-}
+const dayOf = (atMs: number): string => fieldTime(atMs).slice(0, 10);
 
 const isOpen = ({ state }: DueTime): boolean => state !== 'succeeded' && state !== 'running';
 
@@ -81,11 +79,7 @@ function PastTimes({ job, onClose, onStarted }: Props) {
       onStarted();
     });
   };
-  const pick = (time: string): void => {
-    const next = new Set(left);
-    if (!next.delete(time)) next.add(time);
-    setLeft(next);
-  };
+  const pick = (time: string): void => setLeft(toggled(left, time));
   const isExclusive = !['', 'allow'].includes(job.concurrency);
   return (
     <form onSubmit={submit}>
@@ -180,13 +174,12 @@ const DueTimes = ({ times, left, pick, rules }: DueTimesProps) => (
   <section className="past-times" tabIndex={0} aria-label="Runs to backfill">
     {times.map((dueTime) => {
       const { time } = dueTime;
-      const params = Object.entries(paramsAt(rules, time)).map((pair) => pair.join('='));
       return (
         <label key={time}>
           <input className="pick" type="checkbox" checked={!left.has(time)} onChange={() => pick(time)} />
           <span title={time}>{whenWords(Date.parse(time))}</span>
           <Then dueTime={dueTime} />
-          <span className="code quiet">{params.join(' ')}</span>
+          <span className="code quiet">{pairTexts(paramsAt(rules, time)).join(' ')}</span>
         </label>
       );
     })}

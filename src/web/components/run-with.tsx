@@ -5,6 +5,7 @@ import type { Job, RunInput } from '../../../dist/api-types.d.ts';
 import { request } from '../api/client.ts';
 import { useRefusal } from '../api/session.ts';
 import { useTargets } from '../api/targets.ts';
+import { pairTexts } from '../format/formats.ts';
 import { fieldTime } from '../format/time-of-day.ts';
 import { Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
@@ -219,7 +220,7 @@ interface OthersProps {
  */
 function Others({ job: { executor, tags, executor_config: config }, values, set }: OthersProps) {
   const nodes = useTargets({}) ?? [];
-  const wanted = Object.entries(tags ?? {}).map((tag) => tag.join('='));
+  const wanted = pairTexts(tags);
   const anyNode = wanted.length === 0 ? 'As in the job definition' : `Any node with ${wanted.join(', ')}`;
   const hasCommand = executor === 'shell' || config?.command !== undefined;
   return (

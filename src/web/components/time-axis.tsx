@@ -1,4 +1,5 @@
 import { dateFormat } from '../format/formats.ts';
+import { clockWords } from '../format/time-of-day.ts';
 
 /** A period from the first time (inclusive) to the second (exclusive). */
 export interface Period {
@@ -11,7 +12,6 @@ const hourMs = 3_600_000;
 const labelHours = [1 / 60, 1 / 30, 1 / 12, 1 / 6, 0.25, 0.5, 1, 2, 3, 6, 12, 24, 48, 96];
 const dayHours = 24;
 
-const clock = (atMs: number): string => dateFormat({ hour: '2-digit', minute: '2-digit' }).format(atMs);
 const weekday = (atMs: number): string => dateFormat({ weekday: 'short' }).format(atMs);
 const date = (atMs: number): string => dateFormat({ day: 'numeric', month: 'short' }).format(atMs);
 
@@ -26,7 +26,9 @@ export function TimeAxis({ fromMs, toMs }: Period) {
   const textOf = (atMs: number, at: number): string => {
     if (hours >= dayHours) return date(atMs);
     const before = times[at - 1];
-    return before === undefined || weekday(before) !== weekday(atMs) ? `${weekday(atMs)} ${clock(atMs)}` : clock(atMs);
+    return before === undefined || weekday(before) !== weekday(atMs)
+      ? `${weekday(atMs)} ${clockWords(atMs)}`
+      : clockWords(atMs);
   };
   return (
     <div className="axis" aria-hidden="true">

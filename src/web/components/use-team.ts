@@ -1,8 +1,8 @@
 import { useCallback, useEffect } from 'react';
 import { useSearchParams } from 'wouter';
+import { withParameters } from '../format/address.ts';
 
 const storageKey = 'team';
-const parameterName = 'owner';
 
 /**
  * Returns the selected team, or an empty string for all teams, and a function that selects one. Jobs, Problems, Runs
@@ -11,17 +11,18 @@ const parameterName = 'owner';
  */
 export function useTeam(): [team: string, select: (team: string) => void] {
   const [parameters, setParameters] = useSearchParams();
-  const inAddress = parameters.get(parameterName);
+  const inAddress = parameters.get('owner');
   const team = inAddress ?? rememberedTeam();
   const select = useCallback(
     (selected: string): void => {
       rememberTeam(selected);
-      setParameters((before) => withTeam(before, selected), { replace: true });
+      setParameters((before) => withParameters(before, { owner: selected }), { replace: true });
     },
     [setParameters],
   );
   useEffect(() => {
-    if (inAddress === null && team !== '') setParameters((before) => withTeam(before, team), { replace: true });
+    if (inAddress === null && team !== '')
+      setParameters((before) => withParameters(before, { owner: team }), { replace: true });
   }, [inAddress, team, setParameters]);
   return [team, select];
 }
@@ -42,11 +43,4 @@ function rememberedTeam(): string {
   const latest = localStorage.getItem(storageKey) ?? '';
   sessionStorage.setItem(storageKey, latest);
   return latest;
-}
-
-function withTeam(before: URLSearchParams, team: string): URLSearchParams {
-  const parameters = new URLSearchParams(before);
-  if (team === '') parameters.delete(parameterName);
-  else parameters.set(parameterName, team);
-  return parameters;
 }

@@ -8,6 +8,12 @@ export const locale = 'en-GB';
 export const countText = (count: number, one: string, many = `${one}s`): string =>
   `${count.toLocaleString(locale)} ${count === 1 ? one : many}`;
 
+export const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
+
+/** Formats each entry of a map as `key=value`. */
+export const pairTexts = (map: Readonly<Record<string, string>> | null): readonly string[] =>
+  Object.entries(map ?? {}).map((pair) => pair.join('='));
+
 const shares = new Intl.NumberFormat(locale, { style: 'percent', maximumSignificantDigits: 2 });
 
 /** Formats a number between 0 and 1 as a percentage: "7%", "0.46%". */

@@ -1,6 +1,6 @@
 import type { Problems } from '../../../dist/api-types.d.ts';
 import { duration } from './duration.ts';
-import { locale } from './formats.ts';
+import { capital, locale } from './formats.ts';
 import type { StateName } from './states.ts';
 import { timeOfDay } from './time-of-day.ts';
 import { withoutTrigger } from './trigger.ts';
@@ -96,5 +96,3 @@ export function endWords(run: Ending): string {
 
 /** Changes "exit status 1" to "exit code 1". Other error messages are returned unchanged. */
 export const exitText = (error: string): string => error.replace(/^exit status (\d+)$/, 'exit code $1');
-
-const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);

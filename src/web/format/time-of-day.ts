@@ -27,6 +27,9 @@ export function minuteWords(at: string | number): string {
 /** Formats a time without seconds: "14:30" if it is today, and otherwise like `minuteWords`, for example "Thu 14:30". */
 export const timeOfDay = (at: string | number): string => minuteWords(at).replace(/^Today /, '');
 
+/** Formats only the hour and the minute: "14:30". */
+export const clockWords = (atMs: number): string => dateFormat({ hour: '2-digit', minute: '2-digit' }).format(atMs);
+
 /** Formats a time in the browser's time zone for `<input type="datetime-local">`. */
 export function fieldTime(atMs: number): string {
   return new Date(atMs - new Date(atMs).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);

@@ -1,7 +1,6 @@
 import type { RecentExecution } from '../../../dist/api-types.d.ts';
+import { capital } from './formats.ts';
 import { timeOfDay } from './time-of-day.ts';
-
-const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
 
 type Started = Pick<RecentExecution, 'trigger' | 'scheduled_at'>;
 

@@ -1,6 +1,7 @@
 import type { WaitingExecution } from '../../../dist/api-types.d.ts';
 import { maxCountedHeldDueTimes } from '../api/server-limits.ts';
 import { nextAttemptWords } from './follow-up.ts';
+import { capital } from './formats.ts';
 import type { StateName } from './states.ts';
 
 /**
@@ -24,7 +25,7 @@ export function waitingSentence({ reason, attempt, attempts, due_at: at, node_na
       return node === undefined ? 'Waiting for a free slot on a node' : `Waiting for a free slot on ${node}`;
     default:
       if (reason.startsWith('there has been no leader')) return 'Due: starts when a leader is elected';
-      return reason.slice(0, 1).toUpperCase() + reason.slice(1);
+      return capital(reason);
   }
 }
 

@@ -3,6 +3,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
+import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText } from '../../format/formats.ts';
 import { whenWords } from '../../format/time-of-day.ts';
@@ -39,8 +40,7 @@ function Choice(asked: Asked) {
   const following = new Set(plan?.jobs.filter(({ follows }) => follows).map(({ job }) => job));
   const reasons = new Map(plan?.left_out.map(({ job, reason }) => [job, `The run ${reason}`]));
   const count = runs.filter(({ job }) => !reasons.has(job)).length;
-  const toggle = (job: string): void =>
-    setUnchecked(new Set(unchecked.has(job) ? [...unchecked].filter((one) => one !== job) : [...unchecked, job]));
+  const toggle = (job: string): void => setUnchecked(toggled(unchecked, job));
   const submit = async (): Promise<void> => {
     const id = await start({ ...asked, runs: runs.filter(({ job }) => !reasons.has(job)) });
     if (id !== null) started.ask(id);

@@ -1,5 +1,6 @@
 import { memo, useMemo, useState } from 'react';
 import { countText, dateFormat } from '../../format/formats.ts';
+import { clockWords } from '../../format/time-of-day.ts';
 import {
   countRuns,
   currentRows,
@@ -129,7 +130,7 @@ function HourRuns({ hour: { startMs, entries }, nowMs, context }: HourProps) {
   return (
     <section>
       <h3>
-        {dateFormat({ hour: '2-digit', minute: '2-digit' }).format(startMs)}
+        {clockWords(startMs)}
         <span className="quiet">{count > 0 && runWords(count)}</span>
       </h3>
       <ol>

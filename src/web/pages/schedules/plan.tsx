@@ -9,6 +9,7 @@ import { ActionButton } from '../../components/action-button.tsx';
 import { Problem, Select } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
 import type { Period } from '../../components/time-axis.tsx';
+import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { roughly } from '../../format/duration.ts';
 import { countText, locale } from '../../format/formats.ts';
@@ -58,11 +59,7 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
       renew();
       if (done.refusal !== null) throw new Error(done.refusal);
     });
-  const toggle = (name: string): void => {
-    const next = new Set(jobs);
-    if (!next.delete(name)) next.add(name);
-    setJobs(next);
-  };
+  const toggle = (name: string): void => setJobs(toggled(jobs, name));
   const isAll = listed.length > 0 && listed.every(({ job }) => jobs.has(job));
   return (
     <>

@@ -8,18 +8,16 @@ import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { duration, roughly } from '../../format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../format/follow-up.ts';
-import { countText, dateFormat, locale } from '../../format/formats.ts';
+import { capital, countText, locale } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { scheduleWords } from '../../format/schedule.ts';
 import { shownRunStates } from '../../format/states.ts';
-import { timeOfDay } from '../../format/time-of-day.ts';
+import { clockWords, timeOfDay } from '../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../format/trigger.ts';
 import { zoneLabel } from '../../format/zone.ts';
 import { type Entry, type Item, periodOf, type Row } from './agenda-rows.ts';
 
 const minuteMs = 60_000;
-
-const clock = (atMs: number): string => dateFormat({ hour: '2-digit', minute: '2-digit' }).format(atMs);
 
 type RunStateName = Entry['state'];
 
@@ -50,21 +48,21 @@ export interface RowContext {
 export function AgendaRow({ row, context }: { readonly row: Row; readonly context: RowContext }) {
   switch (row.type) {
     case 'run':
-      return <Run state={row.state} reason={row.reason} item={row.item} time={clock(row.atMs)} />;
+      return <Run state={row.state} reason={row.reason} item={row.item} time={clockWords(row.atMs)} />;
     case 'group':
       return <Group row={row} query={context.query} />;
     case 'now':
       return (
         <li className="now-row">
-          <time>{clock(row.atMs)}</time>
+          <time>{clockWords(row.atMs)}</time>
           <b>Now</b>
         </li>
       );
     case 'gap':
       return (
         <li className="gap">
-          <time>{clock(row.atMs)}</time>
-          <span className="quiet">No runs until {clock(row.untilMs)}</span>
+          <time>{clockWords(row.atMs)}</time>
+          <span className="quiet">No runs until {clockWords(row.untilMs)}</span>
           <Link className="link" href={whyPath(row.job, new Date(row.atMs).toISOString())}>
             Why?<span className="only-reader"> {row.job} didn't run</span>
           </Link>
@@ -91,10 +89,10 @@ function Paused({
   const about = [by, why].filter((part) => part !== '').join(': ');
   return (
     <li className="pause">
-      <time>{clock(atMs)}</time>
+      <time>{clockWords(atMs)}</time>
       <State state="paused" label={pause === undefined ? 'Paused' : `Paused until ${timeOfDay(pause.until)}`} />
       <span className="quiet note">
-        {about === '' ? '' : `${sentence(about)}. `}
+        {about === '' ? '' : `${capital(about)}. `}
         {countText(count, 'run')} skipped
       </span>
     </li>
@@ -150,8 +148,6 @@ function RunState({ state, isPaused }: { readonly state: RunStateName; readonly 
   return state === 'upcoming' ? <i /> : <State state={shownRunStates[state]} iconOnly />;
 }
 
-const sentence = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
-
 /**
  * Whether the job only runs at certain hours. If it runs every few minutes, for example, its time zone hardly matters.
  */
@@ -204,7 +200,7 @@ function Group({ row, query }: { readonly row: GroupRow; readonly query: GroupQu
     <li className="run-group">
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
         <summary>
-          <time>{clock(atMs)}</time>
+          <time>{clockWords(atMs)}</time>
           <span className="what">
             <RunState state={state} isPaused={false} />
             <b className="one-line">
@@ -258,7 +254,7 @@ function GroupRuns({
           state={state}
           reason={reason}
           item={item}
-          time={entries.length === 1 ? '' : clock(Date.parse(item.at))}
+          time={entries.length === 1 ? '' : clockWords(Date.parse(item.at))}
         />
       ))}
       {others > 0 && (

@@ -1,5 +1,6 @@
 import { useCallback, useMemo } from 'react';
 import { useSearchParams } from 'wouter';
+import { withParameters } from '../../format/address.ts';
 
 /** The user's selection on the page. It is part of the address, so that a copied link opens the same view. */
 export interface View {
@@ -37,20 +38,15 @@ export function readView(parameters: URLSearchParams): View {
   };
 }
 
-export function writeView(view: View, before: URLSearchParams): URLSearchParams {
-  const parameters = new URLSearchParams(before);
-  const write = (name: string, value: string): void => {
-    if (value === '') parameters.delete(name);
-    else parameters.set(name, value);
-  };
-  write('from', view.fromHour === 0 ? '' : hourWords(view.fromHour));
-  write('to', view.toHour === 24 ? '' : hourWords(view.toHour));
-  write('node', view.node);
-  write('frequent', view.hasFrequent ? 'true' : '');
-  write('whole', view.isWhole ? 'true' : '');
-  write('plan', view.isPlan ? 'true' : '');
-  return parameters;
-}
+export const writeView = (view: View, before: URLSearchParams): URLSearchParams =>
+  withParameters(before, {
+    from: view.fromHour === 0 ? '' : hourWords(view.fromHour),
+    to: view.toHour === 24 ? '' : hourWords(view.toHour),
+    node: view.node,
+    frequent: view.hasFrequent ? 'true' : '',
+    whole: view.isWhole ? 'true' : '',
+    plan: view.isPlan ? 'true' : '',
+  });
 
 export const isWholeDay = ({ fromHour, toHour }: View): boolean => fromHour === 0 && toHour === 24;
 

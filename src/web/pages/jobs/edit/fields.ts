@@ -1,6 +1,6 @@
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { catchupCap, executionsPerJob } from '../../../api/server-limits.ts';
-import { locale } from '../../../format/formats.ts';
+import { capital, locale } from '../../../format/formats.ts';
 import { type Draft, isMap, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
 
 /** Executors for which the form has fields. */
@@ -516,7 +516,7 @@ export function valuesIn({ fields }: Section, draft: Draft): string {
   // parameter's name.
   const isTyped =
     first === undefined || typedKinds.has(first.field.kind) || first.text === textAt(draft, first.field.path);
-  return isTyped ? text : text.slice(0, 1).toUpperCase() + text.slice(1);
+  return isTyped ? text : capital(text);
 }
 
 const typedKinds: ReadonlySet<Field['kind']> = new Set(['params', 'pairs', 'lines']);

@@ -6,7 +6,7 @@ import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
 import { afterWords } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
-import { locale } from '../../../format/formats.ts';
+import { capital, locale } from '../../../format/formats.ts';
 import { jobChainPath } from '../../../format/job-state.ts';
 import { specWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
@@ -29,7 +29,7 @@ export function Warnings({ list }: { readonly list: readonly string[] }) {
       {list.map((warning) => (
         <p key={warning} className="late state wraps">
           <Icon name="warning" />
-          {warning.charAt(0).toUpperCase() + warning.slice(1)}
+          {capital(warning)}
         </p>
       ))}
     </section>

@@ -3,7 +3,7 @@ import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { Confirm } from '../../../components/confirm.tsx';
 import { Icon } from '../../../components/icon.tsx';
-import { locale } from '../../../format/formats.ts';
+import { capital, locale } from '../../../format/formats.ts';
 import { bodyOf, type Draft } from './draft.ts';
 import { useDebounced } from './use-form.ts';
 
@@ -40,8 +40,6 @@ export function Effects({ draft }: { readonly draft: Draft }) {
     </section>
   );
 }
-
-const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
 
 interface Props {
   readonly rehearsal: Rehearsal;

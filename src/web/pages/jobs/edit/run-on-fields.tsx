@@ -1,5 +1,6 @@
 import { useMembers, usePlacement } from '../../../api/targets.ts';
 import { Matches } from '../../../components/matches.tsx';
+import { pairTexts } from '../../../format/formats.ts';
 import { tagsOf } from '../../../format/member.ts';
 import { countWords, type RunOn, readRunOn, type Tags, writeRunOn } from '../../../format/run-on.ts';
 import { type Draft, isMap, readPairs, valueAt } from './draft.ts';
@@ -42,7 +43,7 @@ export function RunOnFields({ form }: { readonly form: FormState }) {
         <span className="quiet">with tags</span>
         <Chips
           path="tags"
-          items={Object.entries(runOn.tags).map((pair) => pair.join('='))}
+          items={pairTexts(runOn.tags)}
           onRemove={(item) => {
             const tags = Object.entries(runOn.tags).filter((pair) => pair.join('=') !== item);
             set({ ...runOn, tags: Object.fromEntries(tags) });

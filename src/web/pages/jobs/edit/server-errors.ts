@@ -1,3 +1,5 @@
+import { capital } from '../../../format/formats.ts';
+
 /**
  * Returns the field of the form that a server error is about. Null if it isn't about a single field. The form shows
  * all parents in one field.
@@ -13,7 +15,5 @@ export const isErrorOf = (path: string, error: string | null): boolean =>
   (error ?? '') === path || (path !== '' && error?.startsWith(`${path}.`) === true);
 
 /** Removes the prefix "Job validation failed:" from the message. */
-export const plainSentence = (message: string): string => {
-  const sentence = message.replace(/^(?:Job validation failed|Unable to parse payload): /, '');
-  return sentence.charAt(0).toUpperCase() + sentence.slice(1);
-};
+export const plainSentence = (message: string): string =>
+  capital(message.replace(/^(?:Job validation failed|Unable to parse payload): /, ''));

@@ -3,7 +3,7 @@ import type { Job } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { RunsOn } from '../../../components/runs-on.tsx';
-import { locale } from '../../../format/formats.ts';
+import { capital, locale } from '../../../format/formats.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
 import { type Draft, draftOf, settings, textAt, valueAt } from '../edit/draft.ts';
@@ -50,9 +50,7 @@ export function Definition({ job }: { readonly job: Job }) {
 
 /** Names a setting for which the form has no field, such as `Processors, files, log dir`. */
 const labelOf = (path: string): string =>
-  capitalized(path.replace('executor_config.', '').replaceAll('.', ', ').replaceAll('_', ' '));
-
-const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+  capital(path.replace('executor_config.', '').replaceAll('.', ', ').replaceAll('_', ' '));
 
 /** Returns the value of a setting in words. Null if it has the default value. */
 function wordsAt(field: Field, draft: Draft): ReactNode {
@@ -65,7 +63,7 @@ function wordsAt(field: Field, draft: Draft): ReactNode {
   if (kind === 'flag') return text === 'false' ? 'No' : 'Yes';
   if (kind === 'time') return minuteWords(text);
   if (!Array.isArray(value)) return optionOf(text);
-  const wordsOf = kind === 'choices' ? (name: string) => capitalized(optionOf(name)) : recipientWords;
+  const wordsOf = kind === 'choices' ? (name: string) => capital(optionOf(name)) : recipientWords;
   return value.map(String).map((item) => <div key={item}>{path.startsWith('notify.') ? wordsOf(item) : item}</div>);
 }
 

@@ -14,7 +14,7 @@ import { needsValues, RunWith } from '../../../components/run-with.tsx';
 import { askToStop } from '../../../components/stop-run.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { useTitle } from '../../../components/use-title.ts';
-import { countText } from '../../../format/formats.ts';
+import { countText, pairTexts } from '../../../format/formats.ts';
 import { jobPath, jobState } from '../../../format/job-state.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { JobActivity } from '../../access/activity/job-activity.tsx';
@@ -244,10 +244,9 @@ function NoNode({ job: { tags, disabled } }: { readonly job: Job }) {
   const [, navigate] = useLocation();
   const nodes = useTargets(tags ?? {});
   if (nodes === null || nodes.length > 0 || disabled || tags === null) return null;
-  const words = Object.entries(tags).map(([key, value]) => `${key}=${value}`);
   return (
     <Notice title="No node for the next run." action={{ label: 'Show nodes', run: () => navigate('/nodes') }}>
-      No running node has the tags <span className="code">{words.join(', ')}</span>.
+      No running node has the tags <span className="code">{pairTexts(tags).join(', ')}</span>.
     </Notice>
   );
 }

@@ -5,6 +5,7 @@ import { useRefusal } from '../../../api/session.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { State } from '../../../components/state.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
+import { pairTexts } from '../../../format/formats.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 
 type PlannedRun = Operations['GET /v1/jobs/{job}/planned-runs']['answer'][number];
@@ -48,6 +49,5 @@ export function PlannedRuns({ name }: { readonly name: string }) {
 
 function detailsOf({ state, reason, by, params }: PlannedRun): string {
   if (state === 'not_run') return `Not started: ${reason}`;
-  const values = Object.entries(params).map((pair) => pair.join('='));
-  return [by === 'local' ? '' : by, ...values].filter((part) => part !== '').join(', ');
+  return [by === 'local' ? '' : by, ...pairTexts(params)].filter((part) => part !== '').join(', ');
 }

@@ -5,7 +5,7 @@ import { type ServerEvent, useLiveQuery } from '../../../api/live.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
 import { TeamFilter } from '../../../components/team-filter.tsx';
-import { locale } from '../../../format/formats.ts';
+import { locale, pairTexts } from '../../../format/formats.ts';
 import type { StateName } from '../../../format/states.ts';
 import { type JobFilter, queryOf } from './job-filter.ts';
 
@@ -27,9 +27,6 @@ const chips: readonly (readonly [label: string, state: StateName, part: Partial<
   ['Disabled', 'disabled', { disabled: true }],
 ];
 
-const pairsOf = (map: Readonly<Record<string, string>> | null): readonly string[] =>
-  Object.entries(map ?? {}).map(([key, value]) => `${key}=${value}`);
-
 export const Filters = memo(function Filters({ filter, change, searchBox, loaded }: Props) {
   const valuesOf = (read: (job: ListedJob) => readonly string[]) => () =>
     [...new Set(loaded().flatMap(read))].filter((value) => value !== '').sort();
@@ -48,14 +45,14 @@ export const Filters = memo(function Filters({ filter, change, searchBox, loaded
           hint="kind=web"
           value={filter.tag}
           set={(tag) => change({ tag })}
-          suggest={valuesOf(({ tags }) => pairsOf(tags).map((pair) => pair.replace(/:\d+$/, '')))}
+          suggest={valuesOf(({ tags }) => pairTexts(tags).map((pair) => pair.replace(/:\d+$/, '')))}
         />
         <TextChip
           label="Metadata"
           hint="team=web"
           value={filter.metadata}
           set={(metadata) => change({ metadata })}
-          suggest={valuesOf(({ metadata }) => pairsOf(metadata))}
+          suggest={valuesOf(({ metadata }) => pairTexts(metadata))}
         />
       </div>
     </search>

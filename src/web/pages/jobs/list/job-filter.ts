@@ -1,6 +1,7 @@
 import type { Operations } from '../../../../../dist/api-types.d.ts';
 import type { ServerEvent } from '../../../api/event-stream.ts';
 import { everyJob, type JobSelection, pairOf } from '../../../api/job-selection.ts';
+import { oneOf, withParameters } from '../../../format/address.ts';
 
 type Query = Operations['GET /v1/jobs']['query'];
 
@@ -29,9 +30,6 @@ const sorts = [
   'next',
 ] as const satisfies readonly SortField[];
 
-const oneOf = <Value extends string>(values: readonly Value[], text: string | null): Value | null =>
-  values.find((value) => value === text) ?? null;
-
 export function readFilter(parameters: URLSearchParams): JobFilter {
   const disabled = parameters.get('disabled');
   return {
@@ -49,22 +47,17 @@ export function readFilter(parameters: URLSearchParams): JobFilter {
 /**
  * Writes the filter to the query parameters of the URL. Parameters that don't belong to the filter remain unchanged.
  */
-export function writeFilter(filter: JobFilter, before: URLSearchParams): URLSearchParams {
-  const parameters = new URLSearchParams(before);
-  const write = (name: string, value: string): void => {
-    if (value === '') parameters.delete(name);
-    else parameters.set(name, value);
-  };
-  write('q', filter.search);
-  write('status', filter.status ?? '');
-  write('disabled', filter.disabled === null ? '' : String(filter.disabled));
-  write('owner', filter.owner);
-  write('tag', filter.tag);
-  write('metadata', filter.metadata);
-  write('sort', filter.sort === 'id' ? '' : filter.sort);
-  write('order', filter.descending ? 'desc' : '');
-  return parameters;
-}
+export const writeFilter = (filter: JobFilter, before: URLSearchParams): URLSearchParams =>
+  withParameters(before, {
+    q: filter.search,
+    status: filter.status ?? '',
+    disabled: filter.disabled === null ? '' : String(filter.disabled),
+    owner: filter.owner,
+    tag: filter.tag,
+    metadata: filter.metadata,
+    sort: filter.sort === 'id' ? '' : filter.sort,
+    order: filter.descending ? 'desc' : '',
+  });
 
 export const isFiltered = ({ search, status, disabled, owner, tag, metadata }: JobFilter): boolean =>
   [search, owner, tag, metadata].some((text) => text !== '') || status !== null || disabled !== null;

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../../api/client.ts';
+import { toggled } from '../../../components/toggled.ts';
 import { type JobFilter, queryOf } from './job-filter.ts';
 import { isExactly } from './steady-order.ts';
 import type { Listed } from './use-listed-jobs.ts';
@@ -44,11 +45,7 @@ export function useSelection(filter: JobFilter, { total, loaded }: Listed): Sele
       known.length < names.size || known.some(({ runs = [] }) => runs.some(({ state }) => state === 'running')),
     toggle: (name) => {
       setLatest(name);
-      setNames((before) => {
-        const after = new Set(before);
-        if (!after.delete(name)) after.add(name);
-        return after;
-      });
+      setNames((before) => toggled(before, name));
     },
     selectTo: (name) => {
       setLatest(name);

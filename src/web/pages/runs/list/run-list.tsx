@@ -9,10 +9,11 @@ import { repetitionWords } from '../../../format/follow-up.ts';
 import { locale } from '../../../format/formats.ts';
 import { runPath, whyPath } from '../../../format/job-state.ts';
 import { endWords } from '../../../format/problem.ts';
+import { shownRunStates } from '../../../format/states.ts';
 import { reasonWords, triggerWords } from '../../../format/trigger.ts';
 import { Pages, pageLength } from './pages.tsx';
 import { RunTable } from './run-table.tsx';
-import { type RunSummary, stateOfResult, sumOf, timeFormatOf } from './summary.ts';
+import { type RunSummary, sumOf, timeFormatOf } from './summary.ts';
 import type { Sort, View, ViewChange } from './view.ts';
 
 type Run = Operations['GET /v1/runs']['answer'][number];
@@ -151,7 +152,7 @@ function Row({ run, time }: RowProps) {
         {status === 'recovered' ? (
           <State state="succeeded" label="Recovered" />
         ) : (
-          <State state={stateOfResult(result)} />
+          <State state={shownRunStates[result]} />
         )}
       </td>
       <td className="name one-line">

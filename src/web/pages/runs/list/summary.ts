@@ -1,6 +1,5 @@
 import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { dateFormat } from '../../../format/formats.ts';
-import type { StateName } from '../../../format/states.ts';
 
 export type RunSummary = Operations['GET /v1/runs/summary']['answer'];
 
@@ -21,10 +20,6 @@ export const sumOf = (steps: readonly Totals[]): Totals =>
     }),
     noRuns,
   );
-
-/** The state of a run that has ended, by its result. */
-export const stateOfResult = (result: Operations['GET /v1/runs']['answer'][number]['result']): StateName =>
-  result === 'partially_failed' ? 'partly' : result;
 
 const dayMs = 24 * 3_600_000;
 

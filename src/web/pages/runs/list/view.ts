@@ -1,6 +1,7 @@
 import { useCallback, useMemo } from 'react';
 import { useSearchParams } from 'wouter';
 import type { Period } from '../../../components/time-axis.tsx';
+import { oneOf, withParameters } from '../../../format/address.ts';
 
 export const rangeKinds = ['night', 'day', 'custom'] as const;
 export type RangeKind = (typeof rangeKinds)[number];
@@ -57,7 +58,7 @@ const halfHourMs = 30 * minuteMs;
 const dayMs = 24 * 60 * minuteMs;
 
 /** Returns the night that ends today, from 18:00 to 8:00 in the time zone of the browser. */
-export function lastNight(nowMs: number): Period {
+function lastNight(nowMs: number): Period {
   const morning = new Date(nowMs);
   morning.setHours(8, 0, 0, 0);
   const evening = new Date(morning);
@@ -86,9 +87,6 @@ function readPeriod(text: string | null): Period | null {
   return fromMs < toMs ? { fromMs, toMs } : null;
 }
 
-const oneOf = <Value extends string>(values: readonly Value[], text: string | null): Value | null =>
-  values.find((value) => value === text) ?? null;
-
 export function readView(parameters: URLSearchParams, nowMs: number): View {
   const range = parameters.get('range');
   const custom = readPeriod(range);
@@ -111,27 +109,23 @@ export function readView(parameters: URLSearchParams, nowMs: number): View {
 
 /** Applies a change to the query parameters of the URL. Parameters that don't belong to the view remain unchanged. */
 export function changeView(before: URLSearchParams, change: ViewChange): URLSearchParams {
-  const after = new URLSearchParams(before);
-  const write = (name: string, value: string): void => {
-    if (value === '') after.delete(name);
-    else after.set(name, value);
-  };
+  const values: Record<string, string> = {};
   const { range, selected, result, find, sort, page } = change;
   if (range !== undefined) {
-    write('range', typeof range === 'object' ? periodText(range) : range === 'night' ? '' : range);
-    after.delete('selected');
+    values.range = typeof range === 'object' ? periodText(range) : range === 'night' ? '' : range;
+    values.selected = '';
   }
-  if (selected !== undefined) write('selected', selected === null ? '' : periodText(selected));
-  if (result !== undefined) write('result', result ?? '');
-  if (find !== undefined) write('find', find);
+  if (selected !== undefined) values.selected = selected === null ? '' : periodText(selected);
+  if (result !== undefined) values.result = result ?? '';
+  if (find !== undefined) values.find = find;
   if (sort !== undefined) {
     const current = before.get('sort') ?? 'scheduled_at';
     const next = current === sort ? `-${sort}` : sort;
-    write('sort', next === 'scheduled_at' ? '' : next);
+    values.sort = next === 'scheduled_at' ? '' : next;
   }
   // Any change except for turning the page shows different runs, so the list starts at its first page again.
-  write('page', page === undefined || page === 0 ? '' : String(page + 1));
-  return after;
+  values.page = page === undefined || page === 0 ? '' : String(page + 1);
+  return withParameters(before, values);
 }
 
 /**

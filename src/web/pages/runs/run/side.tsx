@@ -7,7 +7,7 @@ import { State } from '../../../components/state.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { bytes, memory } from '../../../format/bytes.ts';
 import { duration } from '../../../format/duration.ts';
-import { dateFormat, locale, percent } from '../../../format/formats.ts';
+import { dateFormat, locale, pairTexts, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { activityPath, jobChainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
@@ -189,7 +189,10 @@ function Details({ run, job, changes }: DetailsProps) {
     ['Request', job?.executor === 'http' && <code className="command">{requestOf(settingAtStart, config)}</code>],
     ['CPU time', run.cpu_ms !== undefined && duration(run.cpu_ms)],
     ['Memory', run.memory_bytes !== undefined && `${memory(run.memory_bytes)} at most`],
-    ['Parameters', input?.params !== undefined && <Pairs pairs={input.params} />],
+    [
+      'Parameters',
+      input?.params !== undefined && <code className="command">{pairTexts(input.params).join('\n')}</code>,
+    ],
     ['Environment', input?.env !== undefined && <code className="command">{input.env}</code>],
     [
       'Secrets',
@@ -222,14 +225,6 @@ const requestOf = (
   { method, url }: Readonly<Record<string, string>>,
 ): string =>
   `${settingAtStart('executor_config.method', method)?.toUpperCase()} ${settingAtStart('executor_config.url', url)}`;
-
-const Pairs = ({ pairs }: { readonly pairs: Readonly<Record<string, string>> }) => (
-  <code className="command">
-    {Object.entries(pairs)
-      .map((pair) => pair.join('='))
-      .join('\n')}
-  </code>
-);
 
 /** Lists which environment variables and HTTP headers contain secrets. */
 function secretsOf({ env_secrets: variables, executor_config: config }: Job): readonly (readonly [string, string])[] {
