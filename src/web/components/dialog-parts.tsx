@@ -10,13 +10,31 @@ export const Problem = ({ error }: { readonly error: string | null }) =>
     </p>
   );
 
-type SelectProps = Omit<ComponentProps<'select'>, 'onChange'> & { readonly onChange: (value: string) => void };
+interface SelectProps extends Omit<ComponentProps<'select'>, 'onChange'> {
+  /** These options follow those in `children`. */
+  readonly options?: readonly (readonly [value: string | number, label: string])[];
+  readonly onChange: (value: string) => void;
+}
 
-export const Select = ({ onChange, children, ...others }: SelectProps) => (
+export const Select = ({ options = [], onChange, children, ...others }: SelectProps) => (
   <div className="select-box">
     <select className="select" onChange={({ target }) => onChange(target.value)} {...others}>
       {children}
+      {options.map(([value, label]) => (
+        <option key={value} value={value}>
+          {label}
+        </option>
+      ))}
     </select>
     <Icon name="down" />
   </div>
+);
+
+/** Suggestions for the field whose `list` is this `id`. */
+export const Suggestions = ({ id, values }: { readonly id: string; readonly values: readonly string[] }) => (
+  <datalist id={id}>
+    {values.map((value) => (
+      <option key={value} value={value} />
+    ))}
+  </datalist>
 );

@@ -1,5 +1,5 @@
 import type { Job } from '../../../dist/api-types.d.ts';
-import { type ParamRule, type ParamRules, paramSources } from '../format/run-params.ts';
+import { choicesOf, type ParamRule, type ParamRules, paramSources } from '../format/run-params.ts';
 import { Select } from './dialog-parts.tsx';
 
 interface Props {
@@ -16,34 +16,28 @@ export function ParamRulesFields({ params, rules, set }: Props) {
   return (
     <fieldset className="field param-rules">
       <legend>Parameters</legend>
-      {params.map(({ name = '', choices = [], required = false }) => {
+      {params.map((param) => {
+        const { name = '', choices = [], required = false } = param;
         const rule: ParamRule = rules[name] ?? { source: 'fixed', fixed: '' };
         const change = (part: Partial<ParamRule>): void => set({ ...rules, [name]: { ...rule, ...part } });
-        const options = required ? choices : ['', ...choices];
         return (
           <div key={name} className="param">
             <span className="code">{name}</span>
             <div className="inline">
               {choices.length > 0 ? (
-                <Select aria-label={`Value of ${name}`} value={rule.fixed} onChange={(fixed) => change({ fixed })}>
-                  {options.map((choice) => (
-                    <option key={choice} value={choice}>
-                      {choice === '' ? 'None' : choice}
-                    </option>
-                  ))}
-                </Select>
+                <Select
+                  aria-label={`Value of ${name}`}
+                  value={rule.fixed}
+                  options={choicesOf(param)}
+                  onChange={(fixed) => change({ fixed })}
+                />
               ) : (
                 <Select
                   aria-label={`Source of ${name}`}
                   value={rule.source}
                   onChange={(source) => change({ source: source as ParamRule['source'] })}
-                >
-                  {Object.entries(paramSources).map(([source, label]) => (
-                    <option key={source} value={source}>
-                      {label}
-                    </option>
-                  ))}
-                </Select>
+                  options={Object.entries(paramSources)}
+                />
               )}
               {choices.length === 0 && rule.source === 'fixed' && (
                 <input

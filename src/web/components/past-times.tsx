@@ -12,6 +12,7 @@ import { scheduledDuringBackfill } from '../format/waiting.ts';
 import { Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
 import { ParamRulesFields } from './param-rules.tsx';
+import { Segments } from './segments.tsx';
 import { State } from './state.tsx';
 import { toggled } from './toggled.ts';
 import { useAttempt } from './use-attempt.ts';
@@ -113,15 +114,15 @@ function PastTimes({ job, onClose, onStarted }: Props) {
         </div>
       </div>
       {params.length > 0 && <ParamRulesFields params={params} rules={rules} set={setRules} />}
-      <fieldset className="segments">
-        <legend className="only-reader">Scheduled times</legend>
-        {[false, true].map((all) => (
-          <label key={String(all)}>
-            <input type="radio" name={id} checked={isAll === all} onChange={() => setAll(all)} />
-            {all ? `All (${times.length})` : `Without success (${open.length})`}
-          </label>
-        ))}
-      </fieldset>
+      <Segments
+        label="Scheduled times"
+        options={[
+          [false, `Without success (${open.length})`],
+          [true, `All (${times.length})`],
+        ]}
+        value={isAll}
+        onSelect={setAll}
+      />
       {shown.length > 0 && <DueTimes times={shown} left={left} pick={pick} rules={rules} />}
       <div className="sunken">
         {underWay !== null ? (

@@ -6,12 +6,12 @@ import { request } from '../api/client.ts';
 import { useRefusal } from '../api/session.ts';
 import { useTargets } from '../api/targets.ts';
 import { pairTexts } from '../format/formats.ts';
+import { choicesOf, type Param } from '../format/run-params.ts';
 import { fieldTime } from '../format/time-of-day.ts';
 import { Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
+import { Segments } from './segments.tsx';
 import { useAttempt } from './use-attempt.ts';
-
-type Param = NonNullable<Job['params']>[number];
 
 /**
  * Whether the job has a required parameter without a default value. The user then has to enter a value before the job
@@ -121,25 +121,22 @@ interface StartProps {
 
 const hourMs = 3_600_000;
 
+const starts = [
+  [false, 'Now'],
+  [true, 'Later'],
+] as const;
+
 function Start({ value, set }: StartProps) {
-  const id = useId();
   return (
     <div className="param">
-      <b id={`${id}-label`}>Start</b>
+      <b>Start</b>
       <div className="start">
-        <fieldset className="segments" aria-labelledby={`${id}-label`}>
-          {[false, true].map((isLater) => (
-            <label key={String(isLater)}>
-              <input
-                type="radio"
-                name={id}
-                checked={(value !== null) === isLater}
-                onChange={() => set(isLater ? fieldTime(Date.now() + hourMs) : null)}
-              />
-              {isLater ? 'Later' : 'Now'}
-            </label>
-          ))}
-        </fieldset>
+        <Segments
+          label="Start"
+          options={starts}
+          value={value !== null}
+          onSelect={(isLater) => set(isLater ? fieldTime(Date.now() + hourMs) : null)}
+        />
         {value !== null && (
           <input
             className="input"
@@ -167,7 +164,8 @@ interface ValueProps {
   readonly set: (value: string) => void;
 }
 
-function Value({ param: { name, choices = [], help, required = false }, value, isFirst, set }: ValueProps) {
+function Value({ param, value, isFirst, set }: ValueProps) {
+  const { name, choices = [], help, required = false } = param;
   const id = useId();
   const attributes = {
     id,
@@ -176,18 +174,12 @@ function Value({ param: { name, choices = [], help, required = false }, value, i
     autoFocus: isFirst,
     'aria-describedby': help === undefined ? undefined : `${id}-help`,
   };
-  const options = required ? choices : ['', ...choices];
   return (
     <div className="param">
       <label htmlFor={id}>{name}</label>
       {choices.length > 0 ? (
-        <Select {...attributes} onChange={set}>
+        <Select {...attributes} options={choicesOf(param)} onChange={set}>
           {required && value === '' && <option value="">Select a value</option>}
-          {options.map((choice) => (
-            <option key={choice} value={choice}>
-              {choice === '' ? 'None' : choice}
-            </option>
-          ))}
         </Select>
       ) : (
         <input

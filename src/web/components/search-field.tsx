@@ -1,23 +1,23 @@
+import type { ComponentProps } from 'react';
 import { Icon } from './icon.tsx';
 
-interface SearchFieldProps {
+interface Props extends Omit<ComponentProps<'input'>, 'onChange'> {
   /** For screen readers. */
   readonly label: string;
-  readonly placeholder: string;
-  readonly value: string;
   readonly onChange: (value: string) => void;
 }
 
-export const SearchField = ({ label, placeholder, value, onChange }: SearchFieldProps) => (
+/** `children` are shown at the end of the field. */
+export const SearchField = ({ label, onChange, children, ...others }: Props) => (
   <div className="search">
     <Icon name="search" />
     <input
       className="input"
       type="search"
-      placeholder={placeholder}
       aria-label={label}
-      value={value}
       onChange={({ target }) => onChange(target.value)}
+      {...others}
     />
+    {children}
   </div>
 );

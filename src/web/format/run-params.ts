@@ -1,6 +1,6 @@
 import type { Job } from '../../../dist/api-types.d.ts';
 
-type Param = NonNullable<Job['params']>[number];
+export type Param = NonNullable<Job['params']>[number];
 
 /**
  * The sources from which a backfill can take the value of a parameter. All except `fixed` depend on the scheduled time
@@ -25,6 +25,10 @@ export type ParamRules = Readonly<Record<string, ParamRule>>;
 /** Returns the initial selection: each parameter has its default value, as in a scheduled run. */
 export const defaultRules = (params: readonly Param[]): ParamRules =>
   Object.fromEntries(params.map(({ name = '', default: usual = '' }) => [name, { source: 'fixed', fixed: usual }]));
+
+/** Returns the choices of a parameter with their labels. If it is optional, it can also be empty. */
+export const choicesOf = ({ choices = [], required = false }: Param) =>
+  (required ? choices : ['', ...choices]).map((choice) => [choice, choice || 'None'] as const);
 
 const dayMs = 86_400_000;
 

@@ -15,7 +15,7 @@ interface Props {
   readonly hidden: number;
 }
 
-const hours = Array.from({ length: 24 }, (_, hour) => hour);
+const hours = Array.from({ length: 25 }, (_, hour) => [hour, hourWords(hour)] as const);
 
 /** Fields that limit the schedule to certain hours of the day, a team and a node. */
 export function Filters({ view, change, hidden }: Props) {
@@ -23,21 +23,19 @@ export function Filters({ view, change, hidden }: Props) {
     <div className="filters wraps">
       <span className="hours">
         Hours
-        <Select aria-label="From" value={String(view.fromHour)} onChange={(hour) => change({ fromHour: Number(hour) })}>
-          {hours.map((hour) => (
-            <option key={hour} value={hour}>
-              {hourWords(hour)}
-            </option>
-          ))}
-        </Select>
+        <Select
+          aria-label="From"
+          value={String(view.fromHour)}
+          onChange={(hour) => change({ fromHour: Number(hour) })}
+          options={hours.slice(0, -1)}
+        />
         to
-        <Select aria-label="To" value={String(view.toHour)} onChange={(hour) => change({ toHour: Number(hour) })}>
-          {hours.map((hour) => (
-            <option key={hour} value={hour + 1}>
-              {hourWords(hour + 1)}
-            </option>
-          ))}
-        </Select>
+        <Select
+          aria-label="To"
+          value={String(view.toHour)}
+          onChange={(hour) => change({ toHour: Number(hour) })}
+          options={hours.slice(1)}
+        />
       </span>
       <TeamFilter />
       <NodeFilter node={view.node} select={(node) => change({ node })} />

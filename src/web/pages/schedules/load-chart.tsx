@@ -49,6 +49,7 @@ export function LoadChart({ load, planned, selected, onSelect }: Props) {
   const yOf = (value: number): number => Math.round((chartHeight - (value / top) * chartHeight) * 10) / 10;
   const lineOf = (steps: readonly number[]): string =>
     steps.map((value, at) => `V${yOf(value)}H${((at + 1) / steps.length) * width}`).join('');
+  const series = ['runs', 'nodes', ...load.pools.map(({ name }) => `pool:${name}`)];
   const scale = (
     <>
       <span className="scale top-of-scale">{top.toLocaleString(locale)}</span>
@@ -65,13 +66,12 @@ export function LoadChart({ load, planned, selected, onSelect }: Props) {
           {summary}
         </span>
         <span className="push" />
-        <Select aria-label="Load of" value={shown} onChange={setShown}>
-          {['runs', 'nodes', ...load.pools.map(({ name }) => `pool:${name}`)].map((one) => (
-            <option key={one} value={one}>
-              {seriesOf(load, one).title}
-            </option>
-          ))}
-        </Select>
+        <Select
+          aria-label="Load of"
+          value={shown}
+          options={series.map((one) => [one, seriesOf(load, one).title])}
+          onChange={setShown}
+        />
       </div>
       <TimeChart
         label={`${title} in the next 24 hours. ${summary}`}

@@ -83,13 +83,7 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
           )}
           {jobs.size > 0 && (
             <>
-              <Select aria-label="Change" value={move} onChange={(value) => setMove(value as Move)}>
-                {moves.map(([value, words]) => (
-                  <option key={value} value={value}>
-                    {words}
-                  </option>
-                ))}
-              </Select>
+              <Select aria-label="Change" value={move} options={moves} onChange={(value) => setMove(value as Move)} />
               <ActionButton
                 className="button main"
                 disabled={isBusy || !isCurrent || moved === 0}

@@ -1,7 +1,8 @@
+import { Segments } from '../../../components/segments.tsx';
 import { type Draft, textAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import { mainFieldsOf } from './fields.ts';
-import { Line, Segments } from './parts.tsx';
+import { Line } from './parts.tsx';
 import type { JobForm } from './use-form.ts';
 
 const other = 'other';

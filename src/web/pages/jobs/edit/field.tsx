@@ -1,4 +1,5 @@
 import { type ReactNode, type RefCallback, useId, useState } from 'react';
+import { Select, Suggestions } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { readLines, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
@@ -51,13 +52,7 @@ export function FieldView({ field, form, id: labelledId, suggestions, isFirst = 
           ...(suggestions === undefined ? {} : { list: `${id}-list` }),
         }}
       />
-      {suggestions !== undefined && (
-        <datalist id={`${id}-list`}>
-          {suggestions.map((text) => (
-            <option key={text} value={text} />
-          ))}
-        </datalist>
-      )}
+      {suggestions !== undefined && <Suggestions id={`${id}-list`} values={suggestions} />}
       {error === null ? (
         <div className="note quiet">{children ?? hint}</div>
       ) : (
@@ -89,20 +84,17 @@ function Control({ field, form, attributes }: ControlProps) {
   const value = textAt(form.draft, path);
   const set = (text: string): void => form.set(path, text);
   switch (kind) {
-    case 'choice':
+    case 'choice': {
+      const isKnown = options.some(([option]) => option === value);
       return (
-        <div className="select-box">
-          <select className="select" value={value} onChange={({ target }) => set(target.value)} {...attributes}>
-            {options.map(([option, words]) => (
-              <option key={option} value={option}>
-                {words}
-              </option>
-            ))}
-            {options.every(([option]) => option !== value) && <option value={value}>{value}</option>}
-          </select>
-          <Icon name="down" />
-        </div>
+        <Select
+          value={value}
+          options={isKnown ? options : [...options, [value, value]]}
+          onChange={set}
+          {...attributes}
+        />
       );
+    }
     case 'area':
       return (
         <textarea

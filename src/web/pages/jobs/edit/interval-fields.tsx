@@ -1,5 +1,5 @@
 import { useId, useState } from 'react';
-import { Icon } from '../../../components/icon.tsx';
+import { Select } from '../../../components/dialog-parts.tsx';
 import {
   type Interval,
   type IntervalUnit,
@@ -12,7 +12,7 @@ import type { FormState } from './form-state.ts';
 import { FieldError, Row } from './parts.tsx';
 import { Except, Zone } from './repeat-fields.tsx';
 
-const units = Object.keys(intervalUnits) as readonly IntervalUnit[];
+const units = Object.keys(intervalUnits).map((unit) => [unit, unit] as const);
 const usual: Interval = { amount: '30', unit: 'minutes', from: '', to: '' };
 
 /** Fields for a schedule such as `@every 30m`. */
@@ -41,19 +41,12 @@ export function IntervalFields({ form }: { readonly form: FormState }) {
           value={interval.amount}
           onChange={({ target }) => set({ amount: target.value })}
         />
-        <div className="select-box">
-          <select
-            className="select"
-            aria-label="Unit"
-            value={interval.unit}
-            onChange={({ target }) => set({ unit: target.value as IntervalUnit })}
-          >
-            {units.map((unit) => (
-              <option key={unit}>{unit}</option>
-            ))}
-          </select>
-          <Icon name="down" />
-        </div>
+        <Select
+          aria-label="Unit"
+          value={interval.unit}
+          options={units}
+          onChange={(unit) => set({ unit: unit as IntervalUnit })}
+        />
       </Row>
       <Row label="First run" field={`${id}-first`}>
         <input

@@ -1,5 +1,5 @@
 import { useId, useState } from 'react';
-import { Icon } from '../../../components/icon.tsx';
+import { Select } from '../../../components/dialog-parts.tsx';
 import { type Draft, textAt, valueAt } from './draft.ts';
 import type { FormState } from './form-state.ts';
 import { useJobNames } from './job-names.tsx';
@@ -56,20 +56,20 @@ export function ParentFields({ form }: { readonly form: FormState }) {
         <Row label="Start when">
           {names.length > 1 && (
             <Select
-              label="How many"
+              aria-label="How many"
               value={when}
               options={[
                 ['all', 'all'],
                 ['any', 'any'],
               ]}
-              onSelect={(value) => set(names, { when: value })}
+              onChange={(value) => set(names, { when: value })}
             />
           )}
           <Select
-            label="Result"
+            aria-label="Result"
             value={textAt(draft, 'after.on') || 'success'}
             options={results}
-            onSelect={(on) => set(names, { on })}
+            onChange={(on) => set(names, { on })}
           />
           {names.length > 1 && when === 'all' && (
             <>
@@ -95,23 +95,3 @@ export function ParentFields({ form }: { readonly form: FormState }) {
     </>
   );
 }
-
-interface SelectProps {
-  readonly label: string;
-  readonly value: string;
-  readonly options: readonly (readonly [value: string, words: string])[];
-  readonly onSelect: (value: string) => void;
-}
-
-const Select = ({ label, value, options, onSelect }: SelectProps) => (
-  <div className="select-box short">
-    <select className="select" aria-label={label} value={value} onChange={({ target }) => onSelect(target.value)}>
-      {options.map(([option, words]) => (
-        <option key={option} value={option}>
-          {words}
-        </option>
-      ))}
-    </select>
-    <Icon name="down" />
-  </div>
-);

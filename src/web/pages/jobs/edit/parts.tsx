@@ -1,5 +1,6 @@
 import { type ReactNode, type RefCallback, useId, useRef, useState } from 'react';
 import { flushSync } from 'react-dom';
+import { Suggestions } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 
 interface LineProps {
@@ -46,39 +47,6 @@ export const Row = ({ label, field, children }: RowProps) => (
     <div className="inline">{children}</div>
   </div>
 );
-
-interface SegmentsProps<Value> {
-  readonly label: string;
-  readonly options: readonly (readonly [value: Value, label: string])[];
-  /** The selected value. Null if none is selected. */
-  readonly value: Value | null;
-  readonly onSelect: (value: Value) => void;
-  /** Whether to use two columns on phones, because there are too many options for one line. */
-  readonly isGrid?: boolean;
-  readonly disabled?: boolean;
-}
-
-/** Radio buttons next to each other. */
-export function Segments<Value extends string | number>(props: SegmentsProps<Value>) {
-  const { label, options, value, onSelect, isGrid = false, disabled = false } = props;
-  const name = useId();
-  return (
-    <fieldset className={isGrid ? 'segments grid' : 'segments'} aria-label={label}>
-      {options.map(([option, words]) => (
-        <label key={option}>
-          <input
-            type="radio"
-            name={name}
-            checked={option === value}
-            disabled={disabled && option !== value}
-            onChange={() => onSelect(option)}
-          />
-          {words}
-        </label>
-      ))}
-    </fieldset>
-  );
-}
 
 interface ChipsProps {
   readonly items: readonly string[];
@@ -185,13 +153,7 @@ function NewChip(props: ChipsProps & { readonly close: (hasFocus: boolean) => vo
           finish(true, event.key === 'Enter');
         }}
       />
-      <datalist id={id}>
-        {suggestions
-          .filter((one) => !items.includes(one))
-          .map((one) => (
-            <option key={one} value={one} />
-          ))}
-      </datalist>
+      <Suggestions id={id} values={suggestions.filter((one) => !items.includes(one))} />
     </>
   );
 }

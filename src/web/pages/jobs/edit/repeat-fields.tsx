@@ -1,6 +1,8 @@
 import { useEffect, useId, useRef, useState } from 'react';
 import { useCalendars } from '../../../api/calendars.ts';
+import { Select } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { Segments } from '../../../components/segments.tsx';
 import {
   type DayOfMonth,
   isDescriptor,
@@ -18,7 +20,7 @@ import { type Draft, textAt, valueAt } from './draft.ts';
 import { Written } from './field.tsx';
 import { completeCron } from './fields.ts';
 import type { FormState } from './form-state.ts';
-import { Chips, FieldError, Row, Segments } from './parts.tsx';
+import { Chips, FieldError, Row } from './parts.tsx';
 
 const kinds: readonly (readonly [RepeatKind, string])[] = [
   ['daily', 'Daily'],
@@ -235,6 +237,8 @@ function Minute({ minute, set, leave }: MinuteProps) {
 
 const zones = [...new Set([ownZone, 'UTC', ...Intl.supportedValuesOf('timeZone')])];
 
+const zoneName = (zone: string): string => (zone === ownZone ? `${zone} (your time zone)` : zone || 'Cluster default');
+
 /** A field for the time zone of the schedule. */
 export function Zone({ form, repeat }: { readonly form: FormState; readonly repeat: Repeat | null }) {
   const id = useId();
@@ -248,23 +252,14 @@ export function Zone({ form, repeat }: { readonly form: FormState; readonly repe
   return (
     <>
       <Row label="Time zone" field={id}>
-        <div className="select-box">
-          <select
-            id={id}
-            className="select"
-            data-path="timezone"
-            aria-invalid={error !== null || undefined}
-            value={zone}
-            onChange={({ target }) => select(target.value)}
-          >
-            {[...new Set(['', zone, ...zones])].map((one) => (
-              <option key={one} value={one}>
-                {one === '' ? 'Cluster default' : one === ownZone ? `${one} (your time zone)` : one}
-              </option>
-            ))}
-          </select>
-          <Icon name="down" />
-        </div>
+        <Select
+          id={id}
+          data-path="timezone"
+          aria-invalid={error !== null || undefined}
+          value={zone}
+          options={[...new Set(['', zone, ...zones])].map((one) => [one, zoneName(one)])}
+          onChange={select}
+        />
       </Row>
       <FieldError>{error}</FieldError>
     </>

@@ -1,11 +1,12 @@
 import { useMembers, usePlacement } from '../../../api/targets.ts';
 import { Matches } from '../../../components/matches.tsx';
+import { Segments } from '../../../components/segments.tsx';
 import { pairTexts } from '../../../format/formats.ts';
 import { tagsOf } from '../../../format/member.ts';
 import { countWords, type RunOn, readRunOn, type Tags, writeRunOn } from '../../../format/run-on.ts';
 import { type Draft, isMap, readPairs, valueAt } from './draft.ts';
 import type { FormState } from './form-state.ts';
-import { Chips, FieldError, Line, Segments } from './parts.tsx';
+import { Chips, FieldError, Line } from './parts.tsx';
 
 const every = 'every';
 

@@ -1,4 +1,5 @@
 import { useId } from 'react';
+import { Segments } from '../../../components/segments.tsx';
 import { usualRepeat, writeRepeat } from '../../../format/schedule-text.ts';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
@@ -6,7 +7,7 @@ import { type Kind, textAt } from './draft.ts';
 import type { FormState } from './form-state.ts';
 import { IntervalFields } from './interval-fields.tsx';
 import { ParentFields } from './parent-fields.tsx';
-import { FieldError, Line, Row, Segments } from './parts.tsx';
+import { FieldError, Line, Row } from './parts.tsx';
 import { RepeatFields } from './repeat-fields.tsx';
 import type { JobForm } from './use-form.ts';
 

@@ -2,7 +2,9 @@ import { Popover, PopoverDisclosure, PopoverProvider } from '@ariakit/react';
 import { memo, type RefObject, useEffect, useId, useState } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { type ServerEvent, useLiveQuery } from '../../../api/live.ts';
+import { Suggestions } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { SearchField } from '../../../components/search-field.tsx';
 import { State } from '../../../components/state.tsx';
 import { TeamFilter } from '../../../components/team-filter.tsx';
 import { locale, pairTexts } from '../../../format/formats.ts';
@@ -76,19 +78,9 @@ function SearchBox({ filter, change, searchBox }: Omit<Props, 'loaded'>) {
     return () => clearTimeout(timer);
   });
   return (
-    <div className="search">
-      <Icon name="search" />
-      <input
-        ref={searchBox}
-        className="input"
-        type="search"
-        placeholder="Name, team or tag"
-        aria-label="Search jobs"
-        value={text}
-        onChange={(event) => setText(event.target.value)}
-      />
+    <SearchField ref={searchBox} label="Search jobs" placeholder="Name, team or tag" value={text} onChange={setText}>
       {text === '' && <kbd className="only-wide">/</kbd>}
-    </div>
+    </SearchField>
   );
 }
 
@@ -161,11 +153,7 @@ function TextChip({ label, hint, value, set, suggest }: TextChipProps) {
             placeholder={hint}
             aria-label={label}
           />
-          <datalist id={id}>
-            {(isOpen ? suggest() : []).map((one) => (
-              <option key={one} value={one} />
-            ))}
-          </datalist>
+          <Suggestions id={id} values={isOpen ? suggest() : []} />
           <div className="dialog-buttons">
             {value !== '' && (
               <button className="button low plain" type="button" onClick={() => close('')}>

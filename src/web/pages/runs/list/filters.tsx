@@ -1,20 +1,25 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import { type FocusEvent, useState } from 'react';
 import { Icon } from '../../../components/icon.tsx';
+import { Segments } from '../../../components/segments.tsx';
 import { State } from '../../../components/state.tsx';
 import { TeamFilter } from '../../../components/team-filter.tsx';
 import type { Period } from '../../../components/time-axis.tsx';
 import type { StateName } from '../../../format/states.ts';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { SearchField } from './output-search.tsx';
-import { activeStateOf, type Result, rangeKinds, type View, type ViewChange } from './view.ts';
+import { activeStateOf, type Result, type View, type ViewChange } from './view.ts';
 
 interface Props {
   readonly view: View;
   readonly change: (change: ViewChange) => void;
 }
 
-const rangeNames = { night: 'Last night', day: 'Last 24 h', custom: 'Custom' } as const;
+const ranges = [
+  ['night', 'Last night'],
+  ['day', 'Last 24 h'],
+  ['custom', 'Custom'],
+] as const;
 
 const resultNames: readonly (readonly [result: Result, state: StateName, name: string])[] = [
   ['failed', 'failed', 'Still failing'],
@@ -32,19 +37,12 @@ export function Filters({ view, change }: Props) {
   const isActive = activeStateOf(view) !== null;
   return (
     <div className="filters wraps">
-      <fieldset className="segments" aria-label="Time range">
-        {rangeKinds.map((one) => (
-          <label key={one}>
-            <input
-              type="radio"
-              name="range"
-              checked={!isActive && kind === one}
-              onChange={() => change({ range: one === 'custom' ? period : one, ...(isActive ? { result: null } : {}) })}
-            />
-            {rangeNames[one]}
-          </label>
-        ))}
-      </fieldset>
+      <Segments
+        label="Time range"
+        options={ranges}
+        value={isActive ? null : kind}
+        onSelect={(one) => change({ range: one === 'custom' ? period : one, ...(isActive ? { result: null } : {}) })}
+      />
       {kind === 'custom' && !isActive && (
         <CustomRange key={`${period.fromMs} ${period.toMs}`} period={period} onChange={(range) => change({ range })} />
       )}

@@ -3,8 +3,7 @@ import { useSearchParams } from 'wouter';
 import type { Period } from '../../../components/time-axis.tsx';
 import { oneOf, withParameters } from '../../../format/address.ts';
 
-export const rangeKinds = ['night', 'day', 'custom'] as const;
-export type RangeKind = (typeof rangeKinds)[number];
+type RangeKind = 'night' | 'day' | 'custom';
 
 /**
  * Which runs the list contains. By default, these are the ones that did not succeed. `running` and `waiting` select all

@@ -1,6 +1,7 @@
 import type { RefObject } from 'react';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { SearchField } from '../../../components/search-field.tsx';
 import { type LogTimes, timeChoices } from '../../../components/use-log-times.ts';
 import { countText, locale } from '../../../format/formats.ts';
 import type { Matches } from './use-matches.ts';
@@ -31,23 +32,19 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
   const position = current === null ? '' : `${current.index.toLocaleString(locale)} of `;
   return (
     <div className="log-bar">
-      <div className="search">
-        <Icon name="search" />
-        <input
-          ref={field}
-          className="input"
-          type="search"
-          aria-label="Search all output"
-          placeholder="Search all output"
-          title="Searches every stored line. Type :1234 to go to a line"
-          value={search}
-          onChange={({ target }) => setSearch(target.value)}
-          onKeyDown={({ key, shiftKey }) => key === 'Enter' && enter(shiftKey)}
-        />
+      <SearchField
+        ref={field}
+        label="Search all output"
+        placeholder="Search all output"
+        title="Searches every stored line. Type :1234 to go to a line"
+        value={search}
+        onChange={setSearch}
+        onKeyDown={({ key, shiftKey }) => key === 'Enter' && enter(shiftKey)}
+      >
         <span className="found" aria-live="polite">
           {total !== undefined && `${position}${total.toLocaleString(locale)}`}
         </span>
-      </div>
+      </SearchField>
       <button
         className="button plain low square"
         type="button"
@@ -84,13 +81,13 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
         </button>
       )}
       <span className="push" />
-      <Select aria-label="Times" title="When each line was written" value={times.choice} onChange={times.choose}>
-        {Object.entries(timeChoices).map(([choice, words]) => (
-          <option key={choice} value={choice}>
-            {words}
-          </option>
-        ))}
-      </Select>
+      <Select
+        aria-label="Times"
+        title="When each line was written"
+        value={times.choice}
+        options={Object.entries(timeChoices)}
+        onChange={times.choose}
+      />
       {follow !== null && (
         <button
           className="button plain low toggle"

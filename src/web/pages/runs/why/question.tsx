@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { type FormEvent, useState } from 'react';
 import { useLocation } from 'wouter';
 import { request } from '../../../api/client.ts';
+import { Suggestions } from '../../../components/dialog-parts.tsx';
 import { whyPath } from '../../../format/job-state.ts';
 
 const suggestedJobs = 20;
@@ -45,11 +46,7 @@ export function Question({ job, at, timezone }: Props) {
         value={name}
         onChange={({ target }) => setName(target.value)}
       />
-      <datalist id="why-jobs">
-        {names.map((one) => (
-          <option key={one} value={one} />
-        ))}
-      </datalist>
+      <Suggestions id="why-jobs" values={names} />
       <input
         className="input"
         type="datetime-local"
