@@ -1,5 +1,5 @@
-import { type Run, runState } from '../format/job-state.ts';
-import { type StateName, stateWords } from '../format/states.ts';
+import { type Run, runState, stateCounts } from '../format/job-state.ts';
+import type { StateName } from '../format/states.ts';
 
 const barWidth = 4;
 const step = 5;
@@ -48,10 +48,5 @@ function barPath(state: StateName, x: number, height: number): string {
   return bar(tallest - height, half) + bar(tallest - half, half) + foot;
 }
 
-function summary(runs: readonly Run[]): string {
-  if (runs.length === 0) return 'No runs yet';
-  const counts = new Map<StateName, number>();
-  for (const run of runs) counts.set(runState(run), (counts.get(runState(run)) ?? 0) + 1);
-  const words = [...counts].map(([state, count]) => `${count} ${stateWords[state].toLowerCase()}`);
-  return `Last ${runs.length === 1 ? 'run' : `${runs.length} runs`}: ${words.join(', ')}`;
-}
+const summary = (runs: readonly Run[]): string =>
+  runs.length === 0 ? 'No runs yet' : `Last ${runs.length === 1 ? 'run' : `${runs.length} runs`}: ${stateCounts(runs)}`;

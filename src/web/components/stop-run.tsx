@@ -1,10 +1,11 @@
 import { useQuery, useQueryClient } from '@tanstack/react-query';
-import type { WaitingExecution } from '../../../dist/api-types.d.ts';
+import type { RecentExecution, WaitingExecution } from '../../../dist/api-types.d.ts';
 import { messageOf, request } from '../api/client.ts';
 import { roughly } from '../format/duration.ts';
 import { ActionButton } from './action-button.tsx';
 import { Confirm } from './confirm.tsx';
 import { Problem } from './dialog-parts.tsx';
+import { Icon } from './icon.tsx';
 import { createQuestion } from './question.ts';
 
 interface ActiveRun {
@@ -27,6 +28,25 @@ const { ask, useQuestion } = createQuestion<Asked>();
 
 /** Stops a run if the user confirms it. */
 export const askToStop = (run: ActiveRun): void => ask({ run, error: null });
+
+interface StopProps {
+  readonly run: RecentExecution;
+  readonly className: string;
+}
+
+/** Stops a run if the user confirms it. The button is disabled while the run is being stopped. */
+export const StopButton = ({ run, className }: StopProps) => (
+  <ActionButton
+    needs="runner"
+    job={run.job_name}
+    className={className}
+    onClick={() => askToStop(run)}
+    disabled={run.stop !== undefined}
+  >
+    <Icon name="stopped" />
+    {run.stop === undefined ? 'Stop…' : 'Stopping'}
+  </ActionButton>
+);
 
 interface WaitingProps {
   readonly run: Pick<WaitingExecution, 'job_name' | 'run' | 'attempts'>;

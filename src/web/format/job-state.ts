@@ -1,5 +1,5 @@
 import type { ListedJob } from '../../../dist/api-types.d.ts';
-import type { StateName } from './states.ts';
+import { type StateName, stateWords } from './states.ts';
 
 export type Run = NonNullable<ListedJob['runs']>[number];
 
@@ -27,6 +27,13 @@ export function nextRun(
 
 export function runState({ state, stop }: Pick<Run, 'state' | 'stop'>): StateName {
   return state === 'failed' && stop !== undefined ? 'stopped' : state;
+}
+
+/** Counts the runs by their state: "18 succeeded, 2 failed". */
+export function stateCounts(runs: readonly Pick<Run, 'state' | 'stop'>[]): string {
+  const counts = new Map<StateName, number>();
+  for (const state of runs.map(runState)) counts.set(state, (counts.get(state) ?? 0) + 1);
+  return [...counts].map(([state, count]) => `${count} ${stateWords[state].toLowerCase()}`).join(', ');
 }
 
 /** Returns "running" if the job is running, "disabled" if it is disabled, and otherwise the result of its last run. */

@@ -1,6 +1,6 @@
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { roughly } from '../../../format/duration.ts';
-import { runState } from '../../../format/job-state.ts';
+import { runState, stateCounts } from '../../../format/job-state.ts';
 import { type StateName, stateWords } from '../../../format/states.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 
@@ -26,9 +26,7 @@ export function History({ runs, selected, select }: Props) {
   const places = Math.max(30, runs.length);
   const longestMs = Math.max(1, ...runs.map(tookMs));
   const width = places * step - (step - barWidth);
-  const counts = new Map<StateName, number>();
-  for (const run of runs) counts.set(runState(run), (counts.get(runState(run)) ?? 0) + 1);
-  const summary = [...counts].map(([state, count]) => `${count} ${stateWords[state].toLowerCase()}`).join(', ');
+  const summary = stateCounts(runs);
   return (
     <section>
       <div className="section-head">

@@ -11,7 +11,6 @@ import { Confirm } from '../../../components/confirm.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { Backfill } from '../../../components/past-times.tsx';
 import { needsValues, RunWith } from '../../../components/run-with.tsx';
-import { askToStop } from '../../../components/stop-run.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
@@ -39,7 +38,12 @@ const unrunLaunches = 20;
 export default function JobPage() {
   const { name = '' } = useParams();
   useTitle(name);
-  const { job, error, renew } = useJob(name);
+  const { answer, isPrevious, error, renew } = useLiveQuery(
+    'GET /v1/jobs/{job}',
+    {},
+    { path: { job: name }, concerns: ({ job, topic }) => job === name && topic !== 'execution', restMs: 500 },
+  );
+  const job = isPrevious ? undefined : answer?.body;
   if (error !== null && (job === undefined || error.status === 404)) {
     return (
       <Notice isBad isPage title={error.status === 404 ? `Job ${name} not found.` : "Couldn't load the job."}>
@@ -69,7 +73,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
   const start = (kind: ActionKind): void => {
     if (kind === 'delete') setDeleting(true);
     else if (kind === 'run' && needsValues(job)) runWith();
-    else act(kind, [name]).then(renew, () => undefined);
+    else void act(kind, [name]).then(renew);
   };
   useKeys({
     r: () => mayRun && start('run'),
@@ -102,7 +106,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
           {run === undefined ? (
             <p className="quiet">No runs yet. The output of a run appears here while it is active.</p>
           ) : (
-            <OutputPane key={run.id} execution={run} usualMs={run.usual_ms ?? null} stop={() => askToStop(run)} />
+            <OutputPane key={run.id} execution={run} />
           )}
           {isWhole && runs.length > 0 && <History runs={runs.slice(0, drawnRuns)} selected={run?.id} select={select} />}
           {isWhole && runs.length + unrun.length + waiting.length > 0 && (
@@ -122,7 +126,6 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
                 waiting={waiting}
                 selected={run?.id}
                 select={select}
-                stop={askToStop}
                 runAgain={({ scheduled_at }) => void repeat({ job: name, scheduled_at }).then(renew)}
               />
             </section>
@@ -143,12 +146,7 @@ function Shown({ job, renew }: { readonly job: Job; readonly renew: () => void }
           title={`Delete ${name}?`}
           label="Delete job"
           onClose={() => setDeleting(false)}
-          onConfirm={() =>
-            act('delete', [name]).then(
-              (isDone) => isDone && navigate('/jobs'),
-              () => undefined,
-            )
-          }
+          onConfirm={() => void act('delete', [name]).then((isDone) => isDone && navigate('/jobs'))}
         >
           <p>You can restore the job under Activity, but not its stored runs and their output. Active runs continue.</p>
         </Confirm>
@@ -249,20 +247,4 @@ function NoNode({ job: { tags, disabled } }: { readonly job: Job }) {
       No running node has the tags <span className="code">{pairTexts(tags).join(', ')}</span>.
     </Notice>
   );
-}
-
-interface Followed {
-  readonly job: Job | undefined;
-  readonly error: ApiError | null;
-  readonly renew: () => void;
-}
-
-/** Loads the job and keeps it up to date. */
-function useJob(name: string): Followed {
-  const { answer, isPrevious, error, renew } = useLiveQuery(
-    'GET /v1/jobs/{job}',
-    {},
-    { path: { job: name }, concerns: ({ job, topic }) => job === name && topic !== 'execution', restMs: 500 },
-  );
-  return { job: isPrevious ? undefined : answer?.body, error, renew };
 }

@@ -1,29 +1,27 @@
 import { useEffect } from 'react';
 import { Link } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
-import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { LogLines } from '../../../components/log-lines.tsx';
 import { NoOutput } from '../../../components/no-output.tsx';
 import { Progress } from '../../../components/progress.tsx';
 import { State } from '../../../components/state.tsx';
+import { StopButton } from '../../../components/stop-run.tsx';
 import { useLogTimes } from '../../../components/use-log-times.ts';
 import { useNow } from '../../../components/use-now.ts';
 import { useOutput } from '../../../components/use-output.ts';
-import { duration, roughly } from '../../../format/duration.ts';
+import { duration, elapsedMs, roughly, tookMs } from '../../../format/duration.ts';
 import { percent } from '../../../format/formats.ts';
 import { runPath, runState } from '../../../format/job-state.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 
 interface Props {
   readonly execution: RecentExecution;
-  readonly usualMs: number | null;
-  readonly stop: () => void;
 }
 
 /** Shows the end of a run's output. The whole output is on the run's own page. */
-export function OutputPane({ execution, usualMs, stop }: Props) {
-  const { id, job_name: job, node_name: node } = execution;
+export function OutputPane({ execution }: Props) {
+  const { id, job_name: job, node_name: node, usual_ms: usualMs = null } = execution;
   const isRunning = execution.state === 'running';
   const output = useOutput(job, id, isRunning);
   const { page, loader } = output;
@@ -33,7 +31,7 @@ export function OutputPane({ execution, usualMs, stop }: Props) {
     <section className="output" aria-label={`Run of ${whenWords(Date.parse(execution.scheduled_at))}`}>
       <div className="output-bar">
         <State state={runState(execution)} iconOnly />
-        <Taken execution={execution} usualMs={usualMs} />
+        <Taken execution={execution} />
         <span className="quiet one-line only-wide">
           {isRunning && usualMs !== null ? `usually ${roughly(usualMs)}, ` : ''}on {node}
         </span>
@@ -42,18 +40,7 @@ export function OutputPane({ execution, usualMs, stop }: Props) {
           <Icon name="search" />
           Open log
         </Link>
-        {isRunning && (
-          <ActionButton
-            needs="runner"
-            job={execution.job_name}
-            className="button low danger"
-            onClick={stop}
-            disabled={execution.stop !== undefined}
-          >
-            <Icon name="stopped" />
-            {execution.stop === undefined ? 'Stop…' : 'Stopping'}
-          </ActionButton>
-        )}
+        {isRunning && <StopButton run={execution} className="button low danger" />}
       </div>
       <div className={isRunning ? 'log-frame runs-now' : 'log-frame'}>
         {page !== null && <LogLines output={output} page={page} isRunning={isRunning} timeOf={timeOf} />}
@@ -63,14 +50,14 @@ export function OutputPane({ execution, usualMs, stop }: Props) {
   );
 }
 
-function Taken({ execution, usualMs }: Omit<Props, 'stop'>) {
+function Taken({ execution }: Props) {
+  const { started_at: started, usual_ms: usualMs = null } = execution;
   const nowMs = useNow(1_000);
-  const startedMs = Date.parse(execution.started_at);
-  if (execution.state !== 'running') return <b>{duration(Date.parse(execution.finished_at) - startedMs)}</b>;
-  const takenMs = Math.max(0, nowMs - startedMs);
+  if (execution.state !== 'running') return <b>{duration(tookMs(execution))}</b>;
+  const takenMs = Math.max(0, nowMs - Date.parse(started));
   return (
     <>
-      <b>{duration(Math.floor(takenMs / 1_000) * 1_000)}</b>
+      <b>{duration(elapsedMs(started, nowMs))}</b>
       {usualMs !== null && usualMs > 0 && (
         <Progress
           share={takenMs / usualMs}

@@ -2,12 +2,12 @@ import { Link } from 'wouter';
 import type { Operations, RecentExecution, UnrunLaunch, WaitingExecution } from '../../../../../dist/api-types.d.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { State } from '../../../components/state.tsx';
-import { StopWaiting } from '../../../components/stop-run.tsx';
+import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { memory } from '../../../format/bytes.ts';
-import { duration } from '../../../format/duration.ts';
+import { duration, elapsedMs, tookMs } from '../../../format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../../format/follow-up.ts';
-import { locale } from '../../../format/formats.ts';
+import { countText } from '../../../format/formats.ts';
 import { runState, whyPath } from '../../../format/job-state.ts';
 import { exitText } from '../../../format/problem.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
@@ -30,7 +30,6 @@ interface Props {
   readonly waiting: readonly WaitingExecution[];
   readonly selected: string | undefined;
   readonly select: (id: string) => void;
-  readonly stop: (run: RecentExecution) => void;
   readonly runAgain: (run: RecentExecution) => void;
 }
 
@@ -38,7 +37,7 @@ interface Props {
 const maxNodeLength = 32;
 
 /** Lists runs that wait, followed by all others, and due times that were missed or skipped, latest first. */
-export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }: Props) {
+export function Runs({ runs, unrun, waiting, selected, select, runAgain }: Props) {
   const rows = [
     ...runs.map((run) => ({ atMs: Date.parse(run.scheduled_at), run, launch: null })),
     ...unrun.map((launch) => ({ atMs: Date.parse(launch.to), run: null, launch })),
@@ -76,7 +75,7 @@ export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }:
       </thead>
       <tbody>
         {waiting.map((run) => (
-          <WaitingRow
+          <NotStartedRow
             key={`${run.scheduled_at} ${run.run} ${run.attempt} ${run.node_name}`}
             run={run}
             hasMemory={hasMemory}
@@ -84,7 +83,7 @@ export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }:
         ))}
         {rows.map(({ run, launch }) =>
           run === null ? (
-            <UnrunRow key={`${launch.state} ${launch.from}`} launch={launch} hasMemory={hasMemory} />
+            <NotStartedRow key={`${launch.state} ${launch.from}`} run={launch} hasMemory={hasMemory} />
           ) : (
             <tr key={run.id} className={run.id === selected ? 'selected' : undefined}>
               <td>
@@ -110,7 +109,12 @@ export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }:
               </td>
               <td className="only-wide number">
                 {(run.state === 'running' || run.next_attempt !== undefined) && (
-                  <ActionButton needs="runner" job={run.job_name} className="row-button link" onClick={() => stop(run)}>
+                  <ActionButton
+                    needs="runner"
+                    job={run.job_name}
+                    className="row-button link"
+                    onClick={() => askToStop(run)}
+                  >
                     Stop…
                   </ActionButton>
                 )}
@@ -135,62 +139,39 @@ export function Runs({ runs, unrun, waiting, selected, select, stop, runAgain }:
   );
 }
 
-interface WaitingRowProps {
-  readonly run: WaitingExecution;
+interface NotStartedProps {
+  readonly run: WaitingExecution | UnrunLaunch;
   readonly hasMemory: boolean;
 }
 
-function WaitingRow({ run, hasMemory }: WaitingRowProps) {
-  const { job_name: job, scheduled_at: at, node_name: node } = run;
-  const reason = waitingSentence(run);
-  return (
-    <tr>
-      <td>
-        <Link className="row-button" href={whyPath(job, at)} title="Show why">
-          <State state="waiting" />
-        </Link>
-      </td>
-      <td>{whenWords(Date.parse(at))}</td>
-      <td />
-      <td className="only-wide">{node}</td>
-      {hasMemory && <td className="only-broad" />}
-      <td className="only-wide quiet" title={reason}>
-        {reason}
-      </td>
-      <td className="only-wide number">
-        <StopWaiting run={run} className="row-button link" />
-      </td>
-    </tr>
-  );
-}
-
-interface UnrunRowProps {
-  readonly launch: UnrunLaunch;
-  readonly hasMemory: boolean;
-}
-
-function UnrunRow({ launch, hasMemory }: UnrunRowProps) {
-  const { job_name: job, state, from, count } = launch;
-  const reason = reasonWords(launch.reason);
-  const why = whyPath(job, from);
+/** A run that waits, or due times that were missed or skipped. */
+function NotStartedRow({ run, hasMemory }: NotStartedProps) {
+  const waits = run.state === 'waiting';
+  const at = waits ? run.scheduled_at : run.from;
+  const reason = waits ? waitingSentence(run) : reasonWords(run.reason);
+  const why = whyPath(run.job_name, at);
   return (
     <tr>
       <td>
         <Link className="row-button" href={why} title="Show why">
-          <State state={state} />
+          <State state={run.state} />
         </Link>
       </td>
-      <td>{whenWords(Date.parse(from))}</td>
-      <td className="quiet">{count === 1 ? '' : `${count.toLocaleString(locale)} runs`}</td>
-      <td className="only-wide" />
+      <td>{whenWords(Date.parse(at))}</td>
+      <td className="quiet">{!waits && run.count !== 1 && countText(run.count, 'run')}</td>
+      <td className="only-wide">{waits && run.node_name}</td>
       {hasMemory && <td className="only-broad" />}
       <td className="only-wide quiet" title={reason}>
         {reason}
       </td>
       <td className="only-wide number">
-        <Link className="link" href={why}>
-          Why?
-        </Link>
+        {waits ? (
+          <StopWaiting run={run} className="row-button link" />
+        ) : (
+          <Link className="link" href={why}>
+            Why?
+          </Link>
+        )}
       </td>
     </tr>
   );
@@ -198,16 +179,15 @@ function UnrunRow({ launch, hasMemory }: UnrunRowProps) {
 
 function Took({ run }: { readonly run: RecentExecution }) {
   const nowMs = useNow(1_000);
-  const startedMs = Date.parse(run.started_at);
   if (run.state === 'running') {
     return (
       <>
-        {duration(Math.floor(Math.max(0, nowMs - startedMs) / 1_000) * 1_000)}
+        {duration(elapsedMs(run.started_at, nowMs))}
         <span className="only-wide"> so far</span>
       </>
     );
   }
-  return run.state === 'lost' ? 'unknown' : duration(Date.parse(run.finished_at) - startedMs);
+  return run.state === 'lost' ? 'unknown' : duration(tookMs(run));
 }
 
 /**

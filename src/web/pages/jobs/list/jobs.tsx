@@ -62,7 +62,7 @@ export function Jobs() {
     else if (kind === 'change') setToChange(jobs);
     else if (kind === 'run' && jobs.length > 1 && jobs.length <= bulkChangeNames)
       dialog.ask({ runs: jobs.map((job) => ({ job })), startNew: (names) => void act('run', names) });
-    else act(kind, jobs, { selection: selectionFor(jobs) }).catch(() => undefined);
+    else void act(kind, jobs, { selection: selectionFor(jobs) });
   };
   const actions = useStableActions(start, selection);
   useListKeys({ list, searchBox, selection, start });
@@ -144,9 +144,7 @@ export function Jobs() {
             jobs={toChange}
             selection={selectionFor(toChange)}
             executor={commonExecutor(loaded(), toChange)}
-            onConfirm={(settings) =>
-              act('change', toChange, { settings, selection: selectionFor(toChange) }).catch(() => undefined)
-            }
+            onConfirm={(settings) => void act('change', toChange, { settings, selection: selectionFor(toChange) })}
             onClose={() => setToChange(null)}
           />
         </Suspense>
@@ -157,7 +155,7 @@ export function Jobs() {
           jobs={toDelete}
           onConfirm={() => {
             selection.clear();
-            act('delete', toDelete).catch(() => undefined);
+            void act('delete', toDelete);
           }}
           onClose={() => setToDelete(null)}
         />

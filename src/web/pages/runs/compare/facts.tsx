@@ -5,7 +5,7 @@ import { useLiveQuery } from '../../../api/live.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Diff, type Setting, settingsTitle } from '../../../components/diff.tsx';
 import { State } from '../../../components/state.tsx';
-import { duration } from '../../../format/duration.ts';
+import { duration, tookMs } from '../../../format/duration.ts';
 import { countText } from '../../../format/formats.ts';
 import { runPath, runState } from '../../../format/job-state.ts';
 import { endWords } from '../../../format/problem.ts';
@@ -13,9 +13,6 @@ import { whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 import { isExecution } from '../../jobs/job/runs.tsx';
 import { different } from './different.ts';
-
-const tookMs = ({ started_at: started, finished_at: finished }: RecentExecution): number =>
-  Math.max(0, Date.parse(finished) - Date.parse(started));
 
 interface Fact {
   readonly label: string;

@@ -1,4 +1,4 @@
-import { useEffect } from 'react';
+import { type ComponentProps, useEffect } from 'react';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { useNow } from '../../../components/use-now.ts';
@@ -81,14 +81,7 @@ export default function RunsPage() {
   );
 }
 
-interface ReportProps {
-  readonly summary: RunSummary;
-  readonly view: ReturnType<typeof useView>[0];
-  readonly change: ReturnType<typeof useView>[1];
-  readonly team: string;
-}
-
-function Report({ summary, view, change, team }: ReportProps) {
+function Report({ summary, view, change, team }: ComponentProps<typeof RunList>) {
   return (
     <>
       <Gaps summary={summary} />

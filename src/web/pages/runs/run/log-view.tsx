@@ -1,4 +1,6 @@
 import { useEffect, useEffectEvent, useRef, useState } from 'react';
+import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { addressOf } from '../../../api/client.ts';
 import { LogLines } from '../../../components/log-lines.tsx';
 import { NoOutput } from '../../../components/no-output.tsx';
 import { useLogTimes } from '../../../components/use-log-times.ts';
@@ -11,25 +13,21 @@ import { Overview } from './overview.tsx';
 import { useLogAddress } from './use-log-address.ts';
 import { useMatches, type VisibleLines } from './use-matches.ts';
 
-interface Props {
-  readonly job: string;
-  readonly execution: string;
-  readonly startedMs: number;
-  readonly isRunning: boolean;
-  readonly isFailed: boolean;
-  /** Returns the URL to download the whole output as a file. */
-  readonly download: (isTimed: boolean) => string;
-}
-
 /** Shows the output of a run. Users can search it, link to a line, and jump to errors. */
-export function LogView(props: Props) {
-  const { execution, startedMs, isRunning, download } = props;
-  const log = useLog(props);
+export function LogView({ run }: { readonly run: RecentExecution }) {
+  const { id: execution, job_name: job } = run;
+  const startedMs = Date.parse(run.started_at);
+  const isRunning = run.state === 'running';
+  const log = useLog(run);
   const { output, address, errors, matches } = log;
   const { page, loader, isFollowed } = output;
   const [isWrapped, setWrapped] = useState(true);
   const field = useRef<HTMLInputElement>(null);
   const times = useLogTimes(startedMs);
+  const download = addressOf('GET /v1/jobs/{job}/executions/{execution}/output', {
+    path: { job, execution },
+    query: times.timeOf === undefined ? {} : { times: true },
+  });
   const goToStart = (): Promise<void> => loader.goTo(page?.first_line ?? 1);
   const toggleWrap = (): void => setWrapped(!isWrapped);
   useKeys({
@@ -55,7 +53,7 @@ export function LogView(props: Props) {
         }
         wrap={{ isOn: isWrapped, toggle: toggleWrap }}
         times={times}
-        download={{ href: download(times.timeOf !== undefined), name: `${execution}.log` }}
+        download={{ href: download, name: `${execution}.log` }}
       />
       {page !== null && <Dropped page={page} />}
       {page !== null && page.lines.length > 0 && (
@@ -81,7 +79,8 @@ export function LogView(props: Props) {
 }
 
 /** Loads the output, and goes to lines, search matches and errors. */
-function useLog({ job, execution, isRunning, isFailed }: Props) {
+function useLog({ id: execution, job_name: job, state }: RecentExecution) {
+  const isRunning = state === 'running';
   const output = useOutput(job, execution, isRunning);
   const { page, loader, version } = output;
   const address = useLogAddress((line) => void loader.goTo(line));
@@ -108,7 +107,7 @@ function useLog({ job, execution, isRunning, isFailed }: Props) {
     else if (isRunning) await loader.goToEnd();
     else {
       await loader.goTo(1);
-      if (isFailed) errors.step('after');
+      if (state !== 'succeeded') errors.step('after');
     }
   });
   useEffect(() => {

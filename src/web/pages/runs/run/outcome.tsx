@@ -1,7 +1,7 @@
 import { Link } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useNow } from '../../../components/use-now.ts';
-import { duration, roughly } from '../../../format/duration.ts';
+import { duration, elapsedMs, roughly, tookMs } from '../../../format/duration.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { runPath, runState } from '../../../format/job-state.ts';
@@ -9,14 +9,18 @@ import { endWords, lostWords } from '../../../format/problem.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { startWords } from '../../../format/trigger.ts';
 
-interface Props {
+export interface RunProps {
   readonly run: RecentExecution;
   /** All runs of the job, latest first. */
   readonly runs: readonly RecentExecution[];
 }
 
+/** Returns the latest successful execution before this one. */
+export const lastGood = (run: RecentExecution, runs: readonly RecentExecution[]): RecentExecution | undefined =>
+  runs.slice(runs.indexOf(run) + 1).find(({ state }) => state === 'succeeded');
+
 /** Summarises the run: "Scheduled today 14:10. Exit code 1 after 3 attempts in 10 min". */
-export function RunEnd({ run, runs }: Props) {
+export function RunEnd({ run, runs }: RunProps) {
   const { repeated_by: repetition } = run;
   // A rerun has the due time of the run that it repeats. `group` is the start of the run in ns.
   const atMs = run.trigger === '' ? Date.parse(run.scheduled_at) : Math.floor(run.group / 1e6);
@@ -38,16 +42,15 @@ export function RunEnd({ run, runs }: Props) {
 
 function Progress({
   run: { started_at: started, usual_ms: usualMs = null, waiting_for: waitingFor },
-}: Pick<Props, 'run'>) {
+}: Pick<RunProps, 'run'>) {
   const nowMs = useNow(1_000);
   if (waitingFor !== undefined) return `Waiting: ${waitingFor}`;
-  const seconds = Math.floor(Math.max(0, nowMs - Date.parse(started)) / 1_000);
-  return `Running for ${duration(seconds * 1_000)}${usualMs === null ? '' : `, usually ${roughly(usualMs)}`}`;
+  return `Running for ${duration(elapsedMs(started, nowMs))}${usualMs === null ? '' : `, usually ${roughly(usualMs)}`}`;
 }
 
 function endOf(run: RecentExecution, runs: readonly RecentExecution[]): string {
-  const { attempt, finished_at: finished, started_at: started, node_name: node } = run;
-  const took = duration(Date.parse(finished) - Date.parse(started));
+  const { attempt, node_name: node } = run;
+  const took = duration(tookMs(run));
   switch (runState(run)) {
     case 'lost':
       return lostWords(node, run.late_end);

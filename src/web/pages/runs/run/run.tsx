@@ -1,13 +1,12 @@
 import { Link, useLocation, useParams } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
-import { addressOf } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
-import { askToStop } from '../../../components/stop-run.tsx';
+import { StopButton } from '../../../components/stop-run.tsx';
 import { useTitle } from '../../../components/use-title.ts';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
 import { jobPath, runPath, runState } from '../../../format/job-state.ts';
@@ -16,7 +15,7 @@ import { useJobActions } from '../../jobs/list/use-job-actions.ts';
 import { useProblems } from '../../problems/count.tsx';
 import { othersOf } from '../../problems/words.ts';
 import { LogView } from './log-view.tsx';
-import { RunEnd } from './outcome.tsx';
+import { lastGood, RunEnd, type RunProps } from './outcome.tsx';
 import { Side } from './side.tsx';
 
 /** Number of latest runs that are loaded first. They almost always contain the run that the page is about. */
@@ -47,14 +46,8 @@ export default function RunPage() {
   );
 }
 
-interface Props {
-  readonly run: RecentExecution;
-  /** All runs of the job, latest first. */
-  readonly runs: readonly RecentExecution[];
-}
-
-function Run({ run, runs }: Props) {
-  const { id, job_name: job, state, next_attempt: next } = run;
+function Run({ run, runs }: RunProps) {
+  const { job_name: job, state, next_attempt: next } = run;
   const isRunning = state === 'running';
   const { act, rerun, isBusy, refused, forget } = useJobActions();
   const at = runs.indexOf(run);
@@ -71,18 +64,7 @@ function Run({ run, runs }: Props) {
           <RunEnd run={run} runs={runs} />
         </div>
         <span className="push only-wide" />
-        {(isRunning || next !== undefined) && (
-          <ActionButton
-            needs="runner"
-            job={job}
-            className="button danger"
-            onClick={() => askToStop(run)}
-            disabled={run.stop !== undefined}
-          >
-            <Icon name="stopped" />
-            {run.stop === undefined ? 'Stop…' : 'Stopping'}
-          </ActionButton>
-        )}
+        {(isRunning || next !== undefined) && <StopButton run={run} className="button danger" />}
         {!isRunning && <Again run={run} runs={runs} act={act} rerun={rerun} isBusy={isBusy} />}
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />
@@ -94,28 +76,16 @@ function Run({ run, runs }: Props) {
           {refused.message}
         </Notice>
       )}
-      <SameProblem run={run} latest={runs[0]} />
+      <SameProblem run={run} runs={runs} />
       <div className="run-body">
-        <LogView
-          job={job}
-          execution={id}
-          startedMs={Date.parse(run.started_at)}
-          isRunning={isRunning}
-          isFailed={!isRunning && state !== 'succeeded'}
-          download={(isTimed) =>
-            addressOf('GET /v1/jobs/{job}/executions/{execution}/output', {
-              path: { job, execution: id },
-              query: isTimed ? { times: true } : {},
-            })
-          }
-        />
+        <LogView run={run} />
         <Side run={run} runs={runs} />
       </div>
     </div>
   );
 }
 
-type AgainProps = Props & Pick<ReturnType<typeof useJobActions>, 'act' | 'rerun' | 'isBusy'>;
+type AgainProps = RunProps & Pick<ReturnType<typeof useJobActions>, 'act' | 'rerun' | 'isBusy'>;
 
 /** Buttons that run the job again, or compare the run with an earlier one. */
 function Again({ run, runs, act, rerun, isBusy }: AgainProps) {
@@ -130,7 +100,7 @@ function Again({ run, runs, act, rerun, isBusy }: AgainProps) {
     {},
     { path: { run: run.run }, concerns: (event) => event.job === job },
   );
-  const hasGood = runs.slice(runs.indexOf(run) + 1).some(({ state }) => state === 'succeeded');
+
   return (
     <>
       <ActionButton
@@ -162,7 +132,7 @@ function Again({ run, runs, act, rerun, isBusy }: AgainProps) {
       >
         Run with options…
       </ActionButton>
-      {hasGood && (
+      {lastGood(run, runs) !== undefined && (
         <Link className="button only-wide" href={`${runPath(job, id)}/compare`}>
           Compare
         </Link>
@@ -172,7 +142,7 @@ function Again({ run, runs, act, rerun, isBusy }: AgainProps) {
 }
 
 /** Informs the user if other jobs have the same problem, because its cause is then probably not in this job. */
-function SameProblem({ run, latest }: { readonly run: RecentExecution; readonly latest: RecentExecution | undefined }) {
+function SameProblem({ run, runs: [latest] }: RunProps) {
   const { answer } = useProblems(10_000);
   const [, navigate] = useLocation();
   const cause = answer?.body.causes.find(({ jobs }) => jobs.includes(run.job_name));

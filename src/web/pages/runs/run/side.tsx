@@ -6,24 +6,19 @@ import { Progress } from '../../../components/progress.tsx';
 import { State } from '../../../components/state.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { bytes, memory } from '../../../format/bytes.ts';
-import { duration } from '../../../format/duration.ts';
+import { duration, tookMs } from '../../../format/duration.ts';
 import { dateFormat, locale, pairTexts, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { activityPath, jobChainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
+import { lastGood, type RunProps } from './outcome.tsx';
 import { StoredOutput } from './stored-output.tsx';
-
-interface Props {
-  readonly run: RecentExecution;
-  /** All runs of the job, latest first. */
-  readonly runs: readonly RecentExecution[];
-}
 
 /**
  * The column next to the log. It shows how the job was started and with which settings, and which jobs run after it.
  */
-export function Side({ run, runs }: Props) {
+export function Side({ run, runs }: RunProps) {
   const { job_name: name } = run;
   const path = { job: name };
   const concerns = ({ job, topic }: { readonly job?: string; readonly topic: string }): boolean =>
@@ -46,7 +41,7 @@ export function Side({ run, runs }: Props) {
 }
 
 /** Shows the progress of a run, based on its usual duration. */
-function HowFar({ run: { started_at: started, usual_ms: usualMs = null } }: Pick<Props, 'run'>) {
+function HowFar({ run: { started_at: started, usual_ms: usualMs = null } }: Pick<RunProps, 'run'>) {
   const nowMs = useNow(1_000);
   if (usualMs === null) return null;
   const startedMs = Date.parse(started);
@@ -67,7 +62,7 @@ function HowFar({ run: { started_at: started, usual_ms: usualMs = null } }: Pick
 const clock = dateFormat({ timeStyle: 'medium' });
 
 /** Lists the attempts of the run, and the nodes if there are several. */
-function Attempts({ run, runs }: Props) {
+function Attempts({ run, runs }: RunProps) {
   const attempts = runs.filter(({ group }) => group === run.group).reverse();
   if (attempts.length < 2) return null;
   const hasRetries = attempts.some(({ attempt }) => attempt > 1);
@@ -82,11 +77,7 @@ function Attempts({ run, runs }: Props) {
               <State state={runState(one)} iconOnly />
               <span>{one.attempt}</span>
               <span className="one-line">{hasNodes ? one.node_name : clock.format(Date.parse(one.started_at))}</span>
-              <span className="quiet">
-                {one.state === 'running'
-                  ? 'Running'
-                  : duration(Date.parse(one.finished_at) - Date.parse(one.started_at))}
-              </span>
+              <span className="quiet">{one.state === 'running' ? 'Running' : duration(tookMs(one))}</span>
             </Link>
           </li>
         ))}
@@ -122,7 +113,7 @@ function Response({ run, status, job }: ResponseProps) {
   const facts: readonly Fact[] = [
     ['Status', <State key="status" state={runState(run)} label={statusWords(status)} />],
     ['Expected', job?.executor_config?.expectCode],
-    ['Duration', duration(Date.parse(run.finished_at) - Date.parse(run.started_at))],
+    ['Duration', duration(tookMs(run))],
     ['Size', run.response_bytes !== undefined && bytes(run.response_bytes)],
   ];
   return (
@@ -168,6 +159,8 @@ function Details({ run, job, changes }: DetailsProps) {
   };
   const config = job?.executor_config ?? {};
   const command = input?.command ?? settingAtStart('executor_config.command', config.command);
+  const method = settingAtStart('executor_config.method', config.method)?.toUpperCase();
+  const url = settingAtStart('executor_config.url', config.url);
   const secrets = job === undefined ? [] : secretsOf(job);
   const onTime = lateMs === undefined ? 'on time' : `${duration(lateMs)} late`;
   const facts: readonly Fact[] = [
@@ -186,7 +179,7 @@ function Details({ run, job, changes }: DetailsProps) {
       </Link>,
     ],
     ['Command', command && <code className="command">{command}</code>],
-    ['Request', job?.executor === 'http' && <code className="command">{requestOf(settingAtStart, config)}</code>],
+    ['Request', job?.executor === 'http' && <code className="command">{`${method} ${url}`}</code>],
     ['CPU time', run.cpu_ms !== undefined && duration(run.cpu_ms)],
     ['Memory', run.memory_bytes !== undefined && `${memory(run.memory_bytes)} at most`],
     [
@@ -219,12 +212,6 @@ function Details({ run, job, changes }: DetailsProps) {
     </section>
   );
 }
-
-const requestOf = (
-  settingAtStart: (key: string, now: string | undefined) => string | undefined,
-  { method, url }: Readonly<Record<string, string>>,
-): string =>
-  `${settingAtStart('executor_config.method', method)?.toUpperCase()} ${settingAtStart('executor_config.url', url)}`;
 
 /** Lists which environment variables and HTTP headers contain secrets. */
 function secretsOf({ env_secrets: variables, executor_config: config }: Job): readonly (readonly [string, string])[] {
@@ -264,8 +251,8 @@ function Followers({ names, job }: { readonly names: readonly string[]; readonly
   );
 }
 
-function LastGood({ run, runs }: Props) {
-  const good = runs.slice(runs.indexOf(run) + 1).find(({ state }) => state === 'succeeded');
+function LastGood({ run, runs }: RunProps) {
+  const good = lastGood(run, runs);
   if (run.state === 'succeeded' || run.state === 'running' || good === undefined) return null;
   return (
     <section>
@@ -274,7 +261,7 @@ function LastGood({ run, runs }: Props) {
         <Link className="link" href={runPath(good.job_name, good.id)}>
           {whenWords(Date.parse(good.scheduled_at))}
         </Link>
-        , {duration(Date.parse(good.finished_at) - Date.parse(good.started_at))}, on {good.node_name}.{' '}
+        , {duration(tookMs(good))}, on {good.node_name}.{' '}
         <Link className="link" href={`${runPath(run.job_name, run.id)}/compare`}>
           Compare
         </Link>
