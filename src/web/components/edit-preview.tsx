@@ -22,8 +22,6 @@ export const useEditPreview = (edit: Edit | null) =>
 /** Number of jobs that are listed by name. */
 const listed = 3;
 
-export const countedJobs = (count: number): string => countText(count, 'job');
-
 function Names({ names, jobs }: { readonly names: readonly string[]; readonly jobs: number }) {
   const shown = names.slice(0, listed);
   return (
@@ -53,8 +51,8 @@ export function EditPreview({ preview }: { readonly preview: Preview }) {
           <Diff settings={settings} />
         </section>
       ))}
-      {others > 0 && <p className="quiet">{countedJobs(others)} with other differences</p>}
-      {unchanged > 0 && <p className="quiet">{countedJobs(unchanged)} already up to date</p>}
+      {others > 0 && <p className="quiet">{countText(others, 'job')} with other differences</p>}
+      {unchanged > 0 && <p className="quiet">{countText(unchanged, 'job')} already up to date</p>}
     </div>
   );
 }

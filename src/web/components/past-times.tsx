@@ -25,14 +25,6 @@ interface Props {
   readonly onStarted: () => void;
 }
 
-/** A dialog for a backfill, which runs a job again for due times in the past. */
-export const Backfill = (props: Props) => (
-  <Dialog className="dialog wide run-with" open onClose={props.onClose} backdrop={<div className="backdrop" />}>
-    <DialogHeading>Backfill {props.job.name}</DialogHeading>
-    <PastTimes {...props} />
-  </Dialog>
-);
-
 /** Whether the job has its own schedule, and therefore due times that can be backfilled. */
 export const hasDueTimes = ({ parent_job: parent, schedule }: Pick<Job, 'parent_job' | 'schedule'>): boolean =>
   parent === '' && !['', '@manually'].includes(schedule);
@@ -46,8 +38,8 @@ const dayOf = (atMs: number): string => fieldTime(atMs).slice(0, 10);
 
 const isOpen = ({ state }: DueTime): boolean => state !== 'succeeded' && state !== 'running';
 
-/** Lets the user select past due times to run again. Those that didn't succeed are preselected. */
-function PastTimes({ job, onClose, onStarted }: Props) {
+/** A dialog for a backfill, which runs a job again for past due times. Those that didn't succeed are preselected. */
+export function Backfill({ job, onClose, onStarted }: Props) {
   const { name, params = [] } = job;
   const id = useId();
   const [from, setFrom] = useState(() => dayOf(Date.now() - shownDays * dayMs));
@@ -83,83 +75,86 @@ function PastTimes({ job, onClose, onStarted }: Props) {
   const pick = (time: string): void => setLeft(toggled(left, time));
   const isExclusive = !['', 'allow'].includes(job.concurrency);
   return (
-    <form onSubmit={submit}>
-      <div className="fields">
-        <div className="field">
-          <label htmlFor={`${id}-from`}>From</label>
-          <input
-            className="input"
-            id={`${id}-from`}
-            type="date"
-            value={from}
-            onChange={({ target }) => setFrom(target.value)}
-          />
+    <Dialog className="dialog wide run-with" open onClose={onClose} backdrop={<div className="backdrop" />}>
+      <DialogHeading>Backfill {name}</DialogHeading>
+      <form onSubmit={submit}>
+        <div className="fields">
+          <div className="field">
+            <label htmlFor={`${id}-from`}>From</label>
+            <input
+              className="input"
+              id={`${id}-from`}
+              type="date"
+              value={from}
+              onChange={({ target }) => setFrom(target.value)}
+            />
+          </div>
+          <div className="field">
+            <label htmlFor={`${id}-to`}>To</label>
+            <input
+              className="input"
+              id={`${id}-to`}
+              type="date"
+              value={to}
+              onChange={({ target }) => setTo(target.value)}
+            />
+          </div>
+          <div className="field">
+            <label htmlFor={`${id}-at-once`}>Parallel runs</label>
+            <Select id={`${id}-at-once`} value={atOnce} onChange={setAtOnce}>
+              <option value="1">1, oldest first</option>
+              {!isExclusive && ['2', '4', '8'].map((count) => <option key={count}>{count}</option>)}
+            </Select>
+          </div>
         </div>
-        <div className="field">
-          <label htmlFor={`${id}-to`}>To</label>
-          <input
-            className="input"
-            id={`${id}-to`}
-            type="date"
-            value={to}
-            onChange={({ target }) => setTo(target.value)}
-          />
+        {params.length > 0 && <ParamRulesFields params={params} rules={rules} set={setRules} />}
+        <Segments
+          label="Scheduled times"
+          options={[
+            [false, `Without success (${open.length})`],
+            [true, `All (${times.length})`],
+          ]}
+          value={isAll}
+          onSelect={setAll}
+        />
+        {shown.length > 0 && <DueTimes times={shown} left={left} pick={pick} rules={rules} />}
+        <div className="sunken">
+          {underWay !== null ? (
+            <p>
+              <b>Backfill in progress:</b> {underWay.running} running, {underWay.left} waiting.
+            </p>
+          ) : chosen.length === 0 ? (
+            <p>No runs selected</p>
+          ) : (
+            <Plan job={job} count={chosen.length} atOnce={Number(atOnce)} />
+          )}
         </div>
-        <div className="field">
-          <label htmlFor={`${id}-at-once`}>Parallel runs</label>
-          <Select id={`${id}-at-once`} value={atOnce} onChange={setAtOnce}>
-            <option value="1">1, oldest first</option>
-            {!isExclusive && ['2', '4', '8'].map((count) => <option key={count}>{count}</option>)}
-          </Select>
+        <Problem error={refusal ?? error?.message ?? null} />
+        <div className="dialog-buttons">
+          <DialogDismiss className="button">Cancel</DialogDismiss>
+          {underWay !== null && underWay.left > 0 ? (
+            <button
+              className="button"
+              type="button"
+              onClick={() =>
+                attempt(() => request('DELETE /v1/jobs/{job}/backfill', { path: { job: name } }).then(renew))
+              }
+            >
+              Cancel waiting runs
+            </button>
+          ) : (
+            <button
+              className="button main"
+              type="submit"
+              disabled={chosen.length === 0 || isPrevious || underWay !== null || isBusy}
+            >
+              <Icon name="run" />
+              Backfill {countText(chosen.length, 'run')}
+            </button>
+          )}
         </div>
-      </div>
-      {params.length > 0 && <ParamRulesFields params={params} rules={rules} set={setRules} />}
-      <Segments
-        label="Scheduled times"
-        options={[
-          [false, `Without success (${open.length})`],
-          [true, `All (${times.length})`],
-        ]}
-        value={isAll}
-        onSelect={setAll}
-      />
-      {shown.length > 0 && <DueTimes times={shown} left={left} pick={pick} rules={rules} />}
-      <div className="sunken">
-        {underWay !== null ? (
-          <p>
-            <b>Backfill in progress:</b> {underWay.running} running, {underWay.left} waiting.
-          </p>
-        ) : chosen.length === 0 ? (
-          <p>No runs selected</p>
-        ) : (
-          <Plan job={job} count={chosen.length} atOnce={Number(atOnce)} />
-        )}
-      </div>
-      <Problem error={refusal ?? error?.message ?? null} />
-      <div className="dialog-buttons">
-        <DialogDismiss className="button">Cancel</DialogDismiss>
-        {underWay !== null && underWay.left > 0 ? (
-          <button
-            className="button"
-            type="button"
-            onClick={() =>
-              attempt(() => request('DELETE /v1/jobs/{job}/backfill', { path: { job: name } }).then(renew))
-            }
-          >
-            Cancel waiting runs
-          </button>
-        ) : (
-          <button
-            className="button main"
-            type="submit"
-            disabled={chosen.length === 0 || isPrevious || underWay !== null || isBusy}
-          >
-            <Icon name="run" />
-            Backfill {countText(chosen.length, 'run')}
-          </button>
-        )}
-      </div>
-    </form>
+      </form>
+    </Dialog>
   );
 }
 

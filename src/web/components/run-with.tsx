@@ -30,19 +30,6 @@ interface Props {
 
 /** A dialog to run a job once with other parameters or settings than usual. */
 export function RunWith({ job, input, onClose, onStarted }: Props) {
-  const done = (): void => {
-    onClose();
-    onStarted();
-  };
-  return (
-    <Dialog className="dialog wide run-with" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Run {job.name} with options</DialogHeading>
-      <Once job={job} input={input} onStarted={done} />
-    </Dialog>
-  );
-}
-
-function Once({ job, input, onStarted }: Omit<Props, 'onClose'>) {
   const { params = [], executor_config: config } = job;
   const [values, setValues] = useState(() =>
     Object.fromEntries(params.map(({ name = '', default: usual = '' }) => [name, input?.params?.[name] ?? usual])),
@@ -72,44 +59,48 @@ function Once({ job, input, onStarted }: Omit<Props, 'onClose'>) {
         await request('POST /v1/jobs/{job}/planned-runs', { path, body: plan });
         client.invalidateQueries({ queryKey: ['GET /v1/jobs/{job}/planned-runs'] }).catch(() => undefined);
       }
+      onClose();
       onStarted();
     });
   };
   const given = Object.entries(values).filter(([, value]) => value !== '');
   return (
-    <form onSubmit={submit} onKeyDown={submitOnControlEnter}>
-      {params.map((param, index) => (
-        <Value
-          key={param.name}
-          param={param}
-          isFirst={index === 0}
-          value={values[param.name ?? ''] ?? ''}
-          set={(value) => setValues({ ...values, [param.name ?? '']: value })}
-        />
-      ))}
-      <Start value={start} set={setStart} />
-      {mayChange && <Others job={job} values={others} set={(key, value) => setOthers({ ...others, [key]: value })} />}
-      <div className="sunken">
-        {start === null ? (
-          <p>
-            <b>Starts now.</b> The job definition doesn't change.
-          </p>
-        ) : (
-          <p>
-            <b>Starts later.</b> The run uses the job definition at that time.
-          </p>
-        )}
-        {given.length > 0 && <p className="code">{given.map((pair) => pair.join('=')).join(' ')}</p>}
-      </div>
-      <Problem error={error} />
-      <div className="dialog-buttons">
-        <DialogDismiss className="button">Cancel</DialogDismiss>
-        <button className="button main" type="submit" disabled={isBusy}>
-          <Icon name={start === null ? 'run' : 'clock'} />
-          {start === null ? 'Run' : 'Plan run'}
-        </button>
-      </div>
-    </form>
+    <Dialog className="dialog wide run-with" open onClose={onClose} backdrop={<div className="backdrop" />}>
+      <DialogHeading>Run {job.name} with options</DialogHeading>
+      <form onSubmit={submit} onKeyDown={submitOnControlEnter}>
+        {params.map((param, index) => (
+          <Value
+            key={param.name}
+            param={param}
+            isFirst={index === 0}
+            value={values[param.name ?? ''] ?? ''}
+            set={(value) => setValues({ ...values, [param.name ?? '']: value })}
+          />
+        ))}
+        <Start value={start} set={setStart} />
+        {mayChange && <Others job={job} values={others} set={(key, value) => setOthers({ ...others, [key]: value })} />}
+        <div className="sunken">
+          {start === null ? (
+            <p>
+              <b>Starts now.</b> The job definition doesn't change.
+            </p>
+          ) : (
+            <p>
+              <b>Starts later.</b> The run uses the job definition at that time.
+            </p>
+          )}
+          {given.length > 0 && <p className="code">{given.map((pair) => pair.join('=')).join(' ')}</p>}
+        </div>
+        <Problem error={error} />
+        <div className="dialog-buttons">
+          <DialogDismiss className="button">Cancel</DialogDismiss>
+          <button className="button main" type="submit" disabled={isBusy}>
+            <Icon name={start === null ? 'run' : 'clock'} />
+            {start === null ? 'Run' : 'Plan run'}
+          </button>
+        </div>
+      </form>
+    </Dialog>
   );
 }
 

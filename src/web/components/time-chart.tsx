@@ -9,7 +9,7 @@ interface Props {
   readonly height: number;
   /** The times at which a selection can begin or end. The chart shows the period from the first to the last one. */
   readonly edgesMs: readonly number[];
-  readonly selected?: Period | null;
+  readonly selected: Period | null;
   readonly onSelect: (period: Period) => void;
   /** Called while the user is dragging, and with null at the end. */
   readonly onDrag?: (period: Period | null) => void;
@@ -20,7 +20,7 @@ interface Props {
 
 /** A chart with a time axis. Dragging selects a part of the period. */
 export function TimeChart(props: Props) {
-  const { label, width, height, edgesMs, selected = null, onSelect, onDrag = () => undefined, scale, children } = props;
+  const { label, width, height, edgesMs, selected, onSelect, onDrag = () => undefined, scale, children } = props;
   const begun = useRef<number | null>(null);
   const [dragged, setDragged] = useState<Period | null>(null);
   const [fromMs = 0] = edgesMs;

@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { request } from '../../../api/client.ts';
+import { useJobNames } from '../../../api/job-names.ts';
 import { useTeamNames } from '../../../api/team-names.ts';
 import { textAt } from './draft.ts';
 import { FieldView } from './field.tsx';
@@ -7,26 +8,10 @@ import { type Field, ownerField, poolField } from './fields.ts';
 import type { FormState } from './form-state.ts';
 import { useDebounced } from './use-form.ts';
 
-const suggested = 20;
-
-/** Returns the names of jobs that contain the text. */
-export function useJobNames(text: string): readonly string[] {
-  const search = useDebounced(text);
-  const { data = [] } = useQuery({
-    queryKey: ['job names', search],
-    queryFn: async ({ signal }) => {
-      const { body } = await request('GET /v1/jobs', { query: { q: search, _start: 0, _end: suggested }, signal });
-      return body.map(({ name }) => name);
-    },
-    gcTime: 10_000,
-    placeholderData: (before) => before,
-  });
-  return data;
-}
-
 /** A field for a job name. It suggests existing jobs that contain the typed text. */
 export function JobNames({ field, form }: { readonly field: Field; readonly form: FormState }) {
-  return <FieldView field={field} form={form} suggestions={useJobNames(textAt(form.draft, field.path))} />;
+  const search = useDebounced(textAt(form.draft, field.path));
+  return <FieldView field={field} form={form} suggestions={useJobNames(search)} />;
 }
 
 /** A field for a pool name. It suggests existing pools and displays the limit. */

@@ -1,10 +1,11 @@
 import { useId, useState } from 'react';
+import { useJobNames } from '../../../api/job-names.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { type Draft, textAt, valueAt } from './draft.ts';
 import type { FormState } from './form-state.ts';
-import { useJobNames } from './job-names.tsx';
 import { parentsIn } from './parents.ts';
 import { Chips, FieldError, Row } from './parts.tsx';
+import { useDebounced } from './use-form.ts';
 
 const results = [
   ['success', 'succeeded'],
@@ -20,6 +21,7 @@ export function ParentFields({ form }: { readonly form: FormState }) {
   const { draft } = form;
   const id = useId();
   const [search, setSearch] = useState('');
+  const suggestions = useJobNames(useDebounced(search));
   const names = parentsIn(draft);
   const set = (jobs: readonly string[], rule: Draft): void => {
     const after = { ...(valueAt(draft, 'after') as Draft | undefined), ...rule, jobs };
@@ -45,7 +47,7 @@ export function ParentFields({ form }: { readonly form: FormState }) {
           }
           label="Add job"
           placeholder="Name of a job"
-          suggestions={useJobNames(search)}
+          suggestions={suggestions}
           onType={setSearch}
           onAdd={(name) => set([...new Set([...names, name])], {})}
           error={error}

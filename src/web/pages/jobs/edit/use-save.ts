@@ -1,7 +1,8 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useLocation } from 'wouter';
-import { ApiError, messageOf, request } from '../../../api/client.ts';
+import { request } from '../../../api/client.ts';
+import { useAttempt } from '../../../components/use-attempt.ts';
 import { jobPath } from '../../../format/job-state.ts';
 import { allowLeaving } from '../../../layout/leave-guard.tsx';
 import { bodyOf, type Draft, draftOf, textAt } from './draft.ts';
@@ -23,8 +24,7 @@ interface Save {
 export function useSave(base: Draft | null, onSaved: () => void): Save {
   const client = useQueryClient();
   const [, navigate] = useLocation();
-  const [isSaving, setSaving] = useState(false);
-  const [problem, setProblem] = useState<string | null>(null);
+  const { attempt, error, isBusy } = useAttempt();
   const [theirs, setTheirs] = useState<Draft | null>(null);
 
   const write = async (draft: Draft): Promise<void> => {
@@ -46,15 +46,11 @@ export function useSave(base: Draft | null, onSaved: () => void): Save {
     navigate(jobPath(job));
   };
 
-  const save = (draft: Draft): void => {
-    setProblem(null);
-    setSaving(true);
-    write(draft)
-      .catch((error: unknown) => setProblem(sentenceOf(error)))
-      .finally(() => setSaving(false));
+  return {
+    save: (draft) => attempt(() => write(draft)),
+    isSaving: isBusy,
+    problem: error && inWordsOfForm(plainSentence(error)),
+    theirs,
+    forget: () => setTheirs(null),
   };
-  return { save, isSaving, problem, theirs, forget: () => setTheirs(null) };
 }
-
-const sentenceOf = (error: unknown): string =>
-  error instanceof ApiError ? inWordsOfForm(plainSentence(error.message)) : messageOf(error);

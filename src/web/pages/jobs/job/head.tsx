@@ -37,7 +37,7 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
         <h1>
           <span className="one-line">{name}</span>
           <State state={state} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />
-          {job.paused_after_failures !== undefined && !disabled && <State state="paused" label="Paused" />}
+          {job.paused_after_failures !== undefined && !disabled && <State state="paused" />}
           {pause !== undefined && !disabled && (
             <State state="paused" label={`Paused until ${timeOfDay(pause.until)}`} />
           )}

@@ -18,7 +18,7 @@ export function Incident({ job: { name, metadata } }: { readonly job: Job }) {
   const cause = answer?.body.causes[0];
   if (problem === undefined || cause === undefined) return null;
   const { acknowledged } = cause;
-  const runbook = runbookOf(metadata);
+  const runbook = metadata?.runbook ?? '';
   return (
     <section className="incident" aria-label="Current problem">
       <div className="item">
@@ -42,7 +42,7 @@ export function Incident({ job: { name, metadata } }: { readonly job: Job }) {
           ) : (
             <ReopenButton cause={cause} renew={renew} />
           )}
-          {runbook !== null && (
+          {isWebPage(runbook) && (
             <a className="button low" href={runbook} target="_blank" rel="noreferrer">
               <Icon name="link" />
               Runbook
@@ -53,10 +53,4 @@ export function Incident({ job: { name, metadata } }: { readonly job: Job }) {
       {isAcknowledging && <Acknowledge cause={cause} onClose={() => setAcknowledging(false)} renew={renew} />}
     </section>
   );
-}
-
-/** Returns the URL in the metadata `runbook`. Null if there is none, or if it isn't a web page. */
-function runbookOf(metadata: Job['metadata']): string | null {
-  const url = metadata?.runbook ?? '';
-  return isWebPage(url) ? url : null;
 }

@@ -6,8 +6,9 @@ import { type JobSelection, listedOnly, listedPrefix } from '../../../api/job-se
 import { useWho } from '../../../api/session.ts';
 import { useTeamNames } from '../../../api/team-names.ts';
 import { Problem, Select } from '../../../components/dialog-parts.tsx';
-import { countedJobs, EditPreview, useEditPreview } from '../../../components/edit-preview.tsx';
+import { EditPreview, useEditPreview } from '../../../components/edit-preview.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { countText } from '../../../format/formats.ts';
 import { type Draft, withValue } from '../edit/draft.ts';
 import { FieldView } from '../edit/field.tsx';
 import { type Field, ownerField } from '../edit/fields.ts';
@@ -67,7 +68,7 @@ export default function ChangeDialog({ jobs, selection, executor, onConfirm, onC
   };
   return (
     <Dialog className="dialog wide change-dialog" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Change {countedJobs(jobs.length)}</DialogHeading>
+      <DialogHeading>Change {countText(jobs.length, 'job')}</DialogHeading>
       <form onSubmit={submit}>
         {fields.map((field) => (
           <div key={field.path} className="changed-setting">
@@ -106,7 +107,7 @@ export default function ChangeDialog({ jobs, selection, executor, onConfirm, onC
         <div className="dialog-buttons">
           <DialogDismiss className="button">Cancel</DialogDismiss>
           <button className="button main" type="submit" disabled={!isCurrent || changed === 0}>
-            Change {isCurrent ? countedJobs(changed) : 'jobs'}
+            Change {isCurrent ? countText(changed, 'job') : 'jobs'}
           </button>
         </div>
       </form>

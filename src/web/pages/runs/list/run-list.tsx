@@ -14,7 +14,7 @@ import { reasonWords, triggerWords } from '../../../format/trigger.ts';
 import { Pages, pageLength } from './pages.tsx';
 import { RunTable } from './run-table.tsx';
 import { type RunSummary, sumOf, timeFormatOf } from './summary.ts';
-import type { Sort, View, ViewChange } from './view.ts';
+import type { View, ViewChange } from './view.ts';
 
 type Run = Operations['GET /v1/runs']['answer'][number];
 type Status = Run['status'];
@@ -115,7 +115,7 @@ export function RunList({ summary, view, change, team }: Props) {
         <p className="quiet nothing">{all === 0 ? 'No runs in this range' : 'No such runs'}</p>
       )}
       {rows.length > 0 && (
-        <RunTable sort={sort} isDescending={isDescending} sortBy={(one: Sort) => change({ sort: one })}>
+        <RunTable sort={sort} isDescending={isDescending} sortBy={(one) => change({ sort: one })}>
           {rows.map((run) => (
             <Row key={`${run.job} ${run.scheduled_at} ${run.execution ?? ''}`} run={run} time={time} />
           ))}

@@ -6,7 +6,7 @@ import { changeView, type Result } from './view.ts';
 interface ViewLinkProps {
   readonly className?: string;
   readonly team?: string;
-  readonly result?: Result | null;
+  readonly result?: Result;
   readonly children: ReactNode;
 }
 

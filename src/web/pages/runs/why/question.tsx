@@ -1,11 +1,8 @@
-import { useQuery } from '@tanstack/react-query';
 import { type FormEvent, useState } from 'react';
 import { useLocation } from 'wouter';
-import { request } from '../../../api/client.ts';
+import { useJobNames } from '../../../api/job-names.ts';
 import { Suggestions } from '../../../components/dialog-parts.tsx';
 import { whyPath } from '../../../format/job-state.ts';
-
-const suggestedJobs = 20;
 
 interface Props {
   readonly job: string;
@@ -20,16 +17,7 @@ export function Question({ job, at, timezone }: Props) {
   const local = at.slice(0, at.slice(17, 19) === '00' ? 16 : 19);
   const [name, setName] = useState(job);
   const [time, setTime] = useState(local);
-  const { data: names = [] } = useQuery({
-    queryKey: ['job names', name],
-    enabled: name !== job,
-    queryFn: async ({ signal }) => {
-      const { body } = await request('GET /v1/jobs', { query: { q: name, _start: 0, _end: suggestedJobs }, signal });
-      return body.map((one) => one.name);
-    },
-    gcTime: 10_000,
-    placeholderData: (before) => before,
-  });
+  const names = useJobNames(name, name !== job);
   const submit = (event: FormEvent): void => {
     event.preventDefault();
     navigate(whyPath(name.trim(), time === '' ? undefined : time));

@@ -1,5 +1,4 @@
 import { Link, useLocation, useParams, useSearchParams } from 'wouter';
-import type { WaitingExecution } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { useRefusal } from '../../../api/session.ts';
@@ -126,8 +125,8 @@ function StopWaitingAt({ job, at }: { readonly job: string; readonly at: string 
     { job, state: 'waiting' },
     { concerns: (event) => event.job === job },
   );
-  const isMeant = (run: object): run is WaitingExecution =>
-    'due_at' in run && 'scheduled_at' in run && Date.parse(String(run.scheduled_at)) === Date.parse(at);
-  const run = answer?.body.find(isMeant);
+  const run = answer?.body
+    .filter((one) => one.state === 'waiting')
+    .find((one) => Date.parse(one.scheduled_at) === Date.parse(at));
   return run === undefined ? null : <StopWaiting run={run} className="button danger" />;
 }
