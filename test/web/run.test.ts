@@ -199,6 +199,38 @@ describe('the page of a run', needsBrowser, () => {
     }
   });
 
+  it("doesn't show runs that were started at the same time as attempts of one run", async () => {
+    await create({ name: 'parallel', ...shell('echo done') });
+    const [address = ''] = await Promise.all(Array.from({ length: 8 }, () => run('parallel', '?wait')));
+    await visit('/ui/jobs', async (page) => {
+      // The stamps of such runs can differ by 1 ns, which numbers in JavaScript can't represent. This makes it certain.
+      await page.route(/\/v1\/executions\?.*_end=1000$/, async (route) => {
+        const executions: readonly { readonly group: number }[] = await (await route.fetch()).json();
+        await route.fulfill({ json: executions.map((one) => ({ ...one, group: executions[0]?.group })) });
+      });
+      await page.goto(address);
+      await page.getByRole('heading', { name: 'Details' }).waitFor();
+      expect(await page.locator('.tries li').count()).toBe(0);
+    });
+  });
+
+  it("doesn't call a run failed if it is compared while it is running", async () => {
+    await create({ name: 'slow-sync', ...shell('echo ok') });
+    await run('slow-sync', '?wait');
+    await create({ name: 'slow-sync', ...shell('sleep 20') });
+    await run('slow-sync');
+    const path = '/v1/executions?job=slow-sync&state=running';
+    const running = async () => JSON.parse((await node().request({ method: 'GET', path })).text);
+    await expect.poll(running).toHaveLength(1);
+    const [{ id }] = await running();
+    await visit(`/ui/jobs/slow-sync/runs/${id}/compare`, async (page) => {
+      const cells = page.getByRole('row', { name: /^Result/ }).getByRole('cell');
+      await cells.first().waitFor();
+      expect(await cells.allTextContents()).toEqual(['Exit code 0', 'Running']);
+    });
+    await node().request({ method: 'POST', path: `/v1/jobs/slow-sync/executions/${id}/stop?wait` });
+  });
+
   it('shows the request and the response of an HTTP job', async () => {
     const headers = '["Authorization: Bearer abcdefgh"]';
     const url = `${node().url}/v1/jobs/nope`;

@@ -19,8 +19,13 @@ interface Fact {
   readonly of: (run: RecentExecution) => string;
 }
 
+function resultWords(run: RecentExecution): string {
+  if (run.state === 'running') return 'Running';
+  return run.state === 'succeeded' ? 'Exit code 0' : endWords(run);
+}
+
 const facts: readonly Fact[] = [
-  { label: 'Result', of: (run) => (run.state === 'succeeded' ? 'Exit code 0' : endWords(run)) },
+  { label: 'Result', of: resultWords },
   { label: 'Node', of: ({ node_name: node }) => node },
   { label: 'Trigger', of: triggerWords },
   { label: 'Attempt', of: ({ attempt }) => String(attempt) },

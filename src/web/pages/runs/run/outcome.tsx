@@ -71,6 +71,6 @@ function whyFailed(run: RecentExecution): string {
 
 /** Returns the time from the start of the run's first attempt until the end of the given attempt. */
 function sinceFirst(run: RecentExecution, runs: readonly RecentExecution[]): string {
-  const starts = runs.filter(({ group }) => group === run.group).map(({ started_at: at }) => Date.parse(at));
+  const starts = runs.filter((one) => one.run === run.run).map(({ started_at: at }) => Date.parse(at));
   return roughly(Date.parse(run.finished_at) - Math.min(...starts));
 }

@@ -63,7 +63,7 @@ const clock = dateFormat({ timeStyle: 'medium' });
 
 /** Lists the attempts of the run, and the nodes if there are several. */
 function Attempts({ run, runs }: RunProps) {
-  const attempts = runs.filter(({ group }) => group === run.group).reverse();
+  const attempts = runs.filter((one) => one.run === run.run).reverse();
   if (attempts.length < 2) return null;
   const hasRetries = attempts.some(({ attempt }) => attempt > 1);
   const hasNodes = new Set(attempts.map(({ node_name: node }) => node)).size > 1;
