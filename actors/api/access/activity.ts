@@ -20,7 +20,7 @@ import { findProblem } from '../../../src/state/problems/problem-reads.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { changeJson as bulkChangeJson, changeSchema, isAccessible } from '../jobs/bulk-changes.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
-import { changeJson, changeOfRequest, changesOf, jobChangeSchema, type ShownChange } from '../jobs/job-changes.ts';
+import { changeJson, changesOf, jobChangeSchema, RequestChanges, type ShownChange } from '../jobs/job-changes.ts';
 import { firstStepOf, rerunSummary, stepsOf, summaryJson } from '../reruns/rerun-json.ts';
 import { visibleTo } from '../reruns/reruns.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
@@ -147,6 +147,7 @@ function* allEntries(question: Question): TimeSliced<readonly Entry[]> {
   const starts = state.list('reruns').filter(({ kind }) => kind === 'rerun' || kind === 'backfill');
   const begun = new Set(stored.map(({ id, undoes }) => (undoes === '' ? id : `undo ${undoes}`)));
   const found: Entry[] = [];
+  const changes = new RequestChanges(state);
   const { audit } = state.access;
   const { first, end } = audit.range();
   for (let number = end - 1; number >= first && found.length <= limit && !isAborted(); number -= 1) {
@@ -166,7 +167,7 @@ function* allEntries(question: Question): TimeSliced<readonly Entry[]> {
         reruns.set(rerun.id, { ...entry, who: nameOf(who), from });
       continue;
     }
-    const entry = recordEntry(question, record);
+    const entry = recordEntry(question, record, changes);
     if (entry !== null && matches(`${who} ${entry.from ?? ''} ${entry.text} ${entry.job ?? ''}`, bulkChangeIn(record)))
       found.push(entry);
   }
@@ -176,7 +177,7 @@ function* allEntries(question: Question): TimeSliced<readonly Entry[]> {
 const changeActions: ReadonlySet<string> = new Set(['job_set', 'job_enabled', 'job_disabled', 'job_deleted']);
 
 /** Null if the caller may not see the record, or if it can't match the search. */
-function recordEntry(question: Question, record: AuditRecord): Entry | null {
+function recordEntry(question: Question, record: AuditRecord, changes: RequestChanges): Entry | null {
   const { state, caller, matches, isAdmin } = question;
   const { atMs, who, from, action, about } = record;
   // The audit log contains the name that the job had at the time.
@@ -187,7 +188,7 @@ function recordEntry(question: Question, record: AuditRecord): Entry | null {
   // Reading a change takes much longer than reading its record.
   const mayMatch = matches(`${who} ${from} ${entry.text} created changed ${job}`);
   const isChange = job !== undefined && mayMatch && changeActions.has(action) && (isAdmin || isListed(caller, job));
-  const change = isChange ? changeOfRequest(state, job, record) : null;
+  const change = isChange ? changes.take(job, record) : null;
   if (job === undefined || change === null) return isAdmin ? entry : null;
   const words = action === 'job_set' ? textOf({ action: `job_${change.type}`, about }) : entry.text;
   return { ...entry, text: words, ...changeFields(question, change) };

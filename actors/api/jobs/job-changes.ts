@@ -109,21 +109,38 @@ function creationMs(job: JobRecord, records: readonly JobChange[]): number {
   return oldest === undefined ? job.effectiveFromMs : Math.min(oldest.formerFromMs, oldest.by.atMs - 1);
 }
 
-/**
- * Returns what a request in the audit log has changed. Null if it has changed nothing, or if the change is no longer
- * stored.
- */
-export function changeOfRequest(state: StateReads, name: JobName, request: Requester): ShownChange | null {
+/** Finds what the requests in the audit log have changed. They must be passed in their order, latest first. */
+export class RequestChanges {
+  readonly #state: StateReads;
+  /** Requests can have the same user and time, but each change belongs to only one of them. */
+  readonly #taken = new Set<string>();
+
+  constructor(state: StateReads) {
+    this.#state = state;
+  }
+
+  /** Null if the request has changed nothing, or if the change is no longer stored. */
+  take(name: JobName, request: Requester): ShownChange | null {
+    const keyOf = ({ id, type }: ShownChange): string => `${name} ${type} ${id}`;
+    const change = candidatesOf(this.#state, name, request).find((one) => !this.#taken.has(keyOf(one)));
+    if (change !== undefined) this.#taken.add(keyOf(change));
+    return change ?? null;
+  }
+}
+
+/** Returns the changes that a request may have made, latest first. */
+function candidatesOf(state: StateReads, name: JobName, request: Requester): readonly ShownChange[] {
   const isSame = ({ by }: Pick<ShownChange, 'by'>): boolean => by?.atMs === request.atMs && by.who === request.who;
   const job = state.job(name);
-  if (job === undefined) return changesOf(state, name)?.find(isSame) ?? null;
+  if (job === undefined) return changesOf(state, name)?.filter(isSame) ?? [];
   const records = state.jobChanges(name);
   const sinceRequestMs = creationMs(job, records) - request.atMs;
-  const isCreation = sinceRequestMs >= 0 && sinceRequestMs <= requestMs;
+  const isCreation = sinceRequestMs >= -1 && sinceRequestMs <= requestMs;
   // Programs often save thousands of jobs again without a change. Their versions needn't be read.
-  if (!isCreation && !records.some(isSame)) return null;
+  if (!isCreation && !records.some(isSame)) return [];
   const { changes, first } = storedChanges(job, records);
-  return changes.find(isSame) ?? { id: 0, type: 'created', by: request, before: null, after: first };
+  const creation = { id: 0, type: 'created', by: request, before: null, after: first } as const;
+  return [...changes.filter(isSame), ...(isCreation ? [creation] : [])];
 }
 
 /**

@@ -6,7 +6,7 @@ import { isListed } from '../access/authentication.ts';
 import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { changedKeys, changeOfRequest, type ShownChange } from './job-changes.ts';
+import { changedKeys, RequestChanges, type ShownChange } from './job-changes.ts';
 
 const limits = {
   /**
@@ -38,6 +38,7 @@ const listLatestChanges = route('GET /v1/job-changes', {
     const { audit } = state.access;
     const { first, end } = audit.range();
     const found: ValueOf<typeof schema>[] = [];
+    const changes = new RequestChanges(state);
     const oldest = Math.max(first, end - limits.scannedAuditRecords);
     for (let number = end - 1; number >= oldest && found.length < limits.latestJobChanges; number -= 1) {
       const record = audit.record(number);
@@ -45,7 +46,7 @@ const listLatestChanges = route('GET /v1/job-changes', {
       // The audit log contains the name that the job had at the time.
       const job = currentName(state, jobName(record.about));
       if (!isListed(caller, job)) continue;
-      const change = changeOfRequest(state, job, record);
+      const change = changes.take(job, record);
       const json = change && changeJson(job, change, record);
       if (json !== null) found.push(json);
     }

@@ -69,6 +69,31 @@ it('shows the rest of the audit log and addresses only to admins, and other role
   expect(get('/v1/activity?job=pay', headers).code).toBe('job_not_found');
 });
 
+it.each([
+  [
+    ['a', 'b', 'c'],
+    ['changed', 'changed', 'created'],
+  ],
+  [['a', 'a'], ['created']],
+])('lists each change once if a job is saved with the owners %j in the same millisecond', (owners, types) => {
+  later();
+  for (const owner of owners) world.by('oli').set('same', { schedule: '@hourly', owner });
+  const summary = ({ id, type }: { readonly id: string; readonly type: string }) => ({ id, type });
+  const stored = get('/v1/jobs/same/changes').map(summary);
+  expect(stored.map(({ type }: { readonly type: string }) => type).slice(0, -1)).toEqual(types.slice(0, -1));
+  const expected = stored.map((change: object, at: number) => ({ ...change, type: types[at] }));
+  expect(
+    get('/v1/activity?search=same')
+      .entries.flatMap(({ change }: { readonly change?: never }) => change ?? [])
+      .map(summary),
+  ).toEqual(expected);
+  expect(
+    get('/v1/job-changes')
+      .filter(({ job }: { readonly job: string }) => job === 'same')
+      .map(summary),
+  ).toEqual(expected);
+});
+
 it('lists a rerun once, and finds it by each of its jobs', () => {
   const runs = ['shop-a', 'pay'].map((job) => ({ job, scheduled_at: '2027-03-10T01:00:00Z' }));
   for (const { job, scheduled_at: at } of runs) world.run(job, at, { outcome: 'failed' });
