@@ -3,7 +3,7 @@ import { useSyncExternalStore } from 'react';
 /** Clocks by their update interval. All components with the same interval share a clock. */
 const clocks = new Map<number, Clock>();
 
-class Clock {
+export class Clock {
   readonly #everyMs: number;
   readonly #watchers = new Set<() => void>();
   #nowMs = Date.now();
@@ -17,6 +17,8 @@ class Clock {
 
   readonly watch = (changed: () => void): (() => void) => {
     this.#watchers.add(changed);
+    // The clock has stood still while no component has used it.
+    if (this.#timer === null) this.#nowMs = Date.now();
     this.#timer ??= setInterval(() => this.#tick(), this.#everyMs);
     return () => {
       this.#watchers.delete(changed);
