@@ -53,7 +53,7 @@ export interface Suite {
   readonly name: string;
   /** One sentence that says what is compared with what. */
   readonly about: string;
-  /** Whether the suite only runs if it is selected, because it requires another program. */
+  /** Whether the suite only runs if it is selected, because it requires another program or takes long. */
   readonly isOptional?: boolean;
   /** Starts what the cases need, and registers it in `scope`, which ends it. */
   open(scope: Scope, effort: Effort): Promise<readonly (Case | Experiment)[]>;

@@ -10,6 +10,7 @@ import { mailboxSuite } from './mailbox.ts';
 import { memorySuite } from './memory.ts';
 import { nextSuite } from './next.ts';
 import { outageSuite } from './outage.ts';
+import { plannedSuite } from './planned.ts';
 import { restartSuite } from './restart.ts';
 import { restoreSuite } from './restore.ts';
 import { threadsSuite } from './threads.ts';
@@ -26,6 +27,7 @@ export const suites: readonly Suite[] = [
   threadsSuite,
   listsSuite,
   launchesSuite,
+  plannedSuite,
   outageSuite,
   latenessSuite,
   restartSuite,

@@ -11,6 +11,8 @@ export interface Ask {
   readonly method: 'GET' | 'POST' | 'DELETE';
   readonly path: string;
   readonly body?: string;
+  /** The header `Idempotency-Key`. Only `LeanClient` sends it. */
+  readonly key?: string;
   /** The expected status. */
   readonly status: number;
 }

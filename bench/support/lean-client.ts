@@ -59,10 +59,11 @@ class Connection {
     return this.#socket.destroyed;
   }
 
-  send({ method, path, body }: Ask): Promise<Received> {
+  send({ method, path, body, key }: Ask): Promise<Received> {
     const about =
       body === undefined ? '' : `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
-    this.#socket.write(`${method} ${path} HTTP/1.1\r\nHost: ${this.#host}\r\n${about}\r\n${body ?? ''}`);
+    const keyLine = key === undefined ? '' : `Idempotency-Key: ${key}\r\n`;
+    this.#socket.write(`${method} ${path} HTTP/1.1\r\nHost: ${this.#host}\r\n${keyLine}${about}\r\n${body ?? ''}`);
     return new Promise((resolve, reject) => {
       this.#answered = resolve;
       this.#failed = reject;
