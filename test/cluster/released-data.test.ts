@@ -126,7 +126,7 @@ it.each([
       // Newer releases may add keys.
       expect(lastingPart(target, JSON.parse(text)), target).toMatchObject(lastingPart(target, response) as object);
     }
-    expect(readFileSync(path.join(node.dataDir, 'oldest-release'), 'utf8').trim()).toBe(oldestCompatibleRelease);
+    expect(readFileSync(path.join(node.dataDir, 'data/oldest-release'), 'utf8').trim()).toBe(oldestCompatibleRelease);
     await untilResultsAreKnown(node, results);
     const dkron = new DkronClient(node);
     const before = await dkron.executions(job);
@@ -138,12 +138,16 @@ it.each([
   }
 });
 
-it.each(['d773806', 'c2391537', '09219287'])(
+it.each([
+  ['d773806', [20, 21, 22]],
+  ['c2391537', [20, 21, 22]],
+  ['09219287', [23, 24, 25]],
+])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {
     timeout: 120_000,
   },
-  async (release) => {
+  async (release, days) => {
     const dataArchive = path.join(recordings, release, 'interrupted.tar.gz');
     const node = await NodeProcess.start({
       dataArchive,
@@ -163,7 +167,7 @@ it.each(['d773806', 'c2391537', '09219287'])(
       const runs = await dkron.executions('daily');
       // The first run was in progress when the node was killed.
       expect(runs.map(({ success }) => success)).toEqual([false, true, true, true]);
-      expect(runs.slice(1).map(({ output }) => output)).toEqual(['2026-12-20\n', '2026-12-21\n', '2026-12-22\n']);
+      expect(runs.slice(1).map(({ output }) => output)).toEqual(days.map((day) => `2026-12-${day}\n`));
       const planned = (await dkron.executions('params')).filter(({ output }) => output?.startsWith('planned'));
       expect(planned).toHaveLength(1);
     } finally {

@@ -1,5 +1,7 @@
+import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { Observer } from '../support/observer/observer.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
@@ -139,6 +141,48 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
     } finally {
       await Promise.all(nodes.map((node) => node.dispose()));
       observer.close();
+      folder.remove();
+    }
+  });
+});
+
+describe.runIf(earlier !== '')('a downgrade', () => {
+  it('keeps jobs and executions with a backup in the previous format, while the data directory is refused', {
+    timeout: 180_000,
+  }, async () => {
+    const folder = new TemporaryFolder();
+    const install = (program: string): string => {
+      folder.write('program.mjs', `await import(${JSON.stringify(pathToFileURL(program).href)});\n`);
+      return path.join(folder.path, 'program.mjs');
+    };
+    const nodes = [await NodeProcess.start({ flags: [fewThreads], program: install(current) })];
+    const [newer] = nodes as [NodeProcess];
+    const cli = (program: string, node: NodeProcess, ...args: string[]) =>
+      promisify(execFile)(process.execPath, [program, ...args, '--api', node.url]);
+    const historyOf = async (node: NodeProcess) =>
+      (await new DkronClient(node).executions('twice')).map(({ id, attempt, success, output }) => ({
+        id,
+        attempt,
+        success,
+        output,
+      }));
+    try {
+      const dkron = new DkronClient(newer);
+      await dkron.create({ name: 'twice', retries: 1, executor_config: { command: 'echo no; exit 3', shell: 'true' } });
+      await dkron.run('twice', '?wait');
+      const history = await historyOf(newer);
+      expect(history).toHaveLength(2);
+      const file = path.join(folder.path, 'backup');
+      await cli(current, newer, 'backup', '--previous-format', '-o', file);
+      await newer.stop();
+      install(earlier);
+      await expect(newer.boot()).rejects.toThrow(/requires Carillon [\d.]+ or newer/);
+      const older = await NodeProcess.start({ flags: [fewThreads], program: earlier });
+      nodes.push(older);
+      await cli(earlier, older, 'restore', file);
+      expect(await historyOf(older)).toEqual(history);
+    } finally {
+      await Promise.all(nodes.map((node) => node.dispose()));
       folder.remove();
     }
   });

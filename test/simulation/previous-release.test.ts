@@ -1,7 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Prng } from '../../bench/support/prng.ts';
-import { oldestLevel } from '../../src/state/machine/command-levels.ts';
+import { oldestLevel, release07Level } from '../../src/state/machine/command-levels.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
+import { backupBytes } from '../support/state/backups.ts';
+import { StateHarness } from '../support/state/state-harness.ts';
 import { compareDecisions, converted } from './support/decisions.ts';
 import { FleetStorm } from './support/fleet-storm.ts';
 import { stormOfPauses } from './support/pause-storm.ts';
@@ -66,6 +68,22 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
         }
       }
     });
+
+  it.each(seeds)('release 0.6 reads all jobs and executions of a backup in its format (seed %i)', async (seed) => {
+    const { FrameParser, decodeFrame } = await loadPreviousRelease(program);
+    const read = (bytes: Uint8Array) => [...new FrameParser().push(bytes)].map(decodeFrame);
+    for (let at = 0; at < 10; at += 1) {
+      const replica = new Replica();
+      for (const entry of randomLog(seed * 10 + at, release07Level, RANDOM_ENTRIES)) replica.apply(entry);
+      const state = new StateHarness(replica.store);
+      const names = state.reader.jobNamesAfter('', Number.MAX_SAFE_INTEGER);
+      const records = read(backupBytes(state, true));
+      expect(records.flatMap((one) => (one.type === 'job' ? one.job.name : [])).sort()).toEqual(names.toSorted());
+      const executions = names.flatMap((name) => state.executions(name));
+      expect(records.filter(({ type }) => type === 'execution')).toHaveLength(executions.length);
+      if (executions.length > 0) expect(() => read(backupBytes(state))).toThrow(/created by a newer version/);
+    }
+  });
 
   it.runIf(process.env.RECORD_DECISIONS !== undefined)('records the decisions of release 0.6', async () => {
     const release = await loadPreviousRelease(program);

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import type { LogIndex } from '../../../src/common/units.ts';
+import type * as backups from '../../../src/state/backups/backup.ts';
 import type { Store, StoreWrite } from '../../../src/store/port.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
 import { decisionsOf } from './decisions.ts';
@@ -17,7 +18,7 @@ export interface Recording {
   readonly stores: readonly MemoryStore[];
 }
 
-interface PreviousRelease extends Release {
+interface PreviousRelease extends Release, Pick<typeof backups, 'FrameParser' | 'decodeFrame'> {
   readonly ConsistencyCheck: new (
     store: Store,
     index: number,
@@ -29,7 +30,7 @@ interface PreviousRelease extends Release {
 
 const previousModules = [
   ...['apply', 'ledger', 'log-entries'].map((name) => `src/jobs/state-machine/${name}`),
-  ...['state-reader', 'state-writes'].map((name) => `src/jobs/storage/${name}`),
+  ...['backup', 'state-reader', 'state-writes'].map((name) => `src/jobs/storage/${name}`),
   'actors/state/consistency-check',
 ];
 

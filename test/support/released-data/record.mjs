@@ -284,9 +284,10 @@ try {
       : []),
     ...(hasPlans ? ['/v1/webhooks', '/v1/planned-runs', '/v1/schedule-pauses', '/v1/reruns'] : []),
   ];
+  // The backup comes first, because it adds an entry to the audit log.
+  const backup = Buffer.from(await (await fetch(`${api}/v1/backup`)).arrayBuffer());
   const responses = {};
   for (const target of targets) responses[target] = await get(target);
-  const backup = Buffer.from(await (await fetch(`${api}/v1/backup`)).arrayBuffer());
   const code = await node.end('SIGTERM');
   if (code !== 0) throw new Error(`the node ended with ${code}`);
   mkdirSync(folder, { recursive: true });

@@ -12,19 +12,22 @@ import { StateHarness } from '../../../../support/state/state-harness.ts';
 const recordings = new URL('../../../../fixtures/released-data/', import.meta.url);
 const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
 
-it('after a backup of release d773806 is restored, the results of its runs are known', () => {
-  const harness = new StateHarness();
-  harness.nowMs = wallMs(Date.parse('2026-12-24T00:00:00Z'));
-  harness.adoptRules();
-  restoreBytes(harness, readFileSync(new URL('d773806/backup', recordings)), (command) => harness.apply(command));
-  const resultsOf = (name: string) => {
-    const outcomes = new StoredOutcomes(harness.reader, jobName(name), rules);
-    return [...new Set(harness.executions(name).map(({ scheduledAtMs }) => outcomes.of(scheduledAtMs)?.kind))];
-  };
-  expect(['full', 'fails', 'lost', 'tick'].map(resultsOf)).toEqual([
-    ['succeeded'],
-    ['failed'],
-    ['lost'],
-    ['succeeded'],
-  ]);
-});
+it.each(['d773806', 'c2391537', '09219287'])(
+  'a restored backup of release %s has the results of its runs',
+  (release) => {
+    const harness = new StateHarness();
+    harness.nowMs = wallMs(Date.parse('2026-12-27T00:00:00Z'));
+    harness.adoptRules();
+    restoreBytes(harness, readFileSync(new URL(`${release}/backup`, recordings)), (command) => harness.apply(command));
+    const resultsOf = (name: string) => {
+      const outcomes = new StoredOutcomes(harness.reader, jobName(name), rules);
+      return [...new Set(harness.executions(name).map(({ scheduledAtMs }) => outcomes.of(scheduledAtMs)?.kind))];
+    };
+    expect(['full', 'fails', 'lost', 'tick'].map(resultsOf)).toEqual([
+      ['succeeded'],
+      ['failed'],
+      ['lost'],
+      ['succeeded'],
+    ]);
+  },
+);
