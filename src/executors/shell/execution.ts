@@ -261,6 +261,12 @@ export class ShellExecution {
       this.#cancels.push(this.#tools.timers.after(limits.outputPollMs, () => this.#checkOutput()));
       return;
     }
+    // If this thread was busy, the timer fires before the event loop has read the output that is already in the pipe.
+    setImmediate(() => this.#abandonOutput());
+  }
+
+  #abandonOutput(): void {
+    if (this.#outputEnded || this.#isStopping) return;
     this.#outputEnded = true;
     this.#launch.abandonOutput();
     this.#finishIfOver();

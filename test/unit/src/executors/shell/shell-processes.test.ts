@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -266,6 +267,21 @@ describe.each(modes)('the processes of a shell job in %s mode', (mode) => {
     writeFileSync(`${folder}/go`, '');
     await answered;
     expect(textOf((await shell('echo next').job.ended).output)).toBe('next\n');
+    rmSync(folder, { recursive: true });
+  });
+
+  it('lose no output that was written while the executor was busy', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'carillon-test-'));
+    const until = (file: string): string => `while ! test -e ${folder}/${file}; do sleep 0.01; done`;
+    const writer = `touch ${folder}/begun; ${until('go')}; echo rest; touch ${folder}/written`;
+    const { job } = shell(`setsid sh -c '${writer}' & ${until('begun')}; echo main`);
+    await job.saw('main\n');
+    // Like a real timer, this one must not fire while the event loop reads.
+    do await new Promise(setImmediate);
+    while (timers.count(DRAIN_MS) === 0);
+    execSync(`touch ${folder}/go; ${until('written')}`);
+    timers.fire(DRAIN_MS);
+    expect(textOf((await job.ended).output)).toBe('main\nrest\n');
     rmSync(folder, { recursive: true });
   });
 
