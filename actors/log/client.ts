@@ -43,7 +43,7 @@ interface PendingProposal {
   isWaiting: boolean;
   /** True if the requester no longer needs the command. The command is then not sent again. */
   isAbandoned: boolean;
-  /** The sequence number of the proposal that has sent the first copy together with other commands. */
+  /** If the command was first sent in one log entry with others: the sequence number of that shared proposal. */
   joinedIn: number | null;
 }
 

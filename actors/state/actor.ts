@@ -393,7 +393,7 @@ class StateActor implements Applier {
         answers.push(...resultsOf(this.#nodeName, origin, index, command.type, result));
       }
       entryEnds.push({ index, end: changes.length });
-      // After a check, all servers store the hash of their state. So later entries need a separate transaction.
+      // All servers store the hash of their state right after `checkState`, so later entries need another transaction.
       if (isMarked || changes.length >= limits.changesPerBatch) {
         this.#waiting = entries.slice(at + 1);
         break;

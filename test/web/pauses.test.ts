@@ -134,7 +134,7 @@ describe('paused schedules', needsBrowser, () => {
     });
   });
 
-  it('a skipped run causes no banner', async () => {
+  it('skipping the next run of a job shows no banner about paused schedules', async () => {
     await create({ name: 'january', schedule: '0 0 0 1 1 *' });
     await visit('/ui/jobs/january', async (page) => {
       await page.getByRole('button', { name: 'Skip next run' }).click();

@@ -109,7 +109,7 @@ function creationMs(job: JobRecord, records: readonly JobChange[]): number {
   return oldest === undefined ? job.effectiveFromMs : Math.min(oldest.formerFromMs, oldest.by.atMs - 1);
 }
 
-/** Finds what the requests in the audit log have changed. They must be passed in their order, latest first. */
+/** Finds the change of a job that each entry of the audit log stands for. Pass the entries latest first. */
 export class RequestChanges {
   readonly #state: StateReads;
   /** Requests can have the same user and time, but each change belongs to only one of them. */

@@ -81,8 +81,8 @@ interface NotifierOptions {
 interface Step {
   readonly nowMs: WallMs;
   /**
-   * The ID of the problem to which the event belongs. People then hear of it from the record of the problem, and only
-   * programs are notified of the event itself.
+   * The ID of the problem to which the event belongs, if any. In that case, people get a message about the problem
+   * instead, and only programs are notified of the event itself.
    */
   readonly problem: string | undefined;
   readonly out: Effect[];

@@ -248,8 +248,8 @@ export const progressFields = {
   /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */
   skipsNext: flag,
   /**
-   * The intervals of `@every` are counted from this time (guarantee P8): when the schedule was last changed or, with
-   * `after the last run`, when that run ended.
+   * The time from which the intervals of `@every` are counted (guarantee P8). Normally, this is when the schedule was
+   * last changed. For a schedule with `after the last run`, it is when the last run ended.
    */
   anchorMs: amount<WallMs>(),
 };

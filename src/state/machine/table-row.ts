@@ -113,7 +113,7 @@ export const hasValidChecksum = (bytes: Uint8Array): boolean =>
 
 export const encodeFields = (fields: readonly Plain[]): Uint8Array => encodeStored([VERSION, ...fields]);
 
-/** Like `encodeFields`, if the first field is already encoded. */
+/** Encodes a record from the bytes of its first field, which is already encoded, and the values of the others. */
 export function encodeFieldsAfter(first: Uint8Array, others: readonly Plain[]): Uint8Array {
   const bytes = encodeFields([null, ...others]);
   const cursor = new PlainCursor(bytes);
