@@ -1,5 +1,4 @@
 import type { JobName } from '../../src/common/units.ts';
-import { release07Level } from '../../src/state/machine/command-levels.ts';
 import { joinEntries } from '../../src/state/machine/log-entries.ts';
 import type { Proposal } from './proposals.ts';
 
@@ -38,5 +37,5 @@ export const joinProposals = (first: Proposal, others: readonly Proposal[], sequ
   ...first,
   sequence,
   entry: joinEntries([first, ...others].map(({ entry }) => entry)),
-  level: Math.max(release07Level, first.level ?? 0, ...others.map(({ level = 0 }) => level)),
+  level: Math.max(first.level ?? 0, ...others.map(({ level = 0 }) => level)),
 });

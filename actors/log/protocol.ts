@@ -213,8 +213,10 @@ export interface LeadershipEvent {
 export type SnapshotQuestion =
   | ({
       readonly type: 'openSnapshot';
-      /** The format of the state that the receiver reads. Undefined for servers of release 0.6. */
+      /** A format of the state that the receiver reads. Servers of release 0.7 only respond if it is exactly theirs. */
       readonly format?: number;
+      /** If it is set, the receiver reads all formats up to this one. */
+      readonly newestFormat?: number;
       /** Set by a server that replaces its converted state. Only one of them may do so at a time. */
       readonly needsTurn?: boolean;
       /** Set if the snapshot is stored for all servers, so that none of them may run the previous release. */

@@ -1,6 +1,6 @@
 import { type MonoMs, monoMs, nodeName } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
-import { commandLevel, release07Level } from '../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
@@ -37,7 +37,7 @@ export class RuleAdoption {
     const adopted = this.#reader.single('ruleLevel') ?? 0;
     this.#isDone = adopted >= commandLevel;
     if (adopted >= level || (level === this.#requested && atMs < this.#repeatAtMs)) return null;
-    if (level >= release07Level && this.#reader.hasUnknownRules() && !this.#isStateShared(atMs)) return null;
+    if (this.#reader.hasUnknownRules() && !this.#isStateShared(atMs)) return null;
     this.#requested = level;
     this.#repeatAtMs = monoMs(atMs + scheduleLimits.dueRetryMs);
     return { type: 'adoptRules', level };

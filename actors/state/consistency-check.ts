@@ -9,12 +9,12 @@ import {
   digestDecisions,
   hashText,
   RecordSum,
-  STATE_HASH_FORMAT,
   type StateHash,
   type StateMark,
   sameHash,
   stateCheck,
 } from '../../src/state/machine/state-hash.ts';
+import { STATE_FORMAT } from '../../src/state/machine/state-meta.ts';
 import type { RecordWrite } from '../../src/state/machine/state-writes.ts';
 import type { Store, StoreWrite } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
@@ -131,7 +131,7 @@ export class ConsistencyCheck {
     const { index = 0, hash = { first: 0, second: 0 }, decisions = null } = this.#marks.at(-1) ?? {};
     const check = {
       type: 'checkState',
-      format: STATE_HASH_FORMAT,
+      format: STATE_FORMAT,
       markedIndex: index,
       ...hash,
       origin: this.origin,
@@ -141,7 +141,7 @@ export class ConsistencyCheck {
 
   /** Whether the check names another state than this one as the state that counts. */
   isOfOtherState({ format, origin }: CheckState): boolean {
-    return format === STATE_HASH_FORMAT && origin !== this.origin;
+    return format === STATE_FORMAT && origin !== this.origin;
   }
 
   /**
@@ -149,7 +149,7 @@ export class ConsistencyCheck {
    * entry that the check refers to.
    */
   describeDifference(check: CheckState): string | null {
-    if (check.format !== STATE_HASH_FORMAT) return null;
+    if (check.format !== STATE_FORMAT) return null;
     const mark = this.#marks.find(({ index }) => index === check.markedIndex);
     if (mark === undefined) return null;
     if (this.isOfOtherState(check)) {
@@ -186,7 +186,7 @@ export class ConsistencyCheck {
     this.#staged = { change, scanned, marks: marks.slice(-limits.stateMarks) };
     if (next === null) return [];
     const record = {
-      format: STATE_HASH_FORMAT,
+      format: STATE_FORMAT,
       hash: next.hash,
       marks: this.#staged.marks,
       decisions: this.#decisions,

@@ -46,7 +46,8 @@ export class StateConversion {
     this.#verification = findPreviousDamage(store);
     const reader = new StateReader(store);
     this.#jobs = reader.jobCount();
-    this.#converted = reader.jobNamesAfter('', this.#jobs).length;
+    const last = reader.single('convertedJob');
+    this.#converted = last === undefined ? 0 : this.#jobs - reader.jobNamesAfter(last, this.#jobs).length;
     context.log.info('converting the data of an earlier release', { jobs: this.#jobs, converted: this.#converted });
     context.arm(StateConversion.timer, this.#beganMs);
   }

@@ -3,10 +3,10 @@ import { type LogIndex, logIndex, type MonoMs, monoMs, term } from '../../src/co
 import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type AskOutcome, type Context, localRef, type Ref, type ReplyToken } from '../../src/runtime/types.ts';
 import { convertNext } from '../../src/state/conversion/convert-state.ts';
-import { release07Level } from '../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import { needsConversion } from '../../src/state/machine/keys.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
-import { STATE_HASH_FORMAT } from '../../src/state/machine/state-hash.ts';
+import { PREVIOUS_STATE_FORMAT, STATE_FORMAT } from '../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { decodePart, encodePart, recordsAfter, SnapshotDamaged, type SnapshotRecord } from '../../src/store/parts.ts';
 import {
@@ -181,7 +181,7 @@ export class SnapshotReceiver {
     this.#isBusy = true;
     this.#context.ask<SnapshotQuestion, SnapshotOpening>(
       from,
-      { type: 'openSnapshot', format: STATE_HASH_FORMAT },
+      { type: 'openSnapshot', format: PREVIOUS_STATE_FORMAT, newestFormat: STATE_FORMAT },
       ASK_MS,
       (outcome) => {
         const isNews =
@@ -204,7 +204,7 @@ export class SnapshotReceiver {
     if (this.#isBusy || this.isWhole) return;
     [this.#isBusy, this.#isSharing] = [true, true];
     this.#ports.holdAt(this.#ports.appliedIndex());
-    const question = { type: 'openSnapshot', format: STATE_HASH_FORMAT, needsTurn: true } as const;
+    const question = { type: 'openSnapshot', format: STATE_FORMAT, needsTurn: true } as const;
     this.#context.ask<SnapshotQuestion, SnapshotOpening>(leader, question, TURN_ASK_MS, (outcome) => {
       if (
         !this.#isSharing ||
@@ -430,13 +430,13 @@ export class SnapshotSender {
     const tell = ({ id, place }: OpenSnapshot): void => answer({ type: 'opened', id, ...place });
     const { node } = token.to;
     if (question.needsTurn === true && node === this.#turn) this.close();
-    if (question.format === undefined) this.#warnAbout(node);
+    const format = question.newestFormat ?? question.format ?? 0;
+    if (format < STATE_FORMAT) this.#warnAbout(node);
     if (
       appliedIndex === null ||
-      question.format !== STATE_HASH_FORMAT ||
+      format < STATE_FORMAT ||
       (question.needsTurn === true && this.#open !== null) ||
-      (question.isForAll === true &&
-        (new StateReader(this.#store).single('ruleLevel') ?? release07Level) < release07Level)
+      (question.isForAll === true && (new StateReader(this.#store).single('ruleLevel') ?? commandLevel) < commandLevel)
     ) {
       answer({ type: 'unavailable' });
       return;

@@ -275,7 +275,7 @@ export const messageRows: readonly MessageRow[] = [
   toState(
     7,
     'openSnapshot',
-    { format: optional(count()), needsTurn: optional(flag), isForAll: optional(flag) },
+    { format: optional(count()), needsTurn: optional(flag), isForAll: optional(flag), newestFormat: optional(count()) },
     { reply: snapshotOpening, ...bulk },
   ),
   toState(8, 'readSnapshot', { id: text(), after: bytes }, { reply: snapshotPart, ...bulk }),

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Prng } from '../../bench/support/prng.ts';
-import { oldestLevel, release07Level } from '../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { backupBytes } from '../support/state/backups.ts';
 import { StateHarness } from '../support/state/state-harness.ts';
@@ -21,7 +21,7 @@ vi.mock('../../src/state/machine/command-levels.ts', async (load) => {
 });
 vi.setConfig({ testTimeout: 3_600_000 });
 
-/** The program of release 0.6, which `npm run upgrade` has built. */
+/** The program of the previous release, which `npm run upgrade` has built. */
 const program = process.env.UPGRADE_FROM ?? '';
 const first = Number(process.env.SIM_SEED ?? 1);
 const count = Number(process.env.SIM_SEEDS ?? 3);
@@ -69,23 +69,25 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
       }
     });
 
-  it.each(seeds)('release 0.6 reads all jobs and executions of a backup in its format (seed %i)', async (seed) => {
-    const { FrameParser, decodeFrame } = await loadPreviousRelease(program);
-    const read = (bytes: Uint8Array) => [...new FrameParser().push(bytes)].map(decodeFrame);
-    for (let at = 0; at < 10; at += 1) {
-      const replica = new Replica();
-      for (const entry of randomLog(seed * 10 + at, release07Level, RANDOM_ENTRIES)) replica.apply(entry);
-      const state = new StateHarness(replica.store);
-      const names = state.reader.jobNamesAfter('', Number.MAX_SAFE_INTEGER);
-      const records = read(backupBytes(state, true));
-      expect(records.flatMap((one) => (one.type === 'job' ? one.job.name : [])).sort()).toEqual(names.toSorted());
-      const executions = names.flatMap((name) => state.executions(name));
-      expect(records.filter(({ type }) => type === 'execution')).toHaveLength(executions.length);
-      if (executions.length > 0) expect(() => read(backupBytes(state))).toThrow(/created by a newer version/);
-    }
-  });
+  it.each(seeds)(
+    'the previous release reads all jobs and executions of a backup in its format (seed %i)',
+    async (seed) => {
+      const { FrameParser, decodeFrame } = await loadPreviousRelease(program);
+      const read = (bytes: Uint8Array) => [...new FrameParser().push(bytes)].map(decodeFrame);
+      for (let at = 0; at < 10; at += 1) {
+        const replica = new Replica();
+        for (const entry of randomLog(seed * 10 + at, oldestLevel + 1, RANDOM_ENTRIES)) replica.apply(entry);
+        const state = new StateHarness(replica.store);
+        const names = state.reader.jobNamesAfter('', Number.MAX_SAFE_INTEGER);
+        const records = read(backupBytes(state, true));
+        expect(records.flatMap((one) => (one.type === 'job' ? one.job.name : [])).sort()).toEqual(names.toSorted());
+        const executions = names.flatMap((name) => state.executions(name));
+        expect(records.filter(({ type }) => type === 'execution')).toHaveLength(executions.length);
+      }
+    },
+  );
 
-  it.runIf(process.env.RECORD_DECISIONS !== undefined)('records the decisions of release 0.6', async () => {
+  it.runIf(process.env.RECORD_DECISIONS !== undefined)('records the decisions of the previous release', async () => {
     const release = await loadPreviousRelease(program);
     const logs = recordedSeeds.map((seed) => randomLog(seed, oldestLevel, RANDOM_ENTRIES));
     saveRecordings(logs.map((entries) => record(release, entries, [36, 120, 190])));

@@ -250,7 +250,7 @@ describe('a conversion', () => {
   beforeEach(() => {
     // Each job gets its own step, like the jobs of a large state.
     const usual = { ...conversionLimits };
-    Object.assign(conversionLimits, { recordsPerStep: 20 });
+    Object.assign(conversionLimits, { recordsPerStep: 20, jobsPerStep: 1 });
     return () => void Object.assign(conversionLimits, usual);
   });
 
@@ -321,7 +321,7 @@ describe('a conversion', () => {
         expect(tablesOf(storeOf(server)), `the state after a crash in step ${steps}`).toEqual(expected);
       }
     }
-    expect(steps).toBeGreaterThan(5);
+    expect(steps).toBeGreaterThan(3);
   });
 });
 

@@ -18,7 +18,7 @@ import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel, release07Level } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import type { FinishItem, MissedItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
@@ -402,8 +402,7 @@ export class DispatcherCore {
       return start?.node === node ? changedProgress(this.#stored, start, progress) : [];
     });
     // The outcome is ignored, because nodes repeat the progress of their executions with each renewal of their lease.
-    if (items.length > 0 && this.#level >= release07Level)
-      this.#proposals.propose({ type: 'noteProgress', items }, out);
+    if (items.length > 0) this.#proposals.propose({ type: 'noteProgress', items }, out);
   }
 
   startAcknowledged(id: ExecutionId, startedAtNs: WallNs): void {

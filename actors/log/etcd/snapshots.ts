@@ -1,6 +1,6 @@
 import { type LogIndex, logIndex, type MonoMs, monoMs, type Term } from '../../../src/common/units.ts';
 import { type Context, localRef, type ReplyToken } from '../../../src/runtime/types.ts';
-import { STATE_HASH_FORMAT } from '../../../src/state/machine/state-hash.ts';
+import { STATE_FORMAT } from '../../../src/state/machine/state-meta.ts';
 import { decodePart } from '../../../src/store/parts.ts';
 import type { StateCommand } from '../../state/protocol.ts';
 import type { LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../protocol.ts';
@@ -164,7 +164,7 @@ export class SnapshotKeeper {
     const state = localRef<StateCommand>('state');
     this.#context.ask<StateCommand, SnapshotOpening>(
       state,
-      { type: 'openSnapshot', format: STATE_HASH_FORMAT, isForAll: true },
+      { type: 'openSnapshot', format: STATE_FORMAT, isForAll: true },
       ASK_MS,
       (outcome) => {
         if (!outcome.ok || outcome.reply.type !== 'opened') {

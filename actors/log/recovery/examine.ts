@@ -12,7 +12,8 @@ import {
   tableRange,
 } from '../../../src/state/machine/keys.ts';
 import { decodeEntry, type Entry, splitEntry } from '../../../src/state/machine/log-entries.ts';
-import { hashText, RecordSum, STATE_HASH_FORMAT, sameHash, stateCheck } from '../../../src/state/machine/state-hash.ts';
+import { hashText, RecordSum, sameHash, stateCheck } from '../../../src/state/machine/state-hash.ts';
+import { STATE_FORMAT } from '../../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Store } from '../../../src/store/port.ts';
 import { readLog } from '../log-store.ts';
@@ -193,7 +194,7 @@ function stateDifference(state: Store): string | null {
   if (needsConversion(state)) return runToCompletion(findPreviousDamage(state));
   const bytes = state.get(singleKey('check'));
   const kept = bytes === undefined ? null : stateCheck.decode(bytes);
-  if (kept === null || kept.format !== STATE_HASH_FORMAT) return null;
+  if (kept === null || kept.format !== STATE_FORMAT) return null;
   const sum = new RecordSum();
   for (const range of hashedRanges) {
     state.range(range, (key, value) => {

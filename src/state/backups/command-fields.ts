@@ -18,7 +18,7 @@ import { type PreviousExecution, previousNote } from '../conversion/previous-rec
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release07Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { secretRecord } from '../secrets/records.ts';
@@ -69,19 +69,4 @@ export const importFields = record({
 });
 export type Import = Static<typeof importFields>;
 
-export function importLevel(item: ImportItem): number {
-  switch (item.type) {
-    case 'job':
-      return (item.plannedRuns ?? item.dueInPauses ?? item.failuresInRow ?? item.skipsNext) === undefined
-        ? jobLevel(item.job)
-        : release07Level;
-    case 'run':
-      return release07Level;
-    case 'settings':
-      return (item.pauses ?? item.cordons ?? item.acknowledgements ?? item.formerNames) === undefined
-        ? oldestLevel
-        : release07Level;
-    default:
-      return oldestLevel;
-  }
-}
+export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);

@@ -2,11 +2,11 @@ import { assert } from '../../common/assert.ts';
 import { type Stamp, wallMs, wallMsOf, wallNs } from '../../common/units.ts';
 import { runOfAbsence } from '../runs/absences.ts';
 import type { OutcomeKind } from '../runs/history/history-records.ts';
-import { guessRepetitions, recountAsBefore } from '../runs/previous-rules.ts';
 import { leavesOutNodes } from '../runs/reasons.ts';
 import { type ExecutionRecord, newRun, noteOf, type Run } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { endStateOf, lastAttempts, withResult, withStop } from '../runs/run-results.ts';
+import { guessRepetitions, recountNodes } from './previous-attempts.ts';
 import { reasonOfText, storedTextOf } from './previous-reasons.ts';
 import type { PreviousExecution, PreviousNote, PreviousOpenRun } from './previous-records.ts';
 
@@ -62,7 +62,7 @@ export function addConvertedAttempt(runs: RunLedger, run: Run, { nodeCounts, ...
 }
 
 function endedRun(run: Run, attempts: readonly ExecutionRecord[], known: OutcomeKind | undefined): Run {
-  const counted = recountAsBefore(run, attempts);
+  const counted = recountNodes(run, attempts);
   const { succeeded, failed } = counted;
   const isMixed = known === 'partially_failed' && run.cause === 'schedule';
   const endedAtMs = attempts.reduce((latest, { finishedAtNs }) => Math.max(latest, wallMsOf(finishedAtNs)), 0);
@@ -72,7 +72,6 @@ function endedRun(run: Run, attempts: readonly ExecutionRecord[], known: Outcome
   );
 }
 
-/** Keeps the counters, because servers of the previous release decide by them. */
 function unfinishedRun(run: Run, attempts: readonly ExecutionRecord[]): Run {
   const ended = lastAttempts(attempts).filter(({ outcome }) => outcome !== 'running');
   const lost = Math.min(run.failed, ended.filter((one) => endStateOf(one) === 'lost').length);

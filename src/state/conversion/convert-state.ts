@@ -14,10 +14,10 @@ import {
 import { pooledText } from '../../encoding/msgpack.ts';
 import type { Store, StoreWrite } from '../../store/port.ts';
 import type { JobDefinition } from '../jobs/records.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
 import { keyText, singleKey } from '../machine/keys.ts';
 import { Overlay } from '../machine/overlay.ts';
 import type { StateMeta } from '../machine/state-meta.ts';
+import { STATE_FORMAT } from '../machine/state-meta.ts';
 import { StateReader } from '../machine/state-reader.ts';
 import { stateWrites } from '../machine/state-writes.ts';
 import { SINGLES_CODE, tables } from '../machine/tables.ts';
@@ -32,13 +32,13 @@ import { findRange, isDueOutcome, removeResult, replacesResult } from '../runs/h
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { isFirstAttempt } from '../runs/launch-rules.ts';
 import { recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
-import { mayRepeat } from '../runs/previous-rules.ts';
 import { because, type Reason } from '../runs/reasons.ts';
 import { type ExecutionRecord, newRun, type PlannedRun, type Run, workKey } from '../runs/records.ts';
 import { RunLedger } from '../runs/run-ledger.ts';
 import { lastAttempts, withResult } from '../runs/run-results.ts';
 import { isRepetition } from '../runs/runs.ts';
 import { convertNote, storeConvertedRun } from './convert-runs.ts';
+import { mayRepeat } from './previous-attempts.ts';
 import { reasonOfText } from './previous-reasons.ts';
 import {
   type PreviousBackfill,
@@ -50,6 +50,7 @@ import {
 export const limits = {
   /** Approximate number of records that one step converts or deletes, which takes some tens of milliseconds. */
   recordsPerStep: 4_000,
+  jobsPerStep: 200,
 } as const;
 
 /** One transaction of a conversion. */
@@ -68,16 +69,19 @@ const currentCodes: ReadonlySet<number> = new Set([SINGLES_CODE, ...Object.value
  */
 export function convertNext(store: Store, origin: number): ConversionStep {
   const step = new Step(store);
+  return step.hasOldTables ? convertTables(step, origin) : step.completeJobs(origin);
+}
+
+/** Replaces the tables of releases before 0.7. Their jobs are only counted when they are completed. */
+function convertTables(step: Step, origin: number): ConversionStep {
   const { job, openRun, outcomes } = previousTables;
-  let jobs = 0;
   // Deleted jobs can still have running executions and outcomes.
   const table = [job, openRun, outcomes].find((each) => step.nextJob(each, '') !== undefined);
-  if (table === undefined) return { writes: step.convertOthers() ?? step.deleteOldTables() ?? step.end(origin), jobs };
-  for (let name = step.nextJob(table, ''); name !== undefined && !step.isFull; name = step.nextJob(table, name)) {
+  if (table === undefined)
+    return { writes: step.convertOthers() ?? step.deleteOldTables() ?? step.endTables(origin), jobs: 0 };
+  for (let name = step.nextJob(table, ''); name !== undefined && !step.isFull; name = step.nextJob(table, name))
     step.convertJob(name);
-    if (table === job) jobs += 1;
-  }
-  return { writes: step.drain(), jobs };
+  return { writes: step.drain(), jobs: 0 };
 }
 
 /** Visits all jobs, whether they have been converted or not. */
@@ -103,6 +107,10 @@ class Step {
     this.#runs = new RunLedger(this.#overlay, new StatsLedger(this.#overlay));
     this.#problems = new ProblemLedger(this.#overlay);
     this.#meta = this.#reader.meta();
+  }
+
+  get hasOldTables(): boolean {
+    return this.#meta.origin === null;
   }
 
   get isFull(): boolean {
@@ -146,7 +154,6 @@ class Step {
     if (job !== undefined) {
       this.#overlay.table('jobs').put(name, job);
       this.#overlay.table('progress').put(name, job);
-      this.#identify(name);
     }
     const records = this.#values(previousTables.outcomes, name).toSorted((a, b) => a.ordinal - b.ordinal);
     const history = records.flatMap(({ ranges }) => ranges);
@@ -175,13 +182,19 @@ class Step {
         .put(name, minutes.map((stats) => ({ ...stats, skipped: 0, missed: 0 })).reduce(withMinute, []));
   }
 
-  /**
-   * Releases before 0.5 don't store the permanent IDs of jobs. In a state of the previous release, only the log may use
-   * up stamps, because servers of that release apply it too.
-   */
+  /** Adds what this release stores for the next jobs. After the last one, marks the state as converted. */
+  completeJobs(origin: number): ConversionStep {
+    const names = this.#reader.jobNamesAfter(this.#reader.single('convertedJob') ?? '', limits.jobsPerStep);
+    for (const name of names) this.#identify(name);
+    this.#overlay.setSingle('convertedJob', names.at(-1) ?? '');
+    if (names.length === 0) this.#meta = { ...this.#meta, origin, format: STATE_FORMAT };
+    return { writes: this.drain(), jobs: names.length };
+  }
+
+  /** Releases before 0.5 don't store the permanent IDs of jobs. */
   #identify(name: JobName): void {
     const ids = this.#overlay.table('jobIds');
-    if (ids.get(name) !== undefined || (this.#reader.single('ruleLevel') ?? 0) >= oldestLevel) return;
+    if (ids.get(name) !== undefined) return;
     this.#meta = { ...this.#meta, lastStamp: stamp(this.#meta.lastStamp + 1n) };
     ids.put(name, idOfStamp(this.#meta.lastStamp));
   }
@@ -308,8 +321,7 @@ class Step {
     return deletions.length === 0 ? null : this.drain();
   }
 
-  /** Marks the state as converted. */
-  end(origin: number): readonly StoreWrite[] {
+  endTables(origin: number): readonly StoreWrite[] {
     this.#meta = { ...this.#meta, origin };
     this.#deletions.push({ key: pooledText(SINGLES_CODE, 'pastResults').slice(), value: null });
     return this.drain();

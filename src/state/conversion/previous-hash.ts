@@ -1,12 +1,13 @@
 import type { TimeSliced } from '../../common/time-slices.ts';
 import type { StoreReads } from '../../store/port.ts';
 import { hashedRanges, isHashedKey, singleKey } from '../machine/keys.ts';
-import { hashText, RecordSum, sameHash } from '../machine/state-hash.ts';
+import { hashText, RecordSum, sameHash, stateCheck } from '../machine/state-hash.ts';
+import { PREVIOUS_STATE_FORMAT } from '../machine/state-meta.ts';
 import { openFields } from '../machine/table-row.ts';
 import { SINGLES_CODE } from '../machine/tables.ts';
 
-/** The format of the hash in releases 0.2 to 0.6. */
-const PREVIOUS_FORMAT = 2;
+/** The formats of the hash in releases 0.2 to 0.6, and in release 0.7. */
+const previousFormats = [2, PREVIOUS_STATE_FORMAT];
 
 /** The hashed tables of these releases that no longer exist. */
 const formerHashedCodes = [2, 5, 6, 7, 11, 20, 51, 52, 55, 82];
@@ -21,8 +22,10 @@ const RECORDS_PER_SLICE = 20_000;
 export function* findPreviousDamage(store: StoreReads): TimeSliced<string | null> {
   const stored = store.get(singleKey('check'));
   const reader = stored && openFields(stored, 'check');
-  if (reader === undefined || reader.number() !== PREVIOUS_FORMAT) return null;
-  const expected = { first: reader.number(), second: reader.number() };
+  if (reader === undefined || stored === undefined) return null;
+  const format = reader.number();
+  if (!previousFormats.includes(format)) return null;
+  const expected = format === 2 ? { first: reader.number(), second: reader.number() } : stateCheck.decode(stored).hash;
   const sum = new RecordSum();
   const former = formerHashedCodes.map((code) => ({ from: Uint8Array.of(code), to: Uint8Array.of(code + 1) }));
   for (const range of [...hashedRanges, ...former]) {

@@ -55,7 +55,7 @@ const openRun = record({
   cause: oneOf(...causes),
   pending: count(),
   succeeded: count(),
-  /** Negative after some late successes. See `countLateSuccessAsBefore`. */
+  /** Negative after some late successes. */
   failed: amount(),
   input: later(runInput),
   origins: later(listOf(runRef)),

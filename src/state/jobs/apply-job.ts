@@ -15,7 +15,6 @@ import {
 import { intervalAfterEndSeconds, openAnchorMs } from '../../schedule/after-end.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
@@ -24,7 +23,6 @@ import { retainParentEnds } from '../runs/chains/apply-after.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
 import { isExclusive, placementOf } from '../runs/launch-rules.ts';
-import { guessRepetitions } from '../runs/previous-rules.ts';
 import type { ExecutionRecord, StopReason, UnplacedWork } from '../runs/records.ts';
 import { forgetRunKeys } from '../runs/run-keys.ts';
 import { lastAttempts } from '../runs/run-results.ts';
@@ -297,8 +295,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   for (const runStamp of new Set(executions.flatMap((one) => (one.outcome === 'lost' ? one.runStamp : [])))) {
     const run = ledger.runs.get({ job: name, runStamp });
     if (run === undefined) continue;
-    const attempts = ledger.runs.executionsOf(run);
-    keepLost(ledger, run, lastAttempts(ledger.hasRules(release07Level) ? attempts : guessRepetitions(attempts)));
+    keepLost(ledger, run, lastAttempts(ledger.runs.executionsOf(run)));
   }
   for (const execution of executions) {
     const isRunning = execution.outcome === 'running';

@@ -1,8 +1,7 @@
 import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
-import { afterEndWords } from '../../schedule/after-end.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release07Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
@@ -61,13 +60,7 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export function jobLevel({ schedule, executorConfig }: SubmittedJob): number {
-  if (executorConfig?.nothing_to_do_codes !== undefined) return release07Level;
-  // An older leader couldn't parse this schedule, so the job would never run.
-  return schedule.includes('@after ') || schedule.endsWith(afterEndWords) ? release07Level : oldestLevel;
-}
+export const jobLevel = (_: SubmittedJob): number => oldestLevel;
 
-export function bulkChangeItemLevel({ definition, move }: BulkChangeItem): number {
-  if (move !== undefined) return release07Level;
-  return definition === undefined ? oldestLevel : jobLevel(definition);
-}
+export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
+  definition === undefined ? oldestLevel : jobLevel(definition);

@@ -1,7 +1,6 @@
-import type { WallMs } from '../../common/units.ts';
-import { amount, later, oneOf, record, text } from '../../encoding/shapes.ts';
+import { later, oneOf, record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release07Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyBeginBulkChange, applyContinueBulkChange } from './apply-bulk-change.ts';
@@ -17,9 +16,6 @@ import {
 } from './command-fields.ts';
 import { releaseFormerName } from './former-names.ts';
 
-/** Release 0.6 uses the same number, and each ID takes a stamp. */
-const IDENTIFIED_PER_COMMAND = 1_501;
-
 export const jobCommands = {
   /** Creates or replaces a job. */
   setJob: command({
@@ -30,22 +26,6 @@ export const jobCommands = {
     jobs: ({ job }) => [job.name],
     audit: ({ job }) => ({ action: 'job_set', about: job.name }),
     apply: applySetJob,
-  }),
-  /** Only a leader of release 0.6 sends this command, after it has adopted the rules. See `Ledger.identifyJob`. */
-  identifyJobs: command({
-    code: 48,
-    fields: record({ after: text(), nowMs: amount<WallMs>() }),
-    purpose: 'end',
-    isRequested: false,
-    apply(ledger, { after, nowMs }) {
-      let visited = 0;
-      ledger.visitJobsAfter(after, ({ name }) => {
-        ledger.identifyJob(name, nowMs);
-        visited += 1;
-        return visited < IDENTIFIED_PER_COMMAND;
-      });
-      return DONE;
-    },
   }),
   deleteJob: command({
     code: 2,
@@ -75,7 +55,6 @@ export const jobCommands = {
   beginBulkChange: command({
     code: 35,
     fields: record({ change: bulkChange }),
-    level: ({ change }) => (change.edit?.moves === undefined ? oldestLevel : release07Level),
     purpose: 'change',
     audit: ({ change }) => ({
       action: change.undoes === '' ? bulkActions[change.action].audit : 'bulk_change_undone',

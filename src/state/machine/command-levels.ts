@@ -2,15 +2,15 @@
  * Each release that adds commands or fields to the log gets a higher command level. Servers announce their level. New
  * commands and fields are only used once all servers of the cluster support them.
  */
-export const commandLevel = 9;
+export const commandLevel = 10;
 
 /**
- * The command level of the previous release, 0.6. All servers of a running cluster support it, because older ones are
+ * The command level of the previous release, 0.7. All servers of a running cluster support it, because older ones are
  * refused (`oldestClusterRelease` in `src/common/version.ts`).
  */
-export const oldestLevel = 8;
+export const oldestLevel = 9;
 
-export const release07Level = 9;
+export const release08Level = 10;
 
 /**
  * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.

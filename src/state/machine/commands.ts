@@ -1,4 +1,5 @@
-import { count, later, record, type Static } from '../../encoding/shapes.ts';
+import type { WallMs } from '../../common/units.ts';
+import { amount, count, later, record, type Static, text } from '../../encoding/shapes.ts';
 import { accessCommands } from '../access/commands.ts';
 import type { Requester } from '../access/records.ts';
 import { backupCommands } from '../backups/commands.ts';
@@ -16,7 +17,6 @@ import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
 import { settingCommands } from '../settings/commands.ts';
 import { variableCommands } from '../variables/commands.ts';
-import { release07Level } from './command-levels.ts';
 import { DONE } from './command-results.ts';
 import { command } from './command-row.ts';
 
@@ -58,13 +58,19 @@ export const commands = {
     isRequested: false,
     apply(ledger, { level }) {
       ledger.adoptRules(level);
-      if (level >= release07Level) ledger.identifyRemainingJobs();
       return DONE;
     },
   }),
-  /** Earlier releases have converted their data with this command. Their logs can still contain it. */
+  /** Earlier releases have converted their data with these commands. Their logs can still contain them. */
   continueBackfill: command({ code: 46, fields: record({}), purpose: 'end', isRequested: false, apply: () => DONE }),
 
+  identifyJobs: command({
+    code: 48,
+    fields: record({ after: text(), nowMs: amount<WallMs>() }),
+    purpose: 'end',
+    isRequested: false,
+    apply: () => DONE,
+  }),
   ...jobCommands,
   ...runCommands,
   ...rerunCommands,

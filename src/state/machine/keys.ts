@@ -1,6 +1,7 @@
 import { type JobName, jobName } from '../../common/units.ts';
 import { pooledText } from '../../encoding/msgpack.ts';
 import type { StoreReads } from '../../store/port.ts';
+import { STATE_FORMAT } from './state-meta.ts';
 import { SINGLES_CODE, type Single, singles, type Table, tables } from './tables.ts';
 
 const hashedCodes: ReadonlySet<number> = new Set([
@@ -89,5 +90,5 @@ export function jobsWith(
 /** Whether an earlier release has written this store, and its conversion hasn't ended. */
 export function needsConversion(store: StoreReads): boolean {
   const counters = store.get(singleKey('counters'));
-  return counters !== undefined && singles.counters.decode(counters).origin === null;
+  return counters !== undefined && singles.counters.decode(counters).format !== STATE_FORMAT;
 }

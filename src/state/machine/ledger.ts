@@ -3,12 +3,10 @@ import type { StringMap } from '../../common/string-map.ts';
 import {
   idOfStamp,
   type JobName,
-  jobName,
   type Stamp,
   stamp,
   type WallMs,
   type WallNs,
-  wallMs,
   wallNs,
   wallNsOf,
 } from '../../common/units.ts';
@@ -30,7 +28,7 @@ import { RunLedger } from '../runs/run-ledger.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { findVariables, withGivenVariables, withVariables } from '../variables/variables.ts';
-import { hasNoRules, hasUnknownRules, release07Level } from './command-levels.ts';
+import { hasUnknownRules } from './command-levels.ts';
 import type { CommandResult } from './command-results.ts';
 import { stateMachineLimits } from './limits.ts';
 import {
@@ -101,7 +99,7 @@ function nextMeta(
   before: StateMeta,
   jobs: readonly RecordChange<Progress>[],
   lastStamp: Stamp,
-): Omit<StateMeta, 'untagged' | 'rollback' | 'followers' | 'timezone' | 'origin'> {
+): Omit<StateMeta, 'untagged' | 'rollback' | 'followers' | 'timezone' | 'origin' | 'format'> {
   // Most commands change neither the number of jobs nor their statuses.
   if (jobs.every(({ read, after }) => read?.status === after?.status))
     return { lastStamp, jobCount: before.jobCount, statusCounts: before.statusCounts };
@@ -168,7 +166,7 @@ export class Ledger {
     this.pools = new PoolLedger(overlay);
     this.calendars = new CalendarLedger(overlay);
     this.reruns = new RerunLedger(overlay);
-    this.secrets = new SecretLedger(overlay, () => this.hasRules(release07Level));
+    this.secrets = new SecretLedger(overlay);
     this.pauses = new PauseLedger(overlay);
     this.access = new AccessLedger(overlay);
     this.changes = new JobChangeLedger(overlay);
@@ -272,22 +270,10 @@ export class Ledger {
     return names;
   }
 
-  /**
-   * Gives a job its permanent ID, unless it has one. `former` is its ID if it was deleted and is restored now. A job
-   * that release 0.6 has accepted before the cluster had rules only gets its ID from the command `identifyJobs`.
-   */
+  /** Gives a job its permanent ID, unless it has one. `former` is its ID if it was deleted and is restored now. */
   identifyJob(name: JobName, nowMs: WallMs, former?: string): void {
     const ids = this.overlay.table('jobIds');
-    if (hasNoRules(this.#meta.origin, this.#ruleLevel) || ids.get(name) !== undefined) return;
-    ids.put(name, former ?? idOfStamp(this.allotStamp(wallNsOf(nowMs))));
-  }
-
-  /** Completes the work of `identifyJobs`, if the leaders of release 0.6 haven't. */
-  identifyRemainingJobs(): void {
-    this.#progress.visit('', (name) => {
-      this.identifyJob(jobName(name), wallMs(0));
-      return true;
-    });
+    if (ids.get(name) === undefined) ids.put(name, former ?? idOfStamp(this.allotStamp(wallNsOf(nowMs))));
   }
 
   /** Returns the current name of a job that was renamed, and otherwise the name itself. */
@@ -404,6 +390,7 @@ export class Ledger {
       rollback: this.rollback,
       followers: this.#followers,
       origin: this.#meta.origin,
+      format: this.#meta.format,
     };
     return { tables, singles: { ...singles, counters: this.#meta } };
   }

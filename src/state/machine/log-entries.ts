@@ -9,7 +9,7 @@ import { type Command, commands } from './commands.ts';
 
 /** Version of the log entry format. It is the first field of every entry. */
 const FORMAT_VERSION = 1;
-/** The first field of an entry that consists of other entries. Servers need `release07Level` to read it. */
+/** The first field of an entry that consists of other entries. */
 const JOINED = 2;
 
 const typesByCode: ReadonlyMap<number, Command['type']> = new Map(

@@ -3,12 +3,6 @@ import { count, listOf, nullable, record } from '../../encoding/shapes.ts';
 import type { Change } from './changes.ts';
 import { fields, type RecordCodec } from './table-row.ts';
 
-/**
- * Increase this if a release encodes the same state differently. Hashes of different formats are not compared. A new
- * field that is omitted while it has its default value doesn't require this.
- */
-export const STATE_HASH_FORMAT = 3;
-
 /** The hash of all records in the state, as two independent unsigned 32-bit integers. */
 export interface StateHash {
   readonly first: number;

@@ -3,6 +3,15 @@ import { amount, later, long, oneOf, record, type Static, sortedMapOf } from '..
 import { rollback } from '../runs/records.ts';
 import { defaultTimezone, untaggedRules } from '../settings/records.ts';
 
+/**
+ * Increase this if a release encodes the same state differently. States of earlier formats are converted, and hashes of
+ * different formats are not compared. A new field that is omitted while it has its default value doesn't require this.
+ */
+export const STATE_FORMAT = 4;
+
+/** The format of the previous release. */
+export const PREVIOUS_STATE_FORMAT = 3;
+
 /** Counters and settings of the whole state. They are updated in the same transaction as the records. */
 export const stateMeta = record({
   /** The last stamp that was used. Stamps are unique across all jobs and only increase. */
@@ -26,9 +35,11 @@ export const stateMeta = record({
   timezone: later(defaultTimezone, null),
   /**
    * 0 for a state that results from the log alone. A conversion chooses a random number, because states that were
-   * converted at different entries differ. Null while the state has the format of an earlier release.
+   * converted at different entries differ. Null while the state has the format of a release before 0.7.
    */
   origin: later(amount(), null),
+  /** Null for the formats before 4. */
+  format: later(amount(), null),
 });
 export type StateMeta = Static<typeof stateMeta>;
 
@@ -47,4 +58,5 @@ export const EMPTY_META: StateMeta = {
   followers: 0,
   timezone: null,
   origin: 0,
+  format: STATE_FORMAT,
 };

@@ -1,5 +1,5 @@
 import type { LogIndex } from '../../common/units.ts';
-import { amount, count } from '../../encoding/shapes.ts';
+import { amount, count, text } from '../../encoding/shapes.ts';
 import { accessSingles, accessTables } from '../access/tables.ts';
 import { calendarTables } from '../calendars/tables.ts';
 import { crontabTables } from '../crontabs/tables.ts';
@@ -67,6 +67,8 @@ export const singles = {
   counters: single(fields(stateMeta), inBackups),
   /** The command level of the rules that are in force. See the command `adoptRules`. */
   ruleLevel: single(field(count()), clusterInternals),
+  /** Only during a conversion: the last job that it has completed. */
+  convertedJob: single(field(text()), clusterInternals),
   ...jobSingles,
   ...runSingles,
   ...accessSingles,

@@ -4,7 +4,6 @@ import { putAndNotify } from '../jobs/apply-job.ts';
 import { describeSelector } from '../jobs/job-selector.ts';
 import { type AuditedJobs, auditedJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -53,7 +52,6 @@ export const pauseCommands = {
     code: 89,
     fields: record({ name: job, isSkipped: flag }),
     purpose: 'change',
-    level: () => release07Level,
     audit: ({ name, isSkipped }) => ({ action: isSkipped ? 'next_run_skipped' : 'job_resumed', about: name }),
     apply(ledger, { name, isSkipped }, out) {
       const stored = ledger.job(name);

@@ -1,6 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyAcknowledge, jobsOfCause } from './acknowledgements.ts';
@@ -40,7 +39,6 @@ export const problemCommands = {
       jobs: listOf(jobFinding),
       expired: listOf(text()),
     }),
-    level: release07Level,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { nowMs, nodes, reports, jobs, expired }) {
@@ -54,7 +52,6 @@ export const problemCommands = {
   raiseAlarms: command({
     code: 91,
     fields: record({ alarms: listOf(record({ job: text<JobName>(), alarm: jobAlarm })) }),
-    level: release07Level,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { alarms }) {
@@ -66,7 +63,6 @@ export const problemCommands = {
   recordTold: command({
     code: 92,
     fields: record({ recipients: listOf(toldRecipient) }),
-    level: release07Level,
     purpose: 'end',
     isRequested: false,
     apply({ overlay }, { recipients }) {

@@ -1,7 +1,6 @@
 import { record } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release07Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyBackfill, applyStartRerun, applyStopBackfill, applyStopRerun } from './apply-rerun.ts';
@@ -37,7 +36,6 @@ export const rerunCommands = {
   startRerun: command({
     code: 37,
     fields: startRerunFields,
-    level: ({ steps }) => (steps.some(({ repeats }) => repeats !== undefined) ? release07Level : oldestLevel),
     purpose: 'change',
     audit: ({ steps }) => ({ action: 'rerun_started', about: jobsOfSteps(steps) }),
     apply: applyStartRerun,

@@ -9,7 +9,6 @@ import {
 } from '../../common/units.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
@@ -19,7 +18,7 @@ import { rerunLimits } from './limits.ts';
 import type { RerunCause, RerunRequest } from './records.ts';
 
 export interface PastRunSources {
-  readonly state: OutcomeReads & Pick<StateReads, 'runs' | 'single'>;
+  readonly state: OutcomeReads & Pick<StateReads, 'runs'>;
   readonly rules: Pick<JobRules, 'preview' | 'dueTimes'>;
   /** Called if the due times in a period can't be determined, because the schedule has changed since then. */
   readonly onUnknownTimes: (job: JobName, period: MissedPeriod) => void;
@@ -41,7 +40,7 @@ export interface PastRun {
   readonly scheduledAtMs: WallMs;
   readonly cause: RerunCause;
   readonly input: RunInput | undefined;
-  /** The run, if a user has requested it, and all servers can store this. */
+  /** The run, if a user has requested it. */
   readonly repeats: Stamp | undefined;
   /** Whether a user has requested the run, and its input is unknown, because retention has deleted it. */
   readonly isInputLost: boolean;
@@ -94,7 +93,6 @@ export function findPastRuns(sources: PastRunSources, job: PastJob, request: Rer
   const sorted = [...found.values()].sort((a, b) => a.atMs - b.atMs || Number((a.runStamp ?? 0n) - (b.runStamp ?? 0n)));
   const repeated = repeatedManually(sorted, runs);
   const lastSuccessMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
-  const namesRuns = (state.single('ruleLevel') ?? 0) >= release07Level;
   return sorted.map((one) => {
     const { atMs, result, runStamp, own } = one;
     const ends = own.flatMap(({ executions }) => executions).map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
@@ -110,7 +108,7 @@ export function findPastRuns(sources: PastRunSources, job: PastJob, request: Rer
       scheduledAtMs: atMs,
       cause: causeOfResult[result] ?? 'failed',
       input: inputOf(one),
-      repeats: namesRuns ? runStamp : undefined,
+      repeats: runStamp,
       isInputLost: runStamp !== undefined && own.length === 0,
       settled,
     };

@@ -8,8 +8,6 @@ import type { PlannedStep, Rerun, RerunRequest, RerunStep } from './records.ts';
 export const limits = {
   /** Number of finished reruns that are stored. */
   finishedReruns: 20,
-  /** The same for the reruns that release 0.6 creates for planned runs. */
-  finishedPlannedRuns: 100,
 } as const;
 
 /** Zero-padded, so that keys sort by number. */
@@ -138,9 +136,8 @@ export class RerunLedger {
       ...given,
       jobsPrefix: commonPrefix(steps.map(({ job }) => job)),
     };
-    const most = rerun.kind === 'plan' ? limits.finishedPlannedRuns : limits.finishedReruns;
     const ended = this.all(rerun.kind).filter(({ endedAtMs }) => endedAtMs !== null);
-    for (const old of ended.slice(0, Math.max(0, ended.length - most + 1))) this.#delete(old);
+    for (const old of ended.slice(0, Math.max(0, ended.length - limits.finishedReruns + 1))) this.#delete(old);
     for (const [at, planned] of steps.entries()) {
       const runStamp = begun[at] ?? null;
       const state = runStamp === null ? 'waiting' : 'running';

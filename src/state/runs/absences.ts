@@ -74,7 +74,7 @@ export function storeAbsence(ledger: Ledger, run: Run): void {
 export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], into?: Stamp): Stamp {
   const { job, toMs } = absence;
   const earlier = into === undefined ? undefined : ledger.runs.absence({ job, runStamp: into });
-  // Release 0.6 takes a new stamp even for a run that has one, and all servers must assign the same stamps.
+  // Release 0.7 takes a new stamp even for a run that has one, and all servers must assign the same stamps.
   const allotted = earlier?.runStamp ?? ledger.allotStamp(wallNsOf(toMs));
   const added = runOfAbsence(absence, earlier?.runStamp ?? absence.runStamp ?? allotted);
   if (earlier === undefined) storeAbsence(ledger, added);

@@ -12,7 +12,6 @@ import {
 import { applyDeleteJob, stopExecution } from '../jobs/apply-job.ts';
 import type { JobRecord, Progress } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
@@ -32,14 +31,6 @@ import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
 import { defaultInput, findRunObstacle, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import {
-  countLateSuccessAsBefore,
-  droppedRetryAsBefore,
-  isRepeatedAsBefore,
-  mayRepeat,
-  statusAsBefore,
-  stepAsBefore,
-} from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { Begun, ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
 import { isEarlier } from './run-ledger.ts';
@@ -68,8 +59,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
   const isAbandoned = open.failed === 0 && ledger.reruns.wasStopped(open);
   const run = endRun(ledger, isAbandoned ? withStop(open, 'request') : open, wallMsOf(atNs));
   const result = isRunResult(run.result) && !isAbandoned ? run.result : null;
-  const status =
-    result === null ? null : ledger.hasRules(release07Level) ? statusOfResult(result) : statusAsBefore(open);
+  const status = result === null ? null : statusOfResult(result);
   const isTrial = isTrialRun(run);
   const keepsStatus = status === null || isTrial;
   const job = ledger.changeProgress(stored, {
@@ -77,7 +67,7 @@ export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[
     status: keepsStatus ? stored.status : status,
     failuresInRow: failuresAfter(stored, result, isTrial),
   });
-  ledger.reruns.runEnded(ledger.hasRules(release07Level) ? run : stepAsBefore(open), job.openRuns === 0, atNs);
+  ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
   ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, job, wallMsOf(atNs), out);
   const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
@@ -190,9 +180,7 @@ function replaceOpen(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallN
     ledger.deleteWork(work);
     if (isFirstAttempt(work.reason)) recordDroppedWork(ledger, work, because('replaced'), nowNs, out);
     // Marks the previous attempt as replaced, to explain why it wasn't retried.
-    const before = ledger.hasRules(release07Level)
-      ? repeatedBy(ledger, work)
-      : ledger.runs.executionsOf(work).find((attempt) => mayRepeat(work, attempt));
+    const before = repeatedBy(ledger, work);
     if (before !== undefined) ledger.runs.putExecution({ ...before, stop: 'replaced' });
     ledger.runs.change(work, (run) => withStop(run, 'replaced'));
     dropUnplacedWork(ledger, work, nowNs, out);
@@ -217,7 +205,7 @@ export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallN
       late: null,
       stop: null,
     };
-    nodeEnded(ledger, run, ledger.hasRules(release07Level) ? last : droppedRetryAsBefore(last), out);
+    nodeEnded(ledger, run, last, out);
   }
   settleRun(ledger, work, atNs, out);
 }
@@ -323,7 +311,7 @@ function correctLostExecution(
   const before = ledger.runs.get(corrected);
   if (before === undefined || isRepeated(ledger, corrected)) return;
   if (before.result === null) {
-    ledger.runs.put(ledger.hasRules(release07Level) ? countLateSuccess(before) : countLateSuccessAsBefore(before));
+    ledger.runs.put(countLateSuccess(before));
     return;
   }
   const { result, runStamp } = endRun(ledger, countLateSuccess(before), before.endedAtMs);
@@ -351,7 +339,6 @@ function isRepeated(ledger: Ledger, lost: ExecutionRecord): boolean {
   const attempts = ledger.runs.executionsOf(lost);
   const waiting: UnplacedWork[] = [];
   ledger.visitWork(lost.job, (work) => work.runStamp !== lost.runStamp || waiting.push(work) > 0);
-  if (!ledger.hasRules(release07Level)) return isRepeatedAsBefore(lost, attempts, waiting);
   return [...attempts, ...waiting].some(({ repeats }) => repeats === executionId(lost.stamp, lost.node));
 }
 

@@ -14,7 +14,6 @@ import { putAndNotify } from '../jobs/apply-job.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
@@ -57,7 +56,6 @@ import {
   tooManyRuns,
 } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
-import { dueAsBefore } from './previous-rules.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, RunInput, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
@@ -219,7 +217,7 @@ function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: 
   const executionsKept = job.executionsKept + 1;
   const executionsRunning = job.executionsRunning + 1;
   const kept = { executionsKept, executionsRunning, retention };
-  const drops = hasSurplusExecutions(kept) || (ledger.hasRules(release07Level) && isTurnToDrop(job));
+  const drops = hasSurplusExecutions(kept) || isTurnToDrop(job);
   const dropped = drops ? dropSurplus(ledger, job.name, kept) : 0;
   ledger.changeProgress(job, { executionsKept: executionsKept - dropped, executionsRunning });
   const start = executionStart(job, record, ledger.pools.of(job));
@@ -318,7 +316,7 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   if (full !== null) return refused('limit_reached', reasonText(full));
   const { name, nowNs, targets, series } = command;
   const isRerun = series !== undefined;
-  const scheduledAtMs = dueAsBefore(ledger, job, nowNs) ?? wallMsOf(nowNs);
+  const scheduledAtMs = wallMsOf(nowNs);
   const planned: NewRun = {
     job: name,
     cause: 'manual',
@@ -375,7 +373,7 @@ export function checkRun(ledger: RunReads, name: JobName, given: RunInput | unde
   return { ok: true, job, input: isGiven ? { input: { ...given, params: resolved.values } } : {} };
 }
 
-/** The command `missed` contains the reason as a text, because servers of release 0.6 store that. */
+/** The command `missed` contains the reason as a text, as earlier releases have defined it. */
 const rolledBackText = reasonText(because('rolled_back'));
 
 /** Records due times that were missed, or skipped because of a pause (guarantee P1). */

@@ -1,13 +1,11 @@
 import { type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { findStepObstacle } from '../reruns/apply-rerun.ts';
 import { recordNotRepeated } from './absences.ts';
 import { runLimits } from './limits.ts';
 import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
-import { limitPlansAsBefore, listPlanAsBefore } from './previous-rules.ts';
 import { because } from './reasons.ts';
 import type { Begun, PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
@@ -31,8 +29,6 @@ export function applyPlanRun(ledger: Ledger, { run: given }: { readonly run: Pla
   if (!checked.ok) return checked.refusal;
   const known = findPlan(plans.reads, given.job, given.id);
   if (known !== undefined) return isSamePlan(known, given.input) ? DONE : refused('run_invalid', reusedKeyMessage);
-  const refusal = ledger.hasRules(release07Level) ? null : limitPlansAsBefore(ledger);
-  if (refusal !== null) return refusal;
   plans.add(recordOfPlan(given, ledger.overlay.table('jobIds').get(given.job) ?? ''));
   plans.removeExpired(wallMsOf(ledger.lastStampNs), EXPIRED_PER_PLAN);
   return DONE;
@@ -58,9 +54,8 @@ function findDue({ runs }: Ledger, ref: PlannedRunRef): PlannedRecord | undefine
 
 export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef): CommandResult {
   const { plans } = ledger.runs;
-  // The run may have been put off since the client read it. Release 0.6 only finds runs that are still planned.
-  const run =
-    findDue(ledger, ref) ?? (ledger.hasRules(release07Level) ? findPlan(plans.reads, ref.job, ref.id) : undefined);
+  // The run may have been put off since the client read it.
+  const run = findDue(ledger, ref) ?? findPlan(plans.reads, ref.job, ref.id);
   if (run === undefined) return refused('planned_run_not_found', '');
   if (run.reason?.code === 'cancelled') return DONE;
   if (run.result !== null || run.runStamp !== 0n) return refused('planned_run_started', '');
@@ -89,10 +84,9 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
   const { job, scheduledAtMs, plan, input = { params: {} }, startedBy = { how: 'plan', who: '' } } = run;
   const nowMs = wallMsOf(nowNs);
   const isCurrent = hasJob(plans.reads, run);
-  const hasRules = ledger.hasRules(release07Level);
   plans.take(run);
   // Thousands of runs can be planned for the same time. They must not be dropped because the queue of the job is full.
-  if (hasRules && isCurrent && (ledger.job(job)?.openRuns ?? 0) >= runLimits.queuedExecutionsPerJob) {
+  if (isCurrent && (ledger.job(job)?.openRuns ?? 0) >= runLimits.queuedExecutionsPerJob) {
     plans.add({ ...run, plan: { ...plan, startsAtMs: wallMs(nowMs + limits.postponedMs) } });
     return;
   }
@@ -102,7 +96,6 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
     isCurrent && obstacle === null
       ? startRequestedRun(ledger, request, nowNs, out)
       : { type: 'refused', reason: obstacle === null ? because('job_deleted') : because('refused', obstacle) };
-  if (!hasRules) listPlanAsBefore(ledger, run, begun, nowNs);
   if (begun.type !== 'refused') return;
   plans.addEnded(withoutStart(run, begun.reason, nowMs));
   if (isCurrent) recordNotRepeated(ledger, job, scheduledAtMs, begun.reason, nowNs, out);

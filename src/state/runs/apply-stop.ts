@@ -1,14 +1,12 @@
 import { executionId } from '../../common/units.ts';
 import { stopExecution, stopRequester } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting, waitingWorkOf } from '../pauses/pause-rules.ts';
 import { recordDroppedWork } from './absences.ts';
 import { dropUnplacedWork, settleRun } from './apply-finish.ts';
 import type { Stop, StopRun } from './command-fields.ts';
-import { mayRepeat } from './previous-rules.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
 import { withStop } from './run-results.ts';
@@ -62,10 +60,9 @@ export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, 
 /** Returns the waiting attempt that repeats this one. */
 function nextAttemptOf(ledger: Ledger, ended: ExecutionRecord): UnplacedWork | null {
   const id = executionId(ended.stamp, ended.node);
-  const hasRules = ledger.hasRules(release07Level);
   let next: UnplacedWork | null = null;
   ledger.visitWork(ended.job, (work) => {
-    if (hasRules ? work.repeats === id : mayRepeat(work, ended)) next = { ...work, repeats: id };
+    if (work.repeats === id) next = work;
     return next === null;
   });
   return next;

@@ -1,7 +1,6 @@
 import { type JobName, type Stamp, stamp, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { lateLaunches } from '../schedules/catchup.ts';
@@ -61,7 +60,7 @@ export function openUnplacedRun(ledger: Ledger, planned: NewRun, given: WaitCaus
   const runStamp = ledger.allotStamp(stampAtNs);
   const sinceMs = wallMsOf(nowNs);
   // The end of a parent frees a place in its pool. A child can only get it by its priority if it is in the queue by then.
-  const isQueued = cause === 'parent' && ledger.hasRules(release07Level) && awaitsPool(ledger, job);
+  const isQueued = cause === 'parent' && awaitsPool(ledger, job);
   const waitsFor = given ?? (isQueued ? 'pool' : null);
   const work: UnplacedWork = {
     stamp: runStamp,

@@ -2,7 +2,7 @@ import type { WallNs } from '../../common/units.ts';
 import { constant, later, listOf, long, record } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release07Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyFinish } from './apply-finish.ts';
@@ -75,7 +75,6 @@ export const runCommands = {
   noteProgress: command({
     code: 88,
     fields: progressFields,
-    level: release07Level,
     purpose: 'end',
     isRequested: false,
     apply: applyProgress,
@@ -122,7 +121,6 @@ export const runCommands = {
     code: 39,
     /** `hasKey`: whether the ID is the client's `Idempotency-Key`. */
     fields: record({ run: plannedRun, hasKey: later(constant(true)) }),
-    level: ({ hasKey }) => (hasKey === true ? release07Level : oldestLevel),
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
     apply: applyPlanRun,

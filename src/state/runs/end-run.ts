@@ -1,15 +1,13 @@
 import type { WallMs } from '../../common/units.ts';
-import { release07Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isPlanned } from './plan-ledger.ts';
-import { recountAsBefore } from './previous-rules.ts';
 import type { EndedRun, Run } from './records.ts';
 import { withResult } from './run-results.ts';
 
 /** Stores the result of a run, or corrects it after a late success. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
   const { runs } = ledger;
-  const run = withResult(ledger.hasRules(release07Level) ? open : recountAsBefore(open, runs.executionsOf(open)), atMs);
+  const run = withResult(open, atMs);
   if (open.result === null && isPlanned(run)) runs.plans.ended(run);
   runs.put(run);
   return run;

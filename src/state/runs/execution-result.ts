@@ -10,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { oldestLevel, release07Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
 export const measurements = record({
@@ -62,7 +62,7 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   droppedLines: oldestLevel,
   measured: oldestLevel,
   pod: oldestLevel,
-  hadNothingToDo: release07Level,
+  hadNothingToDo: oldestLevel,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

@@ -8,7 +8,6 @@ import { startByRules } from './apply-finish.ts';
 import { type CheckedRun, checkRun, type RunReads } from './apply-launch.ts';
 import { type NewRun, openUnplacedRun, startedByParents } from './begin-launch.ts';
 import { hasTooManyRuns, isExclusive } from './launch-rules.ts';
-import { dueAsBefore } from './previous-rules.ts';
 import { because } from './reasons.ts';
 import type { Begun, RerunRef, RunInput } from './records.ts';
 
@@ -35,7 +34,7 @@ export function startRequestedRun(
   const { job } = checked;
   if (waitsForOthers && isExclusive(job) && isBusy(ledger, job, nowNs)) return { type: 'blocked' };
   if (hasTooManyRuns(job)) return { type: 'refused', reason: because('too_many_runs') };
-  const times = { scheduledAtMs: dueAsBefore(ledger, job, nowNs) ?? scheduledAtMs, stampAtNs: nowNs, nowNs };
+  const times = { scheduledAtMs, stampAtNs: nowNs, nowNs };
   const planned: NewRun = { job: name, cause: 'manual', ...times, ...checked.input, ...request };
   const runStamp = openUnplacedRun(ledger, planned, null, out);
   return runStamp === null ? { type: 'blocked' } : { type: 'started', runStamp };

@@ -4,7 +4,7 @@ import { findPlaceholderNames } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { JobReferenceIndex, type Overlay, type OverlayTable } from '../machine/overlay.ts';
 import { secretKeysTag } from '../nodes/targets.ts';
-import { findUsedVariables, findVariables, variableKey } from '../variables/variables.ts';
+import { findUsedVariables, variableKey } from '../variables/variables.ts';
 import type { SecretRecord } from './records.ts';
 
 export const hasSecretKey = (tags: StringMap, id: string): boolean =>
@@ -26,11 +26,8 @@ export function findReferencedSecrets({ envSecrets, executor, executorConfig }: 
 export class SecretLedger {
   readonly #secrets: OverlayTable<SecretRecord>;
   readonly #users: JobReferenceIndex;
-  readonly #hasVariablesInSettings: () => boolean;
 
-  /** `hasVariablesInSettings`: false while servers of release 0.6, which only index those in parameters, may be running. */
-  constructor(overlay: Overlay, hasVariablesInSettings: () => boolean) {
-    this.#hasVariablesInSettings = hasVariablesInSettings;
+  constructor(overlay: Overlay) {
     this.#secrets = overlay.table('secrets');
     this.#users = new JobReferenceIndex(overlay, 'secretUsers');
   }
@@ -71,7 +68,6 @@ export class SecretLedger {
   }
 
   #findReferences(job: JobRecord): readonly string[] {
-    const variables = this.#hasVariablesInSettings() ? findUsedVariables(job) : findVariables(job);
-    return [...findReferencedSecrets(job), ...variables.map(variableKey)];
+    return [...findReferencedSecrets(job), ...findUsedVariables(job).map(variableKey)];
   }
 }

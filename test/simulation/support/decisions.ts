@@ -1,18 +1,9 @@
 import { expect } from 'vitest';
 import { convertNext } from '../../../src/state/conversion/convert-state.ts';
-import { storedTextOf } from '../../../src/state/conversion/previous-reasons.ts';
 import { needsConversion } from '../../../src/state/machine/keys.ts';
 import type { Reason } from '../../../src/state/runs/reasons.ts';
 import type { MemoryStore } from '../../support/fakes/memory-store.ts';
 import { type Applied, type Entries, Replica } from './replica.ts';
-
-/** The names that fields and commands have in the code of the previous release, and in this one. */
-const currentNames: Readonly<Record<string, string>> = {
-  group: 'runStamp',
-  openLaunches: 'openRuns',
-  launchesWaiting: 'runsWaiting',
-  recordPastResults: 'identifyJobs',
-};
 
 /** The fields of results, changes, jobs and reruns that show what was decided. */
 const decided: ReadonlySet<string> = new Set(
@@ -34,13 +25,10 @@ const isReason = (value: object): value is Reason => 'code' in value && 'values'
 function describe(value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
   if (Array.isArray(value)) return `[${value.map(describe).join(', ')}]`;
-  if (isReason(value)) return storedTextOf(value);
-  // Only this release has a result for runs that didn't start, and only release 0.6 has a stamp for some of them.
-  const ignored = 'fromMs' in value && 'kind' in value ? ['result', 'runStamp'] : [];
-  const fields = Object.entries(value).flatMap(([given, field]) => {
-    const name = currentNames[given] ?? given;
-    return decided.has(name) && field !== undefined && !ignored.includes(name) ? `${name}=${describe(field)}` : [];
-  });
+  if (isReason(value)) return [value.code, ...value.values].join(' ');
+  const fields = Object.entries(value).flatMap(([name, field]) =>
+    decided.has(name) && field !== undefined ? `${name}=${describe(field)}` : [],
+  );
   return `{${fields.sort().join(' ')}}`;
 }
 
@@ -48,12 +36,11 @@ function describe(value: unknown): string {
 export function decisionsOf({ reader, index }: Replica, applied: Applied | null): readonly string[] {
   if (applied === null) return [];
   const { command, result } = applied;
-  // A late success for a deleted job only causes a notification, which this release bases on the whole run.
-  // Release 0.6 doesn't store problems, and no decision depends on them.
-  const changes = applied.changes.filter((change) => !('dropped' in change) && change.type !== 'problemChanged');
+  // No decision depends on a problem.
+  const changes = applied.changes.filter(({ type }) => type !== 'problemChanged');
   const jobs = index % ENTRIES_PER_STATE === 0 ? reader.jobsAfter('', Number.MAX_SAFE_INTEGER) : [];
   const state = jobs.length === 0 ? [] : [...jobs, ...reader.list('reruns'), ...reader.list('work')];
-  const stamps = `${currentNames[command.type] ?? command.type}, last stamp ${reader.meta().lastStamp}`;
+  const stamps = `${command.type}, last stamp ${reader.meta().lastStamp}`;
   return [stamps, ...[result, ...changes, ...state].map(describe)];
 }
 
@@ -80,6 +67,8 @@ export function compareDecisions(
     const without = (all: readonly string[], others: readonly string[]): string =>
       all.filter((line) => !others.includes(line)).join('\n  ');
     const where = `${about}, entry ${replica.index} (${wanted[0]}), converted after entry ${first}`;
-    expect.fail(`${where}\nonly in 0.6:\n  ${without(wanted, found)}\nonly here:\n  ${without(found, wanted)}`);
+    expect.fail(
+      `${where}\nonly in the previous release:\n  ${without(wanted, found)}\nonly here:\n  ${without(found, wanted)}`,
+    );
   }
 }

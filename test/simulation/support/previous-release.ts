@@ -2,9 +2,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
-import type { LogIndex } from '../../../src/common/units.ts';
+import type { ConsistencyCheck } from '../../../actors/state/consistency-check.ts';
+import { logIndex } from '../../../src/common/units.ts';
 import type * as backups from '../../../src/state/backups/backup.ts';
-import type { Store, StoreWrite } from '../../../src/store/port.ts';
+import type { stateWrites } from '../../../src/state/machine/state-writes.ts';
+import type { Store } from '../../../src/store/port.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
 import { decisionsOf } from './decisions.ts';
 import { type Entries, type Release, Replica } from './replica.ts';
@@ -19,22 +21,17 @@ export interface Recording {
 }
 
 interface PreviousRelease extends Release, Pick<typeof backups, 'FrameParser' | 'decodeFrame'> {
-  readonly ConsistencyCheck: new (
-    store: Store,
-    index: number,
-  ) => {
-    stage(writes: readonly StoreWrite[], index: LogIndex, isMarked: boolean): { writes: readonly StoreWrite[] };
-    written(): void;
-  };
+  readonly ConsistencyCheck: typeof ConsistencyCheck;
+  readonly stateWrites: typeof stateWrites;
 }
 
 const previousModules = [
-  ...['apply', 'ledger', 'log-entries'].map((name) => `src/jobs/state-machine/${name}`),
-  ...['backup', 'state-reader', 'state-writes'].map((name) => `src/jobs/storage/${name}`),
+  ...['apply', 'ledger', 'log-entries', 'state-reader', 'state-writes'].map((name) => `src/state/machine/${name}`),
+  'src/state/backups/backup',
   'actors/state/consistency-check',
 ];
 
-/** Loads the state machine of release 0.6. `program`: the file `dist/bundle/actors/main.js` of its build. */
+/** Loads the state machine of the previous release. `program`: the file `dist/bundle/actors/main.js` of its build. */
 export async function loadPreviousRelease(program: string): Promise<PreviousRelease> {
   const urls = previousModules.map((name) => pathToFileURL(path.resolve(program, '../../..', `${name}.js`)).href);
   return Object.assign({}, ...(await Promise.all(urls.map((url) => import(/* @vite-ignore */ url)))));
@@ -43,26 +40,21 @@ export async function loadPreviousRelease(program: string): Promise<PreviousRele
 /** Applies a log with the code of the previous release. `copiedAfter`: the entries after which its store is copied. */
 export function record(release: PreviousRelease, entries: Entries, copiedAfter: readonly number[]): Recording {
   const store = new MemoryStore();
-  const check = new release.ConsistencyCheck(store, 0);
+  const check = new release.ConsistencyCheck(store, logIndex(0), 0);
   const stateWrites: Release['stateWrites'] = (changes, index) => {
     const writes = release.stateWrites(changes, index);
-    const hashes = check.stage(writes, index, false).writes;
+    const hashes = check.stage(writes, null, index, false);
     check.written();
     return [...writes, ...hashes];
   };
   const replica = new Replica(store, { ...release, stateWrites });
   const stores: MemoryStore[] = [];
   const decisions: (readonly string[])[] = [];
-  try {
-    for (const entry of entries) {
-      decisions.push(decisionsOf(replica, replica.apply(entry)));
-      if (copiedAfter.includes(replica.index)) stores.push(store.snapshot());
-    }
-  } catch (error) {
-    // That release can store a negative number of failed nodes, and stops when it reads it. Its log ends there.
-    if (!String(error).includes('expected a count')) throw error;
+  for (const entry of entries) {
+    decisions.push(decisionsOf(replica, replica.apply(entry)));
+    if (copiedAfter.includes(replica.index)) stores.push(store.snapshot());
   }
-  return { entries: entries.slice(0, decisions.length), decisions, stores };
+  return { entries, decisions, stores };
 }
 
 /** Returns the writes that create this content. */
@@ -77,7 +69,7 @@ interface SavedRecording extends Pick<Recording, 'decisions'> {
   readonly stores: readonly (readonly (readonly [key: string, value: string])[])[];
 }
 
-const file = 'test/fixtures/decisions-0.6.json.br';
+const fileOf = (release = '0.7'): string => `test/fixtures/decisions-${release}.json.br`;
 const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
 const root = path.resolve(import.meta.dirname, '../../..');
@@ -90,12 +82,12 @@ export function saveRecordings(recordings: readonly Recording[]): void {
       stores: stores.map((store) => recordsOf(store).map(({ key, value }) => [toText(key), toText(value)])),
     }),
   );
-  writeFileSync(path.join(root, file), brotliCompressSync(JSON.stringify(saved)));
+  writeFileSync(path.join(root, fileOf()), brotliCompressSync(JSON.stringify(saved)));
 }
 
-export function readRecordings(): readonly Recording[] {
+export function readRecordings(release?: '0.6'): readonly Recording[] {
   const saved: readonly SavedRecording[] = JSON.parse(
-    String(brotliDecompressSync(readFileSync(path.join(root, file)))),
+    String(brotliDecompressSync(readFileSync(path.join(root, fileOf(release))))),
   );
   return saved.map(({ entries, decisions, stores }) => ({
     entries: entries.map(toBytes),

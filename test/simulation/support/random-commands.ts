@@ -12,7 +12,6 @@ import {
 } from '../../../src/common/units.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
-import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
@@ -277,11 +276,7 @@ export function randomLog(seed: number, level: number, length: number): Entries 
     entries.push(entry);
     replica.apply(entry);
   };
-  // The first leader of release 0.6 can accept jobs before it has adopted its rules.
-  const isEarly = level === oldestLevel && seed % 4 === 0;
-  if (isEarly) commands.next().forEach(append);
   append({ type: 'adoptRules', level });
-  if (isEarly) append({ type: 'identifyJobs', after: '', nowMs: wallMs(START_MS + 5_000) });
   while (entries.length < length) for (const command of commands.next()) append(command);
   return entries;
 }

@@ -1,7 +1,6 @@
 import { expect } from 'vitest';
 import type { WallMs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { commandLevel, release07Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { findRange, isDueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';
 import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
@@ -9,12 +8,8 @@ import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Tally } from './tally.ts';
 
-/**
- * Whether a stop takes away the success of an execution, so that it starts no child. It doesn't if
- * `previous-release.test.ts` runs the simulation with the rules of release 0.6.
- */
-export const isSuccessStopped = ({ outcome, stop }: ExecutionRecord): boolean =>
-  outcome === 'success' && stop !== null && commandLevel >= release07Level;
+/** Whether a stop takes away the success of an execution, so that it starts no child. */
+export const isSuccessStopped = ({ outcome, stop }: ExecutionRecord): boolean => outcome === 'success' && stop !== null;
 
 /**
  * Whether a run has succeeded: each execution that went wrong was followed by another attempt. The job's `retention` may

@@ -10,7 +10,7 @@ import { logIndex, monoMs, term } from '../../../src/common/units.ts';
 import { hosted } from '../../../src/runtime/actor-host.ts';
 import { type Actor, type Context, localRef } from '../../../src/runtime/types.ts';
 import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
-import { STATE_HASH_FORMAT } from '../../../src/state/machine/state-hash.ts';
+import { PREVIOUS_STATE_FORMAT, STATE_FORMAT } from '../../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Store, StoreName, StoreWrite } from '../../../src/store/port.ts';
 import { SortedBytes } from '../../support/fakes/sorted-bytes.ts';
@@ -54,8 +54,8 @@ function logOf({ state, entries, isCompacted = false }: LeftData): readonly Stor
 }
 
 /**
- * The `state` actor of release 0.6, as far as other servers notice it. It sends its store as it is, and names no format
- * when it asks for a snapshot. It applies no entries.
+ * The `state` actor of the previous release, as far as other servers notice it. It sends its store as it is, and only in
+ * its own format. It applies no entries.
  */
 function previousState(context: Context<StateCommand>, store: Store, replies: string[]): Actor<StateCommand> {
   const sender = new SnapshotSender(context, store);
@@ -67,12 +67,22 @@ function previousState(context: Context<StateCommand>, store: Store, replies: st
     peerStarted: (actor) => (actor === 'log' ? follow() : undefined),
     timer: () => sender.timerFired(),
     receive(message, reply) {
-      if (message.type === 'openSnapshot') sender.open({ ...message, format: STATE_HASH_FORMAT }, after, reply);
+      if (message.type === 'openSnapshot')
+        sender.open(
+          { ...message, newestFormat: message.format === PREVIOUS_STATE_FORMAT ? STATE_FORMAT : 0 },
+          after,
+          reply,
+        );
       else if (message.type === 'readSnapshot') sender.read(message.id, message.after, reply);
       else if (message.type === 'fetchSnapshot' && message.from !== null)
-        context.ask<SnapshotQuestion, SnapshotOpening>(message.from, { type: 'openSnapshot' }, 1_000, (outcome) => {
-          if (outcome.ok) replies.push(outcome.reply.type);
-        });
+        context.ask<SnapshotQuestion, SnapshotOpening>(
+          message.from,
+          { type: 'openSnapshot', format: PREVIOUS_STATE_FORMAT },
+          1_000,
+          (outcome) => {
+            if (outcome.ok) replies.push(outcome.reply.type);
+          },
+        );
     },
   };
 }
@@ -87,7 +97,7 @@ export class UpgradedFleet {
   readonly fleet: Fleet;
   /** The level that the servers see of each other. As long as it is the previous one, no new rules are adopted. */
   level = oldestLevel;
-  /** The servers that behave like release 0.6 when they are started. */
+  /** The servers that behave like the previous release when they are started. */
   readonly previous = new Set<string>();
   /** The replies that these servers got when they asked for a snapshot. */
   readonly replies: string[] = [];

@@ -17,7 +17,7 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import { applyCommand } from '../../../src/state/machine/apply.ts';
 import { encodeChanges } from '../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult, Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { needsConversion } from '../../../src/state/machine/keys.ts';
@@ -82,8 +82,8 @@ export class StateHarness {
   #index: number;
   #sequence: number;
 
-  /** `store` can contain the state of an earlier harness, or of an earlier release. An empty one gets the previous rules. */
-  constructor(store = new MemoryStore()) {
+  /** `store` can contain the state of an earlier harness, or of an earlier release. An empty one gets the rules of `level`. */
+  constructor(store = new MemoryStore(), level = commandLevel) {
     this.store = store;
     while (needsConversion(store)) store.publish(convertNext(store, 1).writes);
     this.reader = new StateReader(store);
@@ -91,7 +91,7 @@ export class StateHarness {
     this.#ledger = new Ledger(this.#records);
     this.#index = this.reader.appliedIndex();
     if (this.#index === 0) {
-      this.#ledger.adoptRules(oldestLevel);
+      this.#ledger.adoptRules(level);
       store.publish(stateWrites(this.#ledger.drain(), logIndex(0)));
     }
     // Commands with the numbers of earlier ones would count as repetitions.

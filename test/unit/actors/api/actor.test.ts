@@ -30,7 +30,7 @@ import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
 import { encodeChanges } from '../../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../../src/state/machine/changes.ts';
-import { oldestLevel, release07Level } from '../../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../../src/state/machine/command-results.ts';
 import { decodeEntry, type Entry } from '../../../../src/state/machine/log-entries.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
@@ -544,20 +544,6 @@ describe('a change through the API', () => {
     api.actor.deliver({ type: 'members', members: [started] });
     api.request('POST', '/v1/jobs', job);
     expect(api.proposal().entry.command).toMatchObject({ by: { who: 'local' }, keepsFormer: true });
-  });
-
-  it('a change that contains a new kind of schedule is rejected if a server is too old to read it', () => {
-    api.lead('open', oldestLevel);
-    const client = api.request('POST', '/v1/jobs', job.replace('@manually', '@after 2030-01-01T00:00:00Z <PT1H'));
-    const [proposal] = api.actor.takeMessages<{ type: string; sequence: number; level: number }>().filter(isProposal);
-    expect(proposal?.level).toBe(release07Level);
-    api.actor.deliver({ type: 'proposalRefused', sequence: proposal?.sequence ?? 0, reason: 'servers_too_old' });
-    expect(client.answer && [client.answer.status, header(client.answer, 'Carillon-Error')]).toEqual([
-      409,
-      expect.stringMatching(/^servers_too_old; .*upgrade all servers first/),
-    ]);
-    api.request('POST', '/v1/jobs', job);
-    expect(api.actor.takeMessages<{ type: string; level: number }>().find(isProposal)?.level).toBe(oldestLevel);
   });
 
   it('a change that toggles a job is sent as the new value of `disabled`', () => {

@@ -19,7 +19,6 @@ import {
   wallNs,
 } from '../../../../src/common/units.ts';
 import type { Change, ExecutionStart } from '../../../../src/state/machine/changes.ts';
-import { oldestLevel, release07Level } from '../../../../src/state/machine/command-levels.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
@@ -108,18 +107,14 @@ describe('the dispatcher', () => {
     expect([...core.running()]).toMatchObject([{ start: { id: one.id }, startedAtNs: 7n }]);
   });
 
-  it.each([
-    [oldestLevel, 0],
-    [release07Level, 1],
-  ])('with the command level %i, records the progress of a Kubernetes Job %i times', (level, count) => {
+  it('records the progress of a Kubernetes Job once', () => {
     const one = start(1n, { executor: 'kubernetes', executorConfig: { image: 'busybox' } });
-    core.setCommandLevel(level);
     core.begin(at(0), term(5), initialState({ open: [one] }), out);
     for (const progress of [noProgress, { ...noProgress, isCreated: true }]) {
       const outside = [{ id: one.id, progress }];
       core.renewed(at(0), { node: N0, epoch: epoch(3), sentAtMs: monoMs(1), isStopping: false, outside }, out);
     }
-    expect(effects('propose').map(({ command }) => command.type)).toEqual(Array(count).fill('noteProgress'));
+    expect(effects('propose').map(({ command }) => command.type)).toEqual(['noteProgress']);
   });
 
   it('ignores a request to renew a lease if it was sent before the node restarted', () => {

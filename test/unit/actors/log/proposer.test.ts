@@ -3,7 +3,6 @@ import { type ProposalOutcome, Proposer } from '../../../../actors/log/client.ts
 import type { LogCommand, LogRefusal } from '../../../../actors/log/protocol.ts';
 import type { ProposalApplied } from '../../../../actors/state/protocol.ts';
 import { jobName, logIndex, nodeName, term, wallNs } from '../../../../src/common/units.ts';
-import { release07Level } from '../../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
 import { decodeEntry, splitEntry } from '../../../../src/state/machine/log-entries.ts';
@@ -219,7 +218,6 @@ describe('a proposer', () => {
       const proposals = endTurn();
       expect(contents(proposals)).toEqual([['a', 'b', 'c']]);
       for (const proposal of proposals) {
-        expect(proposal.level).toBe(release07Level);
         for (const entry of splitEntry(proposal.entry)) apply({ ...proposal, entry });
       }
       expect(outcomes.map(({ type }) => type)).toEqual(['applied', 'applied', 'applied']);

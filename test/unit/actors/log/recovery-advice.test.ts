@@ -20,7 +20,8 @@ import { voterId } from '../../../../src/common/servers.ts';
 import { logIndex, nodeName, term } from '../../../../src/common/units.ts';
 import { singleKey } from '../../../../src/state/machine/keys.ts';
 import { encodeEntry } from '../../../../src/state/machine/log-entries.ts';
-import { STATE_HASH_FORMAT, stateCheck } from '../../../../src/state/machine/state-hash.ts';
+import { stateCheck } from '../../../../src/state/machine/state-hash.ts';
+import { STATE_FORMAT } from '../../../../src/state/machine/state-meta.ts';
 import { singles } from '../../../../src/state/machine/tables.ts';
 import { lmdbStores } from '../../../../src/store/lmdb-store.ts';
 import type { StoreWrite } from '../../../../src/store/port.ts';
@@ -80,7 +81,7 @@ async function write(fault: Fault): Promise<void> {
     { key: singleKey('applied'), value: singles.applied.encode(logIndex(applied)) },
     {
       key: singleKey('check'),
-      value: stateCheck.encode({ format: STATE_HASH_FORMAT, hash, marks: [], decisions: null }),
+      value: stateCheck.encode({ format: STATE_FORMAT, hash, marks: [], decisions: null }),
     },
   ]);
   if (fault.isInEtcd === true) state.publish([{ key: singleKey('mark'), value: Buffer.from('5') }]);

@@ -18,7 +18,7 @@ type Due = Extract<DispatcherCommand, { type: 'due' }>;
 /** The scheduler with a real state machine. `test/interaction/scheduler` describes its rules. */
 class Scheduler {
   readonly actor = new ActorHarness<SchedulerCommand>('scheduler');
-  readonly state = new StateHarness();
+  readonly state = new StateHarness(undefined, oldestLevel);
 
   constructor(hasRules = true) {
     if (hasRules) this.state.adoptRules();

@@ -79,6 +79,7 @@ describe('the conversion of a state of release 0.6', () => {
 
   it('lets unfinished runs end, and planned runs start', () => {
     const state = new StateHarness(released());
+    state.adoptRules();
     state.nowMs = wallMs(T0 + 3_600_000);
     expect([state.startPlans(), state.assignAll()]).toEqual([1, 2]);
     const names = ['retried', 'busy', 'order', 'gone'].map(jobName);

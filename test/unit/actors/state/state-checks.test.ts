@@ -7,7 +7,8 @@ import { epoch, jobName, logIndex, nodeName, term, wallNs } from '../../../../sr
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { singleKey, tableKey } from '../../../../src/state/machine/keys.ts';
 import { decodeEntry, encodeEntry } from '../../../../src/state/machine/log-entries.ts';
-import { STATE_HASH_FORMAT, stateCheck } from '../../../../src/state/machine/state-hash.ts';
+import { stateCheck } from '../../../../src/state/machine/state-hash.ts';
+import { STATE_FORMAT } from '../../../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { rowOf } from '../../../../src/state/machine/tables.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
@@ -140,12 +141,12 @@ describe('checks of the state hash', () => {
     const origin = { node, actor: 'state', epoch: 0, sequence: 1 };
     const server = new Server();
     const check = { type: 'checkState', markedIndex: 2, first: 1, second: 2, origin: 0 } as const;
-    const mark = encodeEntry(origin, { ...check, format: STATE_HASH_FORMAT, markedIndex: 0 });
-    const foreign = encodeEntry(origin, { ...check, format: STATE_HASH_FORMAT + 1 });
-    const unknown = encodeEntry(origin, { ...check, format: STATE_HASH_FORMAT, markedIndex: 1 });
+    const mark = encodeEntry(origin, { ...check, format: STATE_FORMAT, markedIndex: 0 });
+    const foreign = encodeEntry(origin, { ...check, format: STATE_FORMAT + 1 });
+    const unknown = encodeEntry(origin, { ...check, format: STATE_FORMAT, markedIndex: 1 });
     server.commit(jobAt(1), at(2, mark), at(3, foreign), at(4, unknown));
     expect(server.actor.stoppedNode).toBeNull();
-    server.commit(at(5, encodeEntry(origin, { ...check, format: STATE_HASH_FORMAT })));
+    server.commit(at(5, encodeEntry(origin, { ...check, format: STATE_FORMAT })));
     expect(server.actor.stoppedNode?.exitCode).toBe(exitCodes.stateDiffers);
   });
 });

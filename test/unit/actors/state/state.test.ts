@@ -10,7 +10,7 @@ import type { Origin } from '../../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
 import { encodeEntry, joinEntries } from '../../../../src/state/machine/log-entries.ts';
-import { STATE_HASH_FORMAT } from '../../../../src/state/machine/state-hash.ts';
+import { STATE_FORMAT } from '../../../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
@@ -57,7 +57,7 @@ describe('the state', () => {
 
   it('creates a new snapshot for the log only after the log has stored the previous one', () => {
     const open = (index: number): { readonly id: string; readonly index: number } => {
-      const token = state.deliverAsk({ type: 'openSnapshot', format: STATE_HASH_FORMAT });
+      const token = state.deliverAsk({ type: 'openSnapshot', format: STATE_FORMAT });
       state.asks.pop()?.answer({ ok: true, reply: { index: logIndex(index), term: term(1), servers: [] } });
       return state.replies.find((one) => one.token.askId === token.askId)?.reply as { id: string; index: number };
     };

@@ -1,10 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { wallMs } from '../../../../src/common/units.ts';
 import { nextDueMs } from '../../../../src/schedule/schedule.ts';
-import { jobLevel } from '../../../../src/state/jobs/command-fields.ts';
-import { release07Level } from '../../../../src/state/machine/command-levels.ts';
 import { compiled, errorOf } from '../../../support/state/schedules.ts';
-import { submitted } from '../../../support/state/state-harness.ts';
 
 const plannedMs = Date.UTC(2027, 0, 1);
 const HOUR_MS = 3_600_000;
@@ -40,9 +37,5 @@ describe('@after', () => {
     ['@after 2027-01-01T00:00:00Z <PT0S', 'expected an ISO 8601 duration'],
   ])('rejects %s', (schedule, error) => {
     expect(errorOf(schedule)).toContain(error);
-  });
-
-  it('is only stored when all servers can parse it', () => {
-    expect(jobLevel(submitted('a', { schedule: '@after 2027-01-01T00:00:00Z <PT2H' }))).toBe(release07Level);
   });
 });

@@ -5,7 +5,7 @@ import { SnapshotSender } from '../../../../../actors/state/snapshots.ts';
 import { jobName, nodeName } from '../../../../../src/common/units.ts';
 import type { Context, ReplyToken } from '../../../../../src/runtime/types.ts';
 import { SecretKeys } from '../../../../../src/security/secret-keys.ts';
-import { STATE_HASH_FORMAT } from '../../../../../src/state/machine/state-hash.ts';
+import { STATE_FORMAT } from '../../../../../src/state/machine/state-meta.ts';
 import { ApiHarness, secretsKey, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 
@@ -173,7 +173,7 @@ describe('secrets', () => {
     } as unknown as Context<StateCommand>;
     const sender = new SnapshotSender(context, api.state.store);
     const token = { to: { node: 'n1' } } as ReplyToken;
-    sender.open({ type: 'openSnapshot', format: STATE_HASH_FORMAT }, api.state.reader.appliedIndex(), token);
+    sender.open({ type: 'openSnapshot', format: STATE_FORMAT }, api.state.reader.appliedIndex(), token);
     sender.read('1-1', new Uint8Array(), token);
     const [, part] = parts;
     const records = Buffer.from(part?.type === 'part' ? part.records : []);

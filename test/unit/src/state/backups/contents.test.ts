@@ -2,9 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, nodeName, type WallMs, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures } from '../../../../../src/state/jobs/records.ts';
-import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
-import { levelOf } from '../../../../../src/state/machine/log-entries.ts';
 import { type Single, singles, type Table, tables } from '../../../../../src/state/machine/tables.ts';
 import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
@@ -144,17 +142,5 @@ describe('a restore into an empty cluster', () => {
     state.apply({ type: 'deleteJob', name: jobName('old-report') });
     restore(state);
     expect(state.reader.get('formerNames', 'old-report')).toBeUndefined();
-  });
-
-  it('needs servers of this release only if the backup contains something that earlier ones would drop', () => {
-    const highestLevel = (from: StateHarness): number => {
-      const levels: number[] = [];
-      restoreBytes(emptyCluster(T0), backupBytes(from), (command) => levels.push(levelOf(command)));
-      return Math.max(...levels);
-    };
-    const plain = emptyCluster(T0);
-    plain.setJob(report);
-    expect(highestLevel(plain)).toBeLessThanOrEqual(oldestLevel);
-    expect(highestLevel(original)).toBeGreaterThan(oldestLevel);
   });
 });

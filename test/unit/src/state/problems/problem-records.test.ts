@@ -139,7 +139,7 @@ it('a restored backup has the open problems and their acknowledgements', () => {
 });
 
 describe('data of release 0.6', () => {
-  const stores = readRecordings().flatMap(({ stores }) => stores);
+  const stores = readRecordings('0.6').flatMap(({ stores }) => stores);
   const failingJobs = (reader: StateReader) =>
     reader.jobsAfter('', 1_000).filter(
       ({ name, disabled, status }) =>

@@ -113,6 +113,7 @@ describe('the default retention', () => {
       if (record === undefined) throw new Error('no execution is running');
       harness.finish(record, 'success', 'out');
     }
+    harness.apply({ type: 'prune', items: [{ job: unfinished.job, endedBeforeMs: null }] });
     const kept = harness.executions('job1');
     expect(kept).toHaveLength(runLimits.executionsPerJob);
     expect(kept[0]?.stamp).toBe(unfinished.stamp);

@@ -55,11 +55,6 @@ function storeRuns(count: number): void {
   state.restart();
 }
 
-function withPreviousRules(): void {
-  state = new StateHarness();
-  state.setJob('a', { schedule: '@manually', params: [day] });
-}
-
 const planned = () => upcomingPlans(state.reader, { job: null, limit: 2 * MANY });
 /** The planned runs that could not start. */
 const notRun = () =>
@@ -110,16 +105,6 @@ describe('a planned run', () => {
     expect(plan({ input: { params: { moon: 'full' } } })).toMatchObject({ code: 'run_invalid' });
     state.setJob('a', { disabled: true });
     expect(plan()).toMatchObject({ code: 'job_disabled' });
-  });
-
-  it('is refused if there are too many, but only until the cluster adopts the rules of this release', () => {
-    withPreviousRules();
-    storeRuns(MANY - 1);
-    expect(plan()).toEqual({ type: 'done' });
-    expect(plan({ id: 'r2' })).toMatchObject({ code: 'limit_reached' });
-    state.adoptRules();
-    expect(plan({ id: 'r2' })).toEqual({ type: 'done' });
-    expect(planned()).toHaveLength(MANY + 1);
   });
 
   it('needs the same reads and writes to be planned, read and cancelled, however many others are planned', () => {
@@ -203,21 +188,6 @@ describe('a planned run', () => {
     expect(state.reader.waitingWork(a)).toHaveLength(1);
   });
 
-  it('can replace one of a deleted job, which remains listed, if there are too many planned runs', () => {
-    withPreviousRules();
-    storeRuns(MANY);
-    expect(plan({ id: 'r2' })).toMatchObject({ code: 'limit_reached' });
-    const jobId = state.reader.get('jobIds', 'a') ?? '';
-    state.apply({ type: 'deleteJob', name: a });
-    state.setJob('b', { schedule: '@manually' });
-    expect(plan({ id: 'r2', job: jobName('b'), input: null })).toEqual({ type: 'done' });
-    expect(planned()).toHaveLength(MANY);
-    // After the deletion is undone, only the replaced run is listed as not run.
-    state.apply({ type: 'setJob', nowMs: state.nowMs, job: submitted('a', { params: [day] }), next: null, jobId });
-    expect(notRun()).toEqual(['a 0: the job was deleted']);
-    expect(plan({ id: 'r3' })).toMatchObject({ code: 'limit_reached' });
-  });
-
   describe('that waits for a node', () => {
     const assign = (nodes: readonly string[]): void => {
       plan();
@@ -262,22 +232,6 @@ describe('a planned run', () => {
     expect(findPlan(state.reader, a, 'r1')).toMatchObject({ result: 'failed', endedAtMs: T0 });
     expect(state.reader.list('reruns')).toEqual([]);
     expect(notRun()).toEqual([]);
-  });
-
-  it('is also a rerun until the cluster adopts the rules of this release, and remains listed after that', () => {
-    withPreviousRules();
-    for (const id of ['r1', 'r2', 'r3']) plan({ id });
-    start(run());
-    state.assignAll();
-    for (const record of state.running('a')) state.finish(record, 'failed');
-    state.setJob('a', { disabled: true });
-    start(run({ id: 'r2' }));
-    expect(state.reader.list('reruns')).toMatchObject([
-      { kind: 'plan', plan: 'r1', failed: 1, endedAtMs: T0 },
-      { kind: 'plan', plan: 'r2', cancelled: 1 },
-    ]);
-    state.adoptRules();
-    expect([notRun(), planned().map(({ plan }) => plan.id)]).toEqual([['a r2: job a is disabled'], ['r3']]);
   });
 
   it('does not start if it may already have run before the servers were restored from older data', () => {

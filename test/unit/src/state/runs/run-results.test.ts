@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { nodeName, stamp } from '../../../../../src/common/units.ts';
-import { guessRepetitions } from '../../../../../src/state/runs/previous-rules.ts';
+import { guessRepetitions } from '../../../../../src/state/conversion/previous-attempts.ts';
 import { because, type Reason } from '../../../../../src/state/runs/reasons.ts';
 import { type ExecutionRecord, newRun, type Run } from '../../../../../src/state/runs/records.ts';
 import { countNode, lastAttempts, withResult } from '../../../../../src/state/runs/run-results.ts';
