@@ -29,6 +29,7 @@ import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
 import type { AttachRefusal, RefusedAttach, WorkerEvent } from '../../src/state/runs/node-messages.ts';
 import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
+import { runId } from '../../src/state/runs/runs.ts';
 import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { LeaderClaim } from './core/leader-fence.ts';
@@ -362,6 +363,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     const { params, parents, earlierStart } = start;
     const request: ExecutionRequest = {
       executionId: id,
+      run: { id: runId(start.runStamp), cause: start.cause },
       jobName: start.job,
       scheduledAtMs: start.scheduledAtMs,
       attempt: start.attempt,

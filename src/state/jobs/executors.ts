@@ -2,6 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
 import type { ResultDetails } from '../runs/execution-result.ts';
 import type { EarlierStart, OutsideProgress } from '../runs/outside-progress.ts';
+import type { Cause } from '../runs/records.ts';
 
 /** A request to an executor to run one attempt of a job on this node. */
 export interface ExecutionRequest {
@@ -10,6 +11,8 @@ export interface ExecutionRequest {
    * descendants of the process.
    */
   readonly executionId: string;
+  /** The same for all attempts of a run. Undefined if a processor plugin is called. */
+  readonly run?: { readonly id: string; readonly cause: Cause };
   readonly jobName: string;
   readonly scheduledAtMs: number;
   /** Number of this attempt, starting at 1. */

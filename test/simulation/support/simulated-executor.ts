@@ -29,6 +29,13 @@ interface Running {
   /** When the process ends if nobody stops it. */
   readonly endsAtMs: number;
   readonly timer: { cancel(): void };
+  readonly ended: Behaviour['ended'] | undefined;
+}
+
+/** What one process does, instead of what its job says. */
+interface Behaviour {
+  readonly config: ExecutionRequest['config'];
+  readonly ended: (how: 'exit' | 'signal' | 'crash') => void;
 }
 
 /**
@@ -54,6 +61,7 @@ export class SimulatedMachine {
   readonly nowMs: () => number;
   /** Called when a process starts, before anything else can happen. */
   onBegin: (request: ExecutionRequest) => void = () => undefined;
+  behave: (request: ExecutionRequest) => Behaviour | undefined = () => undefined;
   readonly #running = new Map<string, Running>();
   #lastPid = 100;
 
@@ -91,7 +99,12 @@ export class SimulatedMachine {
     return [...this.#running].filter(([, { endsAtMs }]) => endsAtMs <= untilMs).map(([id]) => id);
   }
 
-  begin(request: ExecutionRequest, runMs: number, timer: { cancel(): void }): ProcessIdentity {
+  begin(
+    request: ExecutionRequest,
+    runMs: number,
+    timer: { cancel(): void },
+    ended?: Behaviour['ended'],
+  ): ProcessIdentity {
     const { executionId, jobName, attempt } = request;
     const beside = [...this.#running].filter(([, other]) => other.jobName === jobName).map(([id]) => id);
     const begun = { executionId, jobName, attempt, atMs: this.nowMs(), beside, atOnce: this.#running.size + 1 };
@@ -101,18 +114,19 @@ export class SimulatedMachine {
     else ofJob.push(begun);
     this.#starts.set(executionId, this.startsOf(executionId) + 1);
     this.onBegin(request);
-    this.#running.set(executionId, { jobName, endsAtMs: this.nowMs() + runMs, timer });
+    this.#running.set(executionId, { jobName, endsAtMs: this.nowMs() + runMs, timer, ended });
     this.#lastPid += 1;
     return { pid: this.#lastPid, startTicks: this.#lastPid * 10, bootId: this.bootId };
   }
 
-  end(executionId: string): void {
+  end(executionId: string, how: Parameters<Behaviour['ended']>[0] = 'crash'): void {
     const running = this.#running.get(executionId);
     if (running === undefined) return;
     const nowMs = this.nowMs();
     this.endedAtMs.set(executionId, nowMs);
     if (this.isNodeStopping) this.endedByNode.add(executionId);
     if (nowMs < running.endsAtMs - 1) this.cutShort.add(executionId);
+    running.ended?.(how);
     running.timer.cancel();
     this.#running.delete(executionId);
   }
@@ -152,22 +166,26 @@ function startSimulated(
   request: ExecutionRequest,
   events: ExecutionEvents,
 ): ExecutionHandle {
-  const { config, executionId, attempt, outputLimitBytes } = request;
+  const { executionId, attempt, outputLimitBytes } = request;
+  const behaviour = machine.behave(request);
+  const config = behaviour?.config ?? request.config;
   let ended = false;
-  const end = (error: string): void => {
+  const end = (error: string, how: 'exit' | 'signal'): void => {
     if (ended) return;
     ended = true;
-    machine.end(executionId);
+    machine.end(executionId, how);
     const written = new TextEncoder().encode(config.output ?? '');
     if (written.length > 0) events.output(written);
-    events.ended(resultOf(error, written, outputLimitBytes));
+    const exitCode = how === 'exit' && config.exit_code !== undefined ? Number(config.exit_code) : undefined;
+    events.ended({ ...resultOf(error, written, outputLimitBytes), exitCode });
   };
   const runMs = Number(config.run_ms ?? '0');
   const failure = config.recovers === 'true' && attempt > 1 ? '' : (config.fail ?? exitError(config));
   const process = machine.begin(
     request,
     runMs,
-    timer(runMs, () => end(failure)),
+    timer(runMs, () => end(failure, 'exit')),
+    behaviour?.ended,
   );
   timer(0, () => {
     if (!ended) events.started?.(process);
@@ -182,7 +200,7 @@ function startSimulated(
       killAtMs = wouldEndAtMs;
       killer?.cancel();
       const error = config.deaf === 'true' ? 'signal: killed' : 'signal: terminated';
-      killer = timer(killAtMs - machine.nowMs(), () => end(config.polite === 'true' ? '' : error));
+      killer = timer(killAtMs - machine.nowMs(), () => end(config.polite === 'true' ? '' : error, 'signal'));
     },
   };
 }

@@ -1,0 +1,47 @@
+import { type Contradiction, checkRuns } from './run-rules.ts';
+import { formatScenario, type Job, parentsOf, type Scenario } from './scenario.ts';
+import { Work } from './work.ts';
+import { play } from './world.ts';
+
+/** Plays a scenario, and returns the first contradiction to each rule of the model. */
+export function findContradictions(scenario: Scenario): readonly Contradiction[] {
+  const all = [...checkRuns(new Work(play(scenario)))];
+  return all.filter(({ rule }, at) => all.findIndex((other) => other.rule === rule) === at);
+}
+
+/** Yields scenarios that lack one part of this one. */
+function* simpler(scenario: Scenario): Generator<Scenario> {
+  const { jobs, phases, actions, servers } = scenario;
+  for (const { name } of jobs.filter((job) => !jobs.some((other) => parentsOf(other).includes(job.name)))) {
+    const isOther = (part: object): boolean => !('job' in part) || part.job !== name;
+    yield {
+      ...scenario,
+      jobs: jobs.filter((job) => job.name !== name),
+      phases: phases.filter(isOther),
+      actions: actions.filter(isOther),
+    };
+  }
+  if (servers > 1) yield { ...scenario, servers: 1 };
+  for (const at of actions.keys()) yield { ...scenario, actions: actions.toSpliced(at, 1) };
+  for (const at of phases.keys()) yield { ...scenario, phases: phases.toSpliced(at, 1) };
+  for (const [at, job] of jobs.entries())
+    for (const key of Object.keys(job)) {
+      const isNeeded =
+        ['name', 'schedule', 'parent_job', 'after', 'tags'].includes(key) ||
+        (key === 'retry' && job.retries !== undefined) ||
+        (key === 'executor_config' && phases.some((phase) => phase.job === job.name && phase.does === 'idle'));
+      const { [key]: _, ...rest } = job;
+      if (!isNeeded) yield { ...scenario, jobs: jobs.with(at, rest as Job) };
+    }
+}
+
+/** Returns the smallest scenario that it finds with a contradiction to the same rule, in the format of a file. */
+export function shrink(given: Scenario, found: Contradiction): string {
+  let [scenario, { details }] = [given, found];
+  for (let at = 0, next = [...simpler(scenario)][0]; next !== undefined; next = [...simpler(scenario)][at]) {
+    const same = findContradictions(next).find(({ rule }) => rule === found.rule);
+    if (same === undefined) at += 1;
+    else [scenario, details] = [next, same.details];
+  }
+  return `# ${found.rule}: ${details}\n${formatScenario(scenario)}`;
+}
