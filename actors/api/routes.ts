@@ -37,6 +37,7 @@ import { acknowledgementRoutes } from './problems/acknowledgements.ts';
 import { problemAccountRoutes } from './problems/problem-account.ts';
 import { problemRoutes } from './problems/routes.ts';
 import { backfillRoutes } from './reruns/backfill.ts';
+import { unrepeatedRoutes } from './reruns/not-repeated.ts';
 import { rerunRoutes } from './reruns/reruns.ts';
 import { busyRoutes } from './runs/busy.ts';
 import { chainRoutes } from './runs/chains.ts';
@@ -119,6 +120,7 @@ export const routes: readonly Route[] = [
   ...backupRoutes,
   ...takeOverRoutes,
   ...rerunRoutes,
+  ...unrepeatedRoutes,
   ...rehearsalRoutes,
   ...runReportRoutes,
   ...runDetailRoutes,

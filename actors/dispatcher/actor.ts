@@ -483,7 +483,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   }
 
   #withParents(start: ExecutionStart): ExecutionStart {
-    const parents = start.cause === 'parent' ? this.#reader.parentRuns(start.job, start.runStamp) : [];
+    const parents = start.cause !== 'schedule' ? this.#reader.parentRuns(start.job, start.runStamp) : [];
     return parents.length === 0 ? start : { ...start, parents };
   }
 

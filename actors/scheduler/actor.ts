@@ -22,13 +22,12 @@ import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { commandLevel } from '../../src/state/machine/command-levels.ts';
+import { commandLevel, release08Level } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import { levelOf } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';
-import type { ExecutionRecord } from '../../src/state/runs/records.ts';
 import { isSeenAhead, mayBeDueAgain } from '../../src/state/schedules/apply-rewind.ts';
 import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
 import { type PlannerEffect, type PlannerInput, plannerInput } from '../../src/state/schedules/schedule-changes.ts';
@@ -365,8 +364,8 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     for (const name of this.#retention.takeDue(nowMs, this.#context.monoNow())) {
       const job = this.#reader.job(name);
       if (job === undefined) continue;
-      const visit = (each: (record: ExecutionRecord) => boolean): void => this.#reader.visitExecutions(name, each);
-      const item = this.#retention.checked({ job, visit }, nowMs);
+      const protectsRuns = (this.#reader.single('ruleLevel') ?? 0) >= release08Level;
+      const item = this.#retention.checked(this.#reader, job, nowMs, protectsRuns);
       if (item !== null) items.push(item);
     }
     if (items.length > 0) this.#maintain({ type: 'prune', items });

@@ -103,3 +103,5 @@ export function earliestOf(deadlines: readonly (MonoMs | null)[]): MonoMs | null
 }
 
 export const msUntil = (atMs: WallMs, nowNs: WallNs): number => Number(wallNsOf(atMs) - nowNs) / 1e6;
+
+export const laterStamp = (a: Stamp, b: Stamp): Stamp => stamp(a + (b > a ? b - a : 0n));

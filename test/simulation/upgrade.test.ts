@@ -5,7 +5,7 @@ import { Prng } from '../../bench/support/prng.ts';
 import { assert } from '../../src/common/assert.ts';
 import { logIndex } from '../../src/common/units.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
-import { limits as conversionLimits } from '../../src/state/conversion/convert-state.ts';
+import { limits as conversionLimits } from '../../src/state/conversion/conversion-step.ts';
 import { commandLevel, oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { needsConversion, singleKey, tableKey } from '../../src/state/machine/keys.ts';
 import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';

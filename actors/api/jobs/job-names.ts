@@ -1,9 +1,9 @@
 import { jobName } from '../../../src/common/units.ts';
 import { listOf, objectOf, text, time } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
-import { childrenOf } from '../../../src/state/jobs/apply-rename.ts';
 import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
+import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { isListed } from '../access/authentication.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';

@@ -40,22 +40,33 @@ const pausedAfterFailures: Schema = {
 
 const skipsNext: Schema = { ...flag, description: 'Whether a user has skipped the run at `next`. Omitted if not.' };
 
+const stateProperties = {
+  waits_for: optional(awaitedParents),
+  paused_after_failures: optional(pausedAfterFailures),
+  blocked_by: optional({
+    ...listOf(text),
+    description:
+      'The parents because of which the job could not start in its latest cycle. Empty if their results had expired. Omitted if it is not blocked.',
+  }),
+  not_repeated: optional({
+    ...count,
+    description: 'Number of runs of the last seven days whose work was not done. Omitted if there are none.',
+  }),
+  skips_next: optional(skipsNext),
+};
+
 export const jobSchema = named(
   'Job',
   objectOf({
     ...jobProperties,
-    waits_for: optional(awaitedParents),
-    paused_after_failures: optional(pausedAfterFailures),
-    skips_next: optional(skipsNext),
+    ...stateProperties,
   }),
 );
 
 export const listedJobSchema = named('ListedJob', {
   ...objectOf({
     ...jobProperties,
-    waits_for: optional(awaitedParents),
-    paused_after_failures: optional(pausedAfterFailures),
-    skips_next: optional(skipsNext),
+    ...stateProperties,
     runs: optional(
       listOf(
         objectOf({

@@ -1,10 +1,10 @@
+import { keepRecent } from '../../../src/common/caches.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type ExecutionId, executionId, type JobName, type WallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { type OutputEnd, OutputLines } from '../../../src/state/outputs/output-lines.ts';
 import { encodeText, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { keepRecent } from '../server/caches.ts';
 import type { Clock } from '../server/clock.ts';
 import { errorBytesOf, storedOutput } from './followers.ts';
 import type { OutputSnapshots } from './output-snapshots.ts';

@@ -11,9 +11,12 @@ import {
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
+import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
+import { unrepeatedJson } from '../reruns/not-repeated.ts';
 import { readActivity } from '../runs/activity.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
@@ -188,6 +191,14 @@ function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueO
     });
     yield;
   }
+  const unrepeated: UnrepeatedRun[] = [];
+  const counts = { total: 0, jobs: 0 };
+  for (const one of jobs) {
+    const runs = unrepeatedInProblem(state, problem, one);
+    [counts.total, counts.jobs] = [counts.total + runs.length, counts.jobs + Number(runs.length > 0)];
+    unrepeated.push(...runs.slice(0, limits.entriesOfProblem - unrepeated.length));
+    if (runs.length > 0) yield;
+  }
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {
     ...headJson({ problem, jobs }, times),
@@ -196,6 +207,7 @@ function* readAccount(problem: Problem, situation: Situation): TimeSliced<ValueO
     acknowledged: acknowledgementJson(acknowledged),
     cause,
     runs: { failed: total('failed'), missed: total('missed'), late: total('late') },
+    not_repeated: { ...counts, runs: unrepeated.map(unrepeatedJson) },
     log: latestLog(open) ?? latestLog(jobs),
     jobs: shown,
     blocked: cause?.blocked ?? [],

@@ -15,6 +15,7 @@ import {
 import { problemKinds } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { causeCodes, runTroubles } from '../../../src/state/problems/records.ts';
+import { unrepeatedSchema } from '../reruns/not-repeated.ts';
 import { problemListLimits } from './limits.ts';
 
 /** The possible problems of a job. The worst one comes first. */
@@ -189,6 +190,11 @@ export const accountSchema = named(
     runs: {
       ...objectOf({ failed: count, missed: count, late: count }),
       description: 'Number of runs that belong to the problem. `failed` includes those that were lost or interrupted.',
+    },
+    not_repeated: {
+      ...objectOf({ total: count, jobs: count, runs: listOf(unrepeatedSchema) }),
+      description:
+        'The runs whose work is still missing, also after the end of the problem: their number, the number of their jobs, and some of them. To repeat them, pass `problem` to `POST /v1/reruns/plan`.',
     },
     log: {
       ...nullable(objectOf({ job: text, execution: text, lines: listOf(text) })),

@@ -25,7 +25,7 @@ import { formatInstant, readTime, type ZonedInstant } from '../../../src/encodin
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
-import { findPastRuns } from '../../../src/state/reruns/past-runs.ts';
+import { findPastRuns, gapAfter } from '../../../src/state/reruns/past-runs.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isExclusive } from '../../../src/state/runs/launch-rules.ts';
 import type { DueOutcome } from '../../../src/state/runs/records.ts';
@@ -250,10 +250,19 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
     const wrong = findWrongTime(services, job, dueTimes);
     if (wrong !== undefined) reject('due_times', `${timeOf(wrong)} is not a past due time of job ${job.name}`);
     const input = inputOf(params);
+    const gapsMs = dueTimes.map((dueMs) => gapAfter(services.rules, job, dueMs));
     const ownParams = dueTimes.map((time) => paramsAt.get(time) ?? {});
     const hasOwn = ownParams.some((own) => Object.keys(own).length > 0);
     const given = { ...(input === undefined ? {} : { input }), ...(hasOwn ? { ownParams } : {}) };
-    const command = { type: 'backfill', nowNs: wallNsOf(nowMs), name: job.name, dueTimes, atOnce, ...given } as const;
+    const command = {
+      type: 'backfill',
+      nowNs: wallNsOf(nowMs),
+      name: job.name,
+      dueTimes,
+      atOnce,
+      gapsMs,
+      ...given,
+    } as const;
     return propose(services.writes, command, () => ({ total: dueTimes.length }));
   },
 });

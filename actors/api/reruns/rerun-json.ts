@@ -91,7 +91,8 @@ export const planSchema = objectOf({
   },
   notes: {
     ...listOf(objectOf({ job: text, message: text })),
-    description: 'Jobs that were changed after the original run. The repeated runs use the current definitions.',
+    description:
+      'What to know before the start: that a job was changed after the original run, or that results of its parents are no longer stored.',
   },
   left_out: leftOutRuns,
   jobs: {
@@ -188,7 +189,7 @@ const leftOutFields = ({ job, fromMs, toMs, count, reason }: LeftOutRuns) => ({
 
 export const planJson = (
   request: RerunRequest,
-  { id, steps, leftOut, triggered, changed }: RerunPlan,
+  { id, steps, leftOut, triggered, notes }: RerunPlan,
   mayAccessJob: (job: string) => boolean,
 ): Omit<ValueOf<typeof planSchema>, 'jobs'> => ({
   id,
@@ -197,7 +198,7 @@ export const planJson = (
     ...plannedFields(step),
     triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
   })),
-  notes: [...changed].map(([job, message]) => ({ job, message })),
+  notes: notes.filter(({ job }) => mayAccessJob(job)),
   left_out: leftOut.map(leftOutFields),
 });
 

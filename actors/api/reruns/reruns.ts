@@ -1,7 +1,8 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { type JobName, jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import {
   allOptional,
+  flag,
   listOf,
   moment,
   objectOf,
@@ -15,9 +16,16 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
-import { type Planner, planChosenRuns, planRerun, type RerunPlan } from '../../../src/state/reruns/plan.ts';
+import {
+  type Planner,
+  planChosenRuns,
+  planRerun,
+  planUnrepeated,
+  type RerunPlan,
+} from '../../../src/state/reruns/plan.ts';
 import { type Rerun, type RerunRequest, type RerunStep, rerunKinds } from '../../../src/state/reruns/records.ts';
 import { isRerunActive, rerunKey } from '../../../src/state/reruns/reruns.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
@@ -26,6 +34,7 @@ import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { selectUnrepeated } from './not-repeated.ts';
 import { plannedJobs } from './planned-jobs.ts';
 import {
   atOnce,
@@ -55,11 +64,23 @@ const wishMembers = {
   to: optional({ ...text, description: 'Default: now.' }),
   selector: optional(givenSelector),
   runs: optional({
-    ...listOf(objectOf({ job: text, scheduled_at: moment })),
+    ...listOf(
+      objectOf({
+        job: text,
+        scheduled_at: moment,
+        id: optional({ ...text, description: 'From `GET /v1/not-repeated-runs`, if several runs have this time.' }),
+      }),
+    ),
     maxItems: rerunLimits.rerunSteps,
     description: 'List of the runs to repeat, instead of a selection. Jobs that are running are left out.',
     example: '[{"job":"backup","scheduled_at":"2026-12-24T01:00:00Z"}]',
   }),
+  not_repeated: optional({
+    ...flag,
+    description: 'Selects all runs of the selected jobs that were not repeated, instead of a period.',
+  }),
+  problem: optional({ ...text, description: 'Like `not_repeated`, for the runs of the problem with this ID.' }),
+  latest: optional({ ...flag, description: 'With `not_repeated` or `problem`: only the latest run of each job.' }),
   plan: optional({ ...text, description: 'The `id` of the plan.' }),
   at_once: optional(atOnce),
 };
@@ -88,6 +109,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   },
   invalid: 'rerun_invalid',
   answers: { 200: ['The plan.', planSchema] },
+  errors: ['problem_not_found'],
   handle({ body, caller }, services: Planning) {
     const request = requestIn(body, services);
     const isVisible = (job: string): boolean => mayAccessJob(caller, job);
@@ -116,7 +138,7 @@ const startRerun = route('POST /v1/reruns', {
     200: ['The rerun was already started by an earlier request.', startedRerun],
     201: ['The rerun has started.', startedRerun],
   },
-  errors: ['plan_changed', 'rerun_overlaps', 'limit_reached', 'servers_too_old', ...writeCodes],
+  errors: ['plan_changed', 'problem_not_found', 'rerun_overlaps', 'limit_reached', 'servers_too_old', ...writeCodes],
   /** The body contains the ID of the plan that the user has seen, or exactly the runs to repeat. */
   handle({ body, caller }, services: Planning & Pick<Services, 'writes'>) {
     const { state, nowMs, writes } = services;
@@ -153,7 +175,7 @@ const planned =
   <Body>(
     { state, rules, nowMs, after }: Planning,
     caller: Caller | null,
-    { runs }: Wish,
+    { runs, not_repeated: isListed, problem, latest }: Wish,
     request: RerunRequest,
     make: (plan: RerunPlan) => Reply<Body>,
   ): Reply<Body> =>
@@ -163,8 +185,22 @@ const planned =
       mayUseInput: (job, input) => refuseOverrides(caller, job, input) === null,
     };
     const sources = { state, rules, nowMs: nowMs() };
+    const listed = selectUnrepeated(state, {
+      prefixes: planner.prefixes,
+      selector: request.selector,
+      problem,
+      isLatestOnly: latest === true,
+    });
     const work =
-      runs === undefined ? planRerun(sources, request, planner) : planChosenRuns(sources, timesOf(runs), planner);
+      runs !== undefined
+        ? planChosenRuns(
+            sources,
+            runs.map(({ job, scheduled_at: atMs, id }) => ({ job: jobName(job), atMs, id })),
+            planner,
+          )
+        : isListed === true || problem !== undefined
+          ? planUnrepeated(sources, listed, planner)
+          : planRerun(sources, request, planner);
     runInSlices(work, after, (plan) => reply(() => make(typeof plan === 'string' ? reject('', plan) : plan)));
   };
 
@@ -281,13 +317,26 @@ function requestIn(body: Wish, { rules, nowMs }: Pick<Services, 'rules' | 'nowMs
   const { runs, from, to, states: causes = defaultStates, selector = everyJob } = body;
   const skipsRecovered = body.skip_recovered ?? false;
   if (runs !== undefined) {
-    if ([from, to, body.states, body.selector, body.skip_recovered].some((one) => one !== undefined))
+    if (
+      [from, to, body.states, body.selector, body.skip_recovered, body.not_repeated, body.problem].some(
+        (one) => one !== undefined,
+      )
+    )
       reject('runs', 'runs can only be combined with plan and at_once');
     if (runs.length + (body.new_runs?.length ?? 0) === 0) reject('runs', 'runs must contain at least one run');
-    const times = runs.length === 0 ? [nowMs()] : [...timesOf(runs).values()];
+    const times = runs.length === 0 ? [nowMs()] : runs.map((run) => run.scheduled_at);
     return { fromMs: wallMs(Math.min(...times)), toMs: wallMs(Math.max(...times)), causes, selector, skipsRecovered };
   }
   const now = nowMs();
+  if (body.not_repeated === true || body.problem !== undefined) {
+    if ([from, to, body.states, body.skip_recovered].some((one) => one !== undefined))
+      reject(
+        body.problem === undefined ? 'not_repeated' : 'problem',
+        'not_repeated and problem can only be combined with selector, latest, plan and at_once',
+      );
+    return { fromMs: wallMs(now - runLimits.outcomeDays * 86_400_000), toMs: now, causes, selector, skipsRecovered };
+  }
+  if (body.latest !== undefined) reject('latest', 'latest can only be used with not_repeated or problem');
   const timeIn = (field: string, given = ''): WallMs =>
     readLocalTime(given, zoneOfJob(rules), now, 'latest') ??
     reject(
@@ -302,14 +351,4 @@ function requestIn(body: Wish, { rules, nowMs }: Pick<Services, 'rules' | 'nowMs
     );
   if (causes.length === 0) reject('states', `states must contain at least one of ${defaultStates.join(', ')}`);
   return { fromMs, toMs, causes, selector, skipsRecovered };
-}
-
-/** Returns the scheduled time for each job that the user has chosen. */
-function timesOf(runs: NonNullable<Wish['runs']>): ReadonlyMap<JobName, WallMs> {
-  const times = new Map<JobName, WallMs>();
-  for (const { job, scheduled_at: atMs } of runs) {
-    if (times.has(jobName(job))) reject('runs', `runs contains the job ${job} more than once`);
-    times.set(jobName(job), atMs);
-  }
-  return times;
 }

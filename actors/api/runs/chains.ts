@@ -18,6 +18,7 @@ import type { RunResult } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { mayAccessJob } from '../access/authentication.ts';
+import { unrepeatedJson, unrepeatedSchema } from '../reruns/not-repeated.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
@@ -54,6 +55,11 @@ const chainSchema = objectOf({
   answer: { ...text, description: 'How the chain ended, or where it stopped, in one sentence.' },
   from: time,
   to: time,
+  not_repeated: {
+    ...listOf(unrepeatedSchema),
+    description:
+      'The runs of the chain whose work was not done. To repeat them, pass them as `runs` to `POST /v1/reruns`.',
+  },
   complete: { ...flag, description: `False if the chain has more than ${runListLimits.chainRuns} runs.` },
   runs: {
     ...listOf(chainRun),
@@ -153,6 +159,9 @@ function chainJson(
     answer: answerFor(runs, delays.at(-1) ?? null, new LocalTimes(zone, nowMs).at(toMs - (toMs % 60_000))),
     from: timeOf(fromMs),
     to: timeOf(toMs),
+    not_repeated: [
+      ...new Map(runs.flatMap(({ unrepeated: run }) => (run ? [[run.job, run] as const] : []))).values(),
+    ].map(unrepeatedJson),
     complete: !isCut,
     runs: runs.map((run, at) => runJson(services, runs, run, delays[at] ?? null, onPath.has(at))),
   };

@@ -1,3 +1,4 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import {
   executionId,
   type Instant,
@@ -23,7 +24,6 @@ import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
-import { oncePerKey } from '../server/caches.ts';
 import type { Services } from '../server/services.ts';
 import { resultJson } from './execution-properties.ts';
 import type {

@@ -1,3 +1,4 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { executionId, type JobName, type WallMs, wallMsOf } from '../../../src/common/units.ts';
 import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
@@ -10,7 +11,6 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
 import type { listedJobSchema } from '../jobs/job-schemas.ts';
 import { timeOfNs } from '../server/answers.ts';
-import { oncePerKey } from '../server/caches.ts';
 
 /** Returns the texts that explain why an execution failed. They are shortened, and omitted if they are empty. */
 export function failureJson(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord) {

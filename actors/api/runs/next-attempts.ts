@@ -1,3 +1,4 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import { count, objectOf, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import {
@@ -8,7 +9,6 @@ import {
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { timeOf } from '../server/answers.ts';
-import { oncePerKey } from '../server/caches.ts';
 import type { Services } from '../server/services.ts';
 
 export const nextAttempt = {

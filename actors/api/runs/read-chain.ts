@@ -1,17 +1,17 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import {
-  awaitedParents,
-  awaitsAll,
-  followsStatus,
-  getParentWaitMs,
-  parentsOf,
-} from '../../../src/state/runs/chains/after.ts';
+import { awaitedParents, parentsOf, startsChild } from '../../../src/state/runs/chains/after.ts';
 import type { ChainTimes } from '../../../src/state/runs/chains/chain-delays.ts';
+import type { Cycle } from '../../../src/state/runs/chains/records.ts';
+import { readCycles } from '../../../src/state/runs/chains/waiting-cycles.ts';
 import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
+import { isSameWork, purposeOf } from '../../../src/state/runs/purposes.ts';
+import { because } from '../../../src/state/runs/reasons.ts';
+import type { RunNote } from '../../../src/state/runs/records.ts';
 import {
   type ExecutionRecord,
   keyOfRun,
@@ -20,9 +20,10 @@ import {
   type StartedBy,
   startedRuns,
 } from '../../../src/state/runs/records.ts';
-import { statusOfResult } from '../../../src/state/runs/run-results.ts';
+import { hadNothingToDo, isStoppedResult, statusOfResult } from '../../../src/state/runs/run-results.ts';
 import { isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
-import { oncePerKey } from '../server/caches.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { findUnrepeated, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { usualDurations } from './execution-texts.ts';
 import { runListLimits } from './limits.ts';
 import { runStates } from './run-schemas.ts';
@@ -46,6 +47,9 @@ export interface ChainRun extends ChainTimes {
   readonly repeats: Stamp | null;
   /** Why the job hasn't run, such as `load failed`. Empty if it has. */
   readonly reason: string;
+  readonly hadNothingToDo: boolean;
+  /** The entry in the list of work that wasn't done, if this run or cycle is there. */
+  readonly unrepeated: UnrepeatedRun | undefined;
 }
 
 export interface Chain {
@@ -58,7 +62,7 @@ export interface Chain {
 /** Number of runs to read in one slice, which takes a few milliseconds. */
 const RUNS_PER_SLICE = 20;
 
-type Reads = Pick<StateReads, 'scan' | 'job' | 'jobOfRun' | 'notes' | 'run' | 'runs' | 'latestExecutions'>;
+type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'jobOfRun' | 'notes' | 'run' | 'runs' | 'latestExecutions'>;
 
 type FoundRun = StoredRun & Pick<ChainRun, 'repeats'>;
 
@@ -75,10 +79,9 @@ class ChainSearch {
   /** Runs to read, and jobs whose runs may follow them. */
   readonly #open: (RunRef | Follower)[];
   readonly #seen: Set<Stamp>;
-  /** The jobs with several parents for which the runs of all parents were already looked up. */
-  readonly #joined = new Set<JobName>();
   /** Returns the jobs that run after a job. */
   readonly followersOf = oncePerKey((job: JobName) => (this.#state.job(job)?.dependentJobs ?? []).map(jobName));
+  readonly cyclesOf = oncePerKey((job: JobName) => readCycles(this.#state, job));
   readonly found = new Map<Stamp, FoundRun>();
   /** The jobs that one of the runs would have triggered, but that were skipped. */
   readonly skipped = new Map<JobName, { readonly by: Stamp; readonly state: ChainState; readonly reason: string }>();
@@ -138,9 +141,9 @@ class ChainSearch {
     const { runStamp } = after;
     if (!this.#isVisible(child)) return;
     const found = this.#triggeredBy(child, runStamp);
-    const note = found === undefined ? this.#state.notes(child).find(isTriggeredBy(runStamp)) : undefined;
+    const note = found === undefined ? this.#state.notes(child).findLast(isTriggeredBy(runStamp)) : undefined;
     if (found !== undefined) this.#add(found);
-    else if (note === undefined) this.#addOtherParents(child, after);
+    else if (note === undefined || note.reason.code === 'blocked') this.#addOtherParents(child, after, note);
     else this.skipped.set(child, { by: runStamp, state: note.result, reason: describeReason(note.reason) });
   }
 
@@ -157,26 +160,18 @@ class ChainSearch {
     return found;
   }
 
-  /**
-   * If a job with several parents hasn't run, no run connects those of its parents. Two of them belong to the same night
-   * if each is the nearest run of its job to the other one.
-   */
-  #addOtherParents(name: JobName, { job, runStamp }: RunRef): void {
-    const child = this.#state.job(name);
-    const dueMs = this.found.get(runStamp)?.scheduledAtMs;
-    if (child?.after == null || !awaitsAll(child) || dueMs === undefined || this.#joined.has(name)) return;
-    this.#joined.add(name);
-    for (const parent of child.after.jobs.map(jobName)) {
-      const other: StoredRun | undefined = parent === job ? undefined : this.#nearestRun(parent, dueMs);
-      if (other === undefined || Math.abs(other.scheduledAtMs - dueMs) > getParentWaitMs(child.after)) continue;
-      const isMutual = this.#nearestRun(job, other.scheduledAtMs)?.scheduledAtMs === dueMs;
-      if (isMutual && this.#triggeredBy(name, other.runStamp) === undefined) this.#add(other);
-    }
+  /** If a job with several parents hasn't run, only its cycle connects the runs of its parents. */
+  #addOtherParents(name: JobName, { runStamp }: RunRef, note: RunNote | undefined): void {
+    const parents = this.#state.job(name)?.after?.jobs ?? [];
+    const results = this.cycleWith(name, runStamp)?.results.map((one) => ({
+      ...one,
+      job: jobName(parents[one.parent] ?? ''),
+    }));
+    for (const other of results ?? note?.startedBy?.parents ?? []) if (other.runStamp !== 0n) this.#add(other);
   }
 
-  #nearestRun(job: JobName, atMs: WallMs): StoredRun | undefined {
-    const distance = ({ scheduledAtMs }: StoredRun): number => Math.abs(scheduledAtMs - atMs);
-    return this.#state.runs(job, limits.searchedFollowers).toSorted((a, b) => distance(a) - distance(b))[0];
+  cycleWith(job: JobName, runStamp: Stamp | null): Cycle | undefined {
+    return this.cyclesOf(job).find(({ results }) => results.some((one) => one.runStamp === runStamp));
   }
 }
 
@@ -194,7 +189,9 @@ export function* readChain(state: Reads, first: RunRef, isVisible: (job: JobName
   const positions = new Map(found.map(({ runStamp }, at) => [runStamp, at]));
   const runs: ChainRun[] = [];
   for (const run of found) {
-    runs.push(withTimes(run, positions, usualMs(run.job)));
+    const [job, purpose] = [state.job(run.job), purposeOf(run)];
+    const unrepeated = job && purpose && run.result !== 'succeeded' ? findUnrepeated(state, job, purpose) : undefined;
+    runs.push({ ...withTimes(run, positions, usualMs(run.job)), hadNothingToDo: hadNothingToDo(run), unrepeated });
     if (runs.length % RUNS_PER_SLICE === 0) yield;
   }
   // A job that needs all its parents is blocked as soon as one of them is, even if it also waits for another one.
@@ -211,7 +208,7 @@ function withTimes(
   { job, runStamp, scheduledAtMs, startedBy, executions, result, repeats }: FoundRun,
   positions: ReadonlyMap<Stamp, number>,
   usualMs: number | null,
-): ChainRun {
+): Omit<ChainRun, 'hadNothingToDo' | 'unrepeated'> {
   const before = [
     ...(startedBy?.parents ?? []).map((parent) => parent.runStamp),
     ...(repeats === null ? [] : [repeats]),
@@ -257,7 +254,9 @@ function* addIdleJobs(
       if (child === undefined) continue;
       if (runs.length >= runListLimits.chainRuns) return;
       const known = search.skipped.get(child.name);
-      const idle = known ?? (parentsOf(child).includes(run.job) ? whyIdle(child, run) : null);
+      const idle =
+        known ??
+        (parentsOf(child).includes(run.job) ? whyIdle(child, run, search.cycleWith(name, run.runStamp)) : null);
       if (idle === null || !isAdded(child, idle.state)) continue;
       present.add(child.name);
       const by = known === undefined ? at : (positions.get(known.by) ?? at);
@@ -267,6 +266,8 @@ function* addIdleJobs(
         runStamp: null,
         executions: [],
         repeats: null,
+        hadNothingToDo: false,
+        unrepeated: findBlocked(state, child, run, search),
         ...times,
         state: idle.state,
         reason: idle.reason,
@@ -275,10 +276,21 @@ function* addIdleJobs(
   }
 }
 
+/** Returns the blocked run of a job that this run of a parent, or the lack of it, belongs to. */
+function findBlocked(state: Reads, child: JobRecord, parent: ChainRun, search: ChainSearch): UnrepeatedRun | undefined {
+  const work = parent.unrepeated?.purpose;
+  const isOwn = ({ blockedBy = [] }: UnrepeatedRun): boolean =>
+    blockedBy.some((one) => one.job === parent.job && work !== undefined && isSameWork(one.work, work));
+  const ofCycle = search.cycleWith(child.name, parent.runStamp)?.blocked;
+  if (child.unrepeated === null) return undefined;
+  return ofCycle === undefined ? unrepeatedRuns(state, child.name).find(isOwn) : findUnrepeated(state, child, ofCycle);
+}
+
 /** Returns why a job hasn't run after its parent. Null if it didn't have to, or if the reason isn't known. */
 function whyIdle(
   child: JobRecord,
-  { job, runStamp, state, endMs }: ChainRun,
+  { job, state, endMs, hadNothingToDo }: ChainRun,
+  cycle: Cycle | undefined,
 ): { readonly state: ChainState; readonly reason: string } | null {
   // The job may have been added to the chain later.
   if (endMs !== null && child.effectiveFromMs > endMs) return null;
@@ -292,10 +304,27 @@ function whyIdle(
     case 'not_started':
       return awaitsFailure ? null : { state: 'not_started', reason: `${job} did not run` };
     default: {
-      if (!followsStatus(child, statusOfResult(state)))
+      if (hadNothingToDo)
+        return awaitedParents(child)?.jobs.includes(job)
+          ? { state: 'waiting', reason: `waits for ${job}` }
+          : { state: 'not_started', reason: `${job} had nothing to do` };
+      if (!startsChild(child, isStoppedResult(state) ? 'stopped' : statusOfResult(state)))
         return state === 'succeeded' ? null : { state: 'not_started', reason: `${job} ${endWords[state]}` };
-      const awaited = child.parentEnds.some((end) => end.runStamp === runStamp) ? awaitedParents(child) : null;
-      return awaited === null ? null : { state: 'waiting', reason: `waits for ${awaited.jobs.join(' and ')}` };
+      return cycle === undefined ? null : whyIncomplete(child, cycle);
     }
   }
+}
+
+function whyIncomplete(child: JobRecord, { results }: Cycle): ReturnType<typeof whyIdle> {
+  const resultOf = (parent: number) => results.find((one) => one.parent === parent);
+  const missing = parentsOf(child).filter((_, at) => !startsChild(child, resultOf(at)?.outcome ?? 'absent'));
+  const isAwaited =
+    results.some(({ endedAtMs }) => endedAtMs === child.waitsFor?.sinceMs) &&
+    missing.every((job) => resultOf(parentsOf(child).indexOf(job)) === undefined);
+  if (missing.length === 0)
+    return { state: 'not_started', reason: describeReason(because('results_expired', child.after?.within ?? '')) };
+  const names = missing.join(' and ');
+  return isAwaited
+    ? { state: 'waiting', reason: `waits for ${names}` }
+    : { state: 'not_started', reason: `${names} did not succeed in this cycle` };
 }

@@ -1,6 +1,6 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import type { JobColumns, Slot } from '../jobs/job-index/columns.ts';
-import { oncePerKey } from '../server/caches.ts';
 import { agendaLimits } from './limits.ts';
 
 /** Selects the jobs of an agenda. */

@@ -1,9 +1,9 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { matchesTags } from '../../../src/state/nodes/targets.ts';
 import { type PlannedChain, PlannedLoad } from '../../../src/state/schedules/planned-load.ts';
-import { oncePerKey } from '../server/caches.ts';
 import type { Services } from '../server/services.ts';
 import { chainsOf, type JobLoad, StartTimes } from './job-loads.ts';
 

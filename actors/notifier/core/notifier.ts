@@ -38,9 +38,9 @@ import {
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
 import { isPause } from '../../../src/state/runs/reasons.ts';
-import type { ExecutionRecord, LateStartCause, RunNote, RunResult } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, LateStartCause, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
 import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
-import { hasOwnResult, isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { type Addressee, ownerOf, recipientsFor, splitAddresses } from './addressees.ts';
@@ -574,6 +574,7 @@ const eventKey = (event: NotifiedEvent, runStamp: Stamp): string => `${event} ${
 const lastEndOf = ({ lastSuccess, lastError }: JobRecord): number =>
   Math.max(...[lastSuccess, lastError].map((at) => (at === null ? 0 : wallMsOfInstant(at))));
 
+const hasOwnResult = (run: Run): boolean => run.result !== null && !isStoppedResult(run.result) && !isTrialRun(run);
 const noPolicy: NotifyPolicy = { on: [], to: [] };
 
 /** The events that people hear of from the records of problems. */

@@ -1,10 +1,18 @@
 import { assert } from '../../../src/common/assert.ts';
-import { type JobName, type MonoMs, monoMs, type WallMs, wallMs, wallMsOf } from '../../../src/common/units.ts';
+import {
+  type JobName,
+  type MonoMs,
+  monoMs,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallNsOf,
+} from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change, JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { PruneItem } from '../../../src/state/runs/command-fields.ts';
-import { earliestEnd, hasSurplusExecutions } from '../../../src/state/runs/history/retention.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { RetentionReads } from '../../../src/state/runs/history/retention.ts';
+import { findExpired, hasSurplusExecutions } from '../../../src/state/runs/history/retention.ts';
 import { schedulerLimits } from './limits.ts';
 
 /** Interval between checks. It is long enough for the last `prune` command to be applied before the next check. */
@@ -12,12 +20,6 @@ const CHECK_INTERVAL_MS = 1_000;
 /** Old executions are removed in batches, so that a busy job causes at most one `prune` command per minute. */
 const LONGEST_GATHER_MS = 60_000;
 const GATHER_DIVISOR = 10;
-
-/** A job with a function that visits its executions, starting with the oldest. */
-export interface History {
-  readonly job: JobRecord;
-  readonly visit: (each: (record: ExecutionRecord) => boolean) => void;
-}
 
 /**
  * Decides when old executions of a job must be deleted, because they have reached the maximum age or because the job's
@@ -76,17 +78,21 @@ export class RetentionSchedule {
    * Called for each job that is checked now. Returns which of its executions to delete, or null if there is nothing to
    * delete yet.
    */
-  checked({ job, visit }: History, nowMs: WallMs): PruneItem | null {
+  checked(reads: RetentionReads, job: JobRecord, nowMs: WallMs, protectsRuns: boolean): PruneItem | null {
     const ageMs = this.#agesMs.get(job.name) ?? null;
     const endedBeforeMs = ageMs === null ? null : wallMs(Math.max(0, nowMs - ageMs));
-    let prunes = hasSurplusExecutions(job);
-    if (ageMs !== null && endedBeforeMs !== null && !prunes) {
-      const earliest = earliestEnd(visit, endedBeforeMs, nowMs);
-      if (earliest === null) return null;
-      prunes = wallMsOf(earliest) < endedBeforeMs;
-      if (!prunes) this.#dueMs.set(job.name, wallMsOf(earliest) + ageMs + gatherMs(ageMs));
+    if (endedBeforeMs === null && !hasSurplusExecutions(job)) return null;
+    const dropping = {
+      endedBefore: endedBeforeMs === null ? null : wallNsOf(endedBeforeMs),
+      nowNs: wallNsOf(nowMs),
+      most: 1,
+    };
+    const { expired, nextEndNs } = findExpired(reads, job, dropping, protectsRuns);
+    if (expired.length === 0) {
+      if (ageMs !== null && nextEndNs !== null)
+        this.#dueMs.set(job.name, wallMsOf(nextEndNs) + ageMs + gatherMs(ageMs));
+      return null;
     }
-    if (!prunes) return null;
     // A command deletes a limited number of executions and can get lost, so the job is checked again.
     this.#dueMs.set(job.name, nowMs);
     return { job: job.name, endedBeforeMs };

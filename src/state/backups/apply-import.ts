@@ -1,7 +1,7 @@
 import { assertNever } from '../../common/assert.ts';
-import { type JobName, type LogIndex, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
-import { addConvertedAttempt, convertNote, storeConvertedRun } from '../conversion/convert-runs.ts';
+import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import type { Change } from '../machine/changes.ts';
@@ -16,6 +16,7 @@ import { dropSurplus } from '../runs/history/retention.ts';
 import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
 import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
+import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { changeTimezone, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
@@ -68,8 +69,9 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     }
   }
   for (const name of new Set(command.items.flatMap(jobOfHistory))) {
+    deriveFromPastRuns(ledger, name, command.nowMs);
     const job = ledger.job(name);
-    if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs);
+    if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
   }
   // Makes the scheduler check the retention of these jobs again, since their history has grown.
   for (const name of longer) {
@@ -191,10 +193,11 @@ function importExecution(ledger: Ledger, { record, output }: Item<'execution'>):
   const run = runs.get(record);
   if (run === undefined) storeConvertedRun(runs, [attempt]);
   else addConvertedAttempt(runs, run, attempt);
-  const { name, executionsRunning, retention } = job;
+  runs.change(record, (stored) => withPurpose(ledger, stored));
   const executionsKept = job.executionsKept + 1;
-  const dropped = dropSurplus(ledger, name, { executionsKept, executionsRunning, retention });
-  ledger.putJob({ ...job, executionsKept: executionsKept - dropped });
+  const latestRun = laterStamp(record.runStamp, job.latestRun);
+  const dropped = dropSurplus(ledger, { ...job, executionsKept, latestRun });
+  ledger.putJob({ ...job, executionsKept: executionsKept - dropped, latestRun });
   return true;
 }
 
@@ -213,7 +216,7 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run): void {
   const jobId = ledger.overlay.table('jobIds').get(given.job);
   if (jobId === undefined) return;
   // Reruns aren't restored, and their numbers will be used again.
-  const { rerun: _, plan, more: __, ...fields } = given;
+  const { rerun: _, plan, more: __, ...fields } = given.runStamp === 0n ? given : withPurpose(ledger, given);
   if (given.absence !== undefined) {
     importAbsence(ledger, fields);
     return;

@@ -1,11 +1,14 @@
 import { assert } from '../../common/assert.ts';
 import { type Stamp, wallMs, wallMsOf, wallNs } from '../../common/units.ts';
+import type { Ledger } from '../machine/ledger.ts';
 import { runOfAbsence } from '../runs/absences.ts';
 import type { OutcomeKind } from '../runs/history/history-records.ts';
+import { currentGapMs, forDueTime, forPlan, forRequest, repeating } from '../runs/purposes.ts';
 import { leavesOutNodes } from '../runs/reasons.ts';
 import { type ExecutionRecord, newRun, noteOf, type Run } from '../runs/records.ts';
 import type { RunLedger } from '../runs/run-ledger.ts';
 import { endStateOf, lastAttempts, withResult, withStop } from '../runs/run-results.ts';
+import { isRepetition, isTrialRun } from '../runs/runs.ts';
 import { guessRepetitions, recountNodes } from './previous-attempts.ts';
 import { reasonOfText, storedTextOf } from './previous-reasons.ts';
 import type { PreviousExecution, PreviousNote, PreviousOpenRun } from './previous-records.ts';
@@ -119,4 +122,21 @@ export function previousExecutionOf(
   return result !== null && failed > 0 && succeeded + failed > 1
     ? { ...execution, nodeCounts: { succeeded, failed } }
     : execution;
+}
+
+/** Adds its purpose to a run of a release before 0.8. */
+export function withPurpose(ledger: Pick<Ledger, 'job'>, given: Run): Run {
+  const { chain, ...run } = given;
+  const { job, cause, scheduledAtMs, runStamp, startedBy, plan } = run;
+  const root = ledger.job(chain?.job ?? job);
+  const isPlain = cause === 'schedule' && root?.dependentJobs == null;
+  if (run.purpose !== undefined || isTrialRun(run) || isPlain || run.absence !== undefined) return given;
+  const dueMs = chain?.dueMs ?? scheduledAtMs;
+  const due = { ...forDueTime(dueMs, dueMs + (root ? currentGapMs(root) : 0)), ...(chain && { origin: chain.job }) };
+  if (plan !== undefined) return { ...run, purpose: forPlan(scheduledAtMs, plan) };
+  if (startedBy?.repeats !== undefined)
+    return { ...run, purpose: repeating(forRequest(scheduledAtMs, startedBy.repeats)) };
+  if (cause !== 'manual' || (isRepetition(run) && startedBy?.how !== 'failed_nodes'))
+    return { ...run, purpose: isRepetition(run) ? repeating(due) : due };
+  return { ...run, purpose: forRequest(scheduledAtMs, runStamp) };
 }

@@ -1,7 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import {
   executionId,
-  idOfStamp,
   type JobName,
   jobName,
   type Stamp,
@@ -17,12 +16,9 @@ import type { JobDefinition } from '../jobs/records.ts';
 import { keyText, singleKey } from '../machine/keys.ts';
 import { Overlay } from '../machine/overlay.ts';
 import type { StateMeta } from '../machine/state-meta.ts';
-import { STATE_FORMAT } from '../machine/state-meta.ts';
 import { StateReader } from '../machine/state-reader.ts';
 import { stateWrites } from '../machine/state-writes.ts';
 import { SINGLES_CODE, tables } from '../machine/tables.ts';
-import { recordPastTroubles } from '../problems/past-troubles.ts';
-import { ProblemLedger } from '../problems/problem-ledger.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { keepLost } from '../runs/history/deleted-runs.ts';
@@ -37,6 +33,9 @@ import { type ExecutionRecord, newRun, type PlannedRun, type Run, workKey } from
 import { RunLedger } from '../runs/run-ledger.ts';
 import { lastAttempts, withResult } from '../runs/run-results.ts';
 import { isRepetition } from '../runs/runs.ts';
+import { completeJobs } from './complete-jobs.ts';
+import type { ConversionStep } from './conversion-step.ts';
+import { limits } from './conversion-step.ts';
 import { convertNote, storeConvertedRun } from './convert-runs.ts';
 import { mayRepeat } from './previous-attempts.ts';
 import { reasonOfText } from './previous-reasons.ts';
@@ -47,19 +46,6 @@ import {
   previousTables,
 } from './previous-records.ts';
 
-export const limits = {
-  /** Approximate number of records that one step converts or deletes, which takes some tens of milliseconds. */
-  recordsPerStep: 4_000,
-  jobsPerStep: 200,
-} as const;
-
-/** One transaction of a conversion. */
-export interface ConversionStep {
-  readonly writes: readonly StoreWrite[];
-  /** Number of jobs that it converts. */
-  readonly jobs: number;
-}
-
 const currentCodes: ReadonlySet<number> = new Set([SINGLES_CODE, ...Object.values(tables).map(({ code }) => code)]);
 
 /**
@@ -69,7 +55,7 @@ const currentCodes: ReadonlySet<number> = new Set([SINGLES_CODE, ...Object.value
  */
 export function convertNext(store: Store, origin: number): ConversionStep {
   const step = new Step(store);
-  return step.hasOldTables ? convertTables(step, origin) : step.completeJobs(origin);
+  return step.hasOldTables ? convertTables(step, origin) : completeJobs(store, origin);
 }
 
 /** Replaces the tables of releases before 0.7. Their jobs are only counted when they are completed. */
@@ -96,7 +82,6 @@ class Step {
   readonly #reader: StateReader;
   readonly #overlay: Overlay;
   readonly #runs: RunLedger;
-  readonly #problems: ProblemLedger;
   readonly #deletions: StoreWrite[] = [];
   #meta: StateMeta;
 
@@ -105,7 +90,6 @@ class Step {
     this.#reader = new StateReader(store);
     this.#overlay = new Overlay(this.#reader);
     this.#runs = new RunLedger(this.#overlay, new StatsLedger(this.#overlay));
-    this.#problems = new ProblemLedger(this.#overlay);
     this.#meta = this.#reader.meta();
   }
 
@@ -166,8 +150,6 @@ class Step {
     // The old outcomes also count the stored runs, while the history only counts the deleted ones.
     for (const run of runs)
       if (run.result !== null && (!isRepetition(run) || replacesResult(run))) removeResult(history, run.scheduledAtMs);
-    const nowMs = wallMsOf(wallNs(this.#meta.lastStamp));
-    if (job !== undefined) recordPastTroubles({ problems: this.#problems, runs: this.#runs }, job, nowMs, history);
     if (history.length > 0) this.#runs.history.change(name, (ranges) => ranges.push(...history));
     const first = executions.reduce(
       (min, one) => (one.outcome === 'running' ? min : Math.min(min, minuteOf(wallMsOf(one.finishedAtNs)))),
@@ -180,23 +162,6 @@ class Step {
       this.#overlay
         .table('jobStats')
         .put(name, minutes.map((stats) => ({ ...stats, skipped: 0, missed: 0 })).reduce(withMinute, []));
-  }
-
-  /** Adds what this release stores for the next jobs. After the last one, marks the state as converted. */
-  completeJobs(origin: number): ConversionStep {
-    const names = this.#reader.jobNamesAfter(this.#reader.single('convertedJob') ?? '', limits.jobsPerStep);
-    for (const name of names) this.#identify(name);
-    this.#overlay.setSingle('convertedJob', names.at(-1) ?? '');
-    if (names.length === 0) this.#meta = { ...this.#meta, origin, format: STATE_FORMAT };
-    return { writes: this.drain(), jobs: names.length };
-  }
-
-  /** Releases before 0.5 don't store the permanent IDs of jobs. */
-  #identify(name: JobName): void {
-    const ids = this.#overlay.table('jobIds');
-    if (ids.get(name) !== undefined) return;
-    this.#meta = { ...this.#meta, lastStamp: stamp(this.#meta.lastStamp + 1n) };
-    ids.put(name, idOfStamp(this.#meta.lastStamp));
   }
 
   #convertRuns(
@@ -323,6 +288,7 @@ class Step {
 
   endTables(origin: number): readonly StoreWrite[] {
     this.#meta = { ...this.#meta, origin };
+    this.#overlay.setSingle('lacksProblems', true);
     this.#deletions.push({ key: pooledText(SINGLES_CODE, 'pastResults').slice(), value: null });
     return this.drain();
   }

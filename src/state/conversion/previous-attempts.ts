@@ -9,7 +9,13 @@ import { countNode, lastAttempts } from '../runs/run-results.ts';
 export function recountNodes(run: Run, attempts: readonly ExecutionRecord[]): Run {
   const last = lastAttempts(guessRepetitions(attempts));
   const { stop: _, ...unstopped } = run;
-  const counted = last.reduce(countNode, { ...unstopped, pending: last.length, succeeded: 0, failed: 0, lost: 0 });
+  const { ownFailures: __, ...counted } = last.reduce(countNode, {
+    ...unstopped,
+    pending: last.length,
+    succeeded: 0,
+    failed: 0,
+    lost: 0,
+  });
   return last.length >= run.succeeded + run.failed
     ? counted
     : { ...counted, succeeded: run.succeeded, failed: run.failed, lost: 0 };

@@ -103,7 +103,7 @@ function changeJob(
     return begun.type === 'refused' ? { problem: reasonText(begun.reason) } : 'changed';
   }
   if (change.action === 'delete') {
-    const id = ledger.idForDeletion(name);
+    const id = ledger.idOf(name);
     const obstacle = ledger.changes.findRestoreObstacle(job, change.id);
     if (obstacle !== null)
       return { problem: `${obstacle}, so this could not be undone. To delete the job anyway: carillon jobs delete` };

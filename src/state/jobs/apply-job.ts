@@ -18,19 +18,23 @@ import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
-import { findParentCycle, parentsOf } from '../runs/chains/after.ts';
-import { retainParentEnds } from '../runs/chains/apply-after.ts';
+import { findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
+import { forgetCycles } from '../runs/chains/waiting-cycles.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
+import { failureOfStatus } from '../runs/job-health.ts';
 import { isExclusive, placementOf } from '../runs/launch-rules.ts';
 import type { ExecutionRecord, StopReason, UnplacedWork } from '../runs/records.ts';
 import { forgetRunKeys } from '../runs/run-keys.ts';
 import { lastAttempts } from '../runs/run-results.ts';
+import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
+import { forgetUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { definitionChecksum } from './job-changes.ts';
 import { jobRecordOf } from './job-fields.ts';
 import type { JobDefinition, JobRecord, Progress, SubmittedJob } from './records.ts';
+import { derivedProgress } from './records.ts';
 
 /** Returns the fields that a new definition doesn't change. */
 const countersOf = (stored: Progress | undefined) => ({
@@ -43,6 +47,11 @@ const countersOf = (stored: Progress | undefined) => ({
   notesKept: stored?.notesKept ?? 0,
   highWaterMs: stored?.highWaterMs ?? wallMs(0),
   recordedAhead: stored?.recordedAhead ?? [],
+  latestRun: stored?.latestRun ?? derivedProgress.latestRun,
+  latestOtherRun: stored?.latestOtherRun ?? derivedProgress.latestOtherRun,
+  oldestOpenRun: stored?.oldestOpenRun ?? derivedProgress.oldestOpenRun,
+  lastDone: stored?.lastDone ?? null,
+  unrepeated: stored?.unrepeated ?? null,
 });
 
 /** Creates or replaces a job. Computed fields are merged as in Dkron. */
@@ -59,22 +68,27 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const isRestored = command.jobId !== undefined || submitted.successCount + submitted.errorCount > 0;
   const isNew = stored === undefined && !isRestored;
   if (isNew) ledger.runs.history.forget(submitted.name);
-  const computed = Object.assign(
-    countersOf(stored),
-    mergedFields(submitted, stored),
-    timingFields(command, index, stored),
-    {
-      executionsKept: keptOf(ledger, submitted, stored),
-      failuresInRow: submitted.pauseAfterFailures === null ? 0 : (stored?.failuresInRow ?? 0),
-      quarantine: null,
-    },
-  );
+  const merged = mergedFields(submitted, stored);
+  const keepsParents = stored !== undefined && hasSameParents(submitted, stored);
+  if (stored !== undefined && !keepsParents) forgetCycles(ledger, stored.name);
+  // Failures from before the limit was set must not pause the job at once.
+  const getsLimit = stored?.pauseAfterFailures === null && submitted.pauseAfterFailures !== null;
+  const computed = Object.assign(countersOf(stored), merged, timingFields(command, index, stored), {
+    executionsKept: keptOf(ledger, submitted, stored),
+    failure: stored?.failure ?? failureOfStatus(merged),
+    failuresInRow: getsLimit ? 0 : (stored?.failuresInRow ?? 0),
+    parentEnds: keepsParents ? stored.parentEnds : [],
+    waitsFor: keepsParents ? stored.waitsFor : null,
+    blocked: keepsParents ? stored.blocked : null,
+    quarantine: null,
+  });
   const job = jobRecordOf(submitted, computed, computed);
   // If a deleted job had the same name, its executions may still be running. They are then counted again.
   const isRepaired = stored === undefined ? ledger.runs.openRuns(job.name, 1).length > 0 : stored.quarantine !== null;
   const how = stored === undefined ? 'created' : 'updated';
   putAndNotify(ledger, isRepaired ? recountJob(ledger, job) : job, how, out, command.encodedDefinition);
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
+  if (stored === undefined && isRestored) deriveFromPastRuns(ledger, job.name, command.nowMs);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
   for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
@@ -105,10 +119,9 @@ function refuseFormerName(ledger: Ledger, { name }: SubmittedJob): Refused | nul
  * If `retention.count` was lowered, deletes surplus executions, up to the limit for one command. Returns the number of
  * executions that remain.
  */
-function keptOf(ledger: Ledger, { name, retention }: SubmittedJob, stored: JobRecord | undefined): number {
+function keptOf(ledger: Ledger, { retention }: SubmittedJob, stored: JobRecord | undefined): number {
   if (stored === undefined) return 0;
-  const { executionsKept, executionsRunning } = stored;
-  return executionsKept - dropSurplus(ledger, name, { executionsKept, executionsRunning, retention });
+  return stored.executionsKept - dropSurplus(ledger, { ...stored, retention });
 }
 
 /** Checks the job's parents. Returns an error, or null if they are valid. */
@@ -186,7 +199,6 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
     anchorMs: awaitsEnd ? openAnchorMs : textChanged || stored === undefined ? command.nowMs : stored.anchorMs,
     movedUntilMs: timingChanged || stored === undefined ? wallMs(0) : stored.movedUntilMs,
     skipsNext: stored?.skipsNext === true && job.parentJob === '',
-    parentEnds: retainParentEnds(job.after, stored),
     next: awaitsEnd
       ? ZERO_INSTANT
       : recompute
@@ -318,6 +330,9 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   ledger.runs.deleteAbsences(name);
   forgetRunKeys(ledger.overlay, name);
   ledger.overlay.table('parentCycles').delete(name);
+  forgetCycles(ledger, name);
+  forgetUnrepeated(ledger, name);
+  ledger.runs.plans.wake(ledger.idOf(name));
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
   ledger.deleteJob(name);
   out.push({ type: 'jobDeleted', name });
@@ -354,6 +369,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
  * them.
  */
 export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandResult {
+  forgetUnrepeated(ledger, name);
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
   let kept = 0;

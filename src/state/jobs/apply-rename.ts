@@ -1,31 +1,19 @@
-import { type JobName, jobName, type WallMs } from '../../common/units.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, record, type Static, text } from '../../encoding/shapes.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
-import { parentsOf } from '../runs/chains/after.ts';
+import { childrenOf, parentsOf } from '../runs/chains/after.ts';
 import { forgetLost } from '../runs/history/deleted-runs.ts';
 import type { ExecutionRecord, ParentEnd } from '../runs/records.ts';
 import { moveRunKeys } from '../runs/run-keys.ts';
 import { putAndNotify } from './apply-job.ts';
-import { isJobName } from './definition/job-rules.ts';
 import { storeFormerName } from './former-names.ts';
 import type { JobRecord } from './records.ts';
 
 export const renameJobFields = record({ name: text<JobName>(), to: text<JobName>(), nowMs: amount<WallMs>() });
 type RenameJob = Static<typeof renameJobFields>;
-
-/** Returns the existing jobs that run after this one. */
-export const childrenOf = (
-  jobs: { readonly job: (name: JobName) => JobRecord | undefined },
-  { name, dependentJobs }: JobRecord,
-): readonly JobRecord[] =>
-  // Clients can send any names in `dependent_jobs`.
-  [...new Set(dependentJobs)].flatMap((child) => {
-    const job = isJobName(child) ? jobs.job(jobName(child)) : undefined;
-    return job !== undefined && parentsOf(job).includes(name) ? [job] : [];
-  });
 
 /**
  * Renames a job. All its records move to the new name, and other jobs, pauses and permissions that name the job are
@@ -107,6 +95,8 @@ class Renaming {
     this.#move(overlay.table('attempts'), moved);
     this.#move(overlay.table('work'), (work) => ({ ...work, job: to }));
     this.#move(overlay.table('history'));
+    this.#move(overlay.table('unrepeated'), (run) => ({ ...run, job: to }));
+    this.#move(overlay.table('cycles'));
     this.#move(overlay.table('jobChanges'));
     moveRunKeys(overlay, from, to);
     this.#moveOne(overlay.table('jobIds'));
@@ -146,6 +136,16 @@ class Renaming {
   updateDescendant({ name }: JobRecord, out: Change[]): void {
     const { overlay, pauses } = this.#ledger;
     this.#updateRuns(name);
+    const unrepeated = overlay.table('unrepeated');
+    unrepeated.visit(`${name}\0`, (key, run) => {
+      const { follows, blockedBy } = run;
+      unrepeated.put(key, {
+        ...run,
+        ...(follows && { follows: this.#runs(follows) }),
+        ...(blockedBy && { blockedBy: this.#runs(blockedBy) }),
+      });
+      return true;
+    });
     const cycles = overlay.table('parentCycles');
     const cycle = cycles.get(name);
     if (cycle?.some(({ job }) => job === this.#from)) cycles.put(name, this.#runs(cycle));
@@ -166,7 +166,7 @@ class Renaming {
   #updateRuns(name: JobName): void {
     const { runs } = this.#ledger;
     for (const run of runs.openRuns(name, this.#ledger.job(name)?.openRuns)) {
-      const { origins, chain, startedBy } = run;
+      const { origins, purpose, startedBy } = run;
       const trigger =
         startedBy?.parents === undefined
           ? undefined
@@ -175,7 +175,7 @@ class Renaming {
         ...run,
         ...trigger,
         ...(origins && { origins: this.#runs(origins) }),
-        ...(chain && { chain: { ...chain, job: this.#name(chain.job) } }),
+        ...(purpose?.origin && { purpose: { ...purpose, origin: this.#name(purpose.origin) } }),
         attempts: run.attempts.map((attempt) => ({ ...attempt, ...trigger })),
       });
     }

@@ -3,9 +3,10 @@ import { job } from '../machine/command-fields.ts';
 import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
+import { childrenOf } from '../runs/chains/after.ts';
 import { applyBeginBulkChange, applyContinueBulkChange } from './apply-bulk-change.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
-import { applyRenameJob, childrenOf, renameJobFields } from './apply-rename.ts';
+import { applyRenameJob, renameJobFields } from './apply-rename.ts';
 import { bulkActions, bulkChange, describeBulkChange } from './bulk-changes.ts';
 import {
   bulkChangeItemLevel,

@@ -17,6 +17,7 @@ import { runsOutsideNodes } from './executors.ts';
 import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
 import {
+  derivedProgress,
   type EncodedDefinition,
   isPausedByFailures,
   type JobDefinition,
@@ -217,7 +218,7 @@ export const jobWithProgress: Shape<JobRecord> = withDefinition(
     movedUntilMs: added(all.movedUntilMs, () => wallMs(0)),
     skipsNext: added(all.skipsNext, () => false),
   }),
-  (job, others) => jobRecordOf(job, others, others),
+  (job, others) => jobRecordOf(job, others, { ...others, ...derivedProgress }),
 );
 
 export const { encode: encodeJob, decode: decodeJob } = field(jobWithProgress);

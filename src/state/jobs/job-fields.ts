@@ -621,6 +621,14 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     parentEnds: progress.parentEnds,
     movedUntilMs: settings.movedUntilMs,
     skipsNext: progress.skipsNext,
+    latestRun: progress.latestRun,
+    lastDone: progress.lastDone,
+    failure: progress.failure,
+    unrepeated: progress.unrepeated,
+    blocked: progress.blocked,
+    waitsFor: progress.waitsFor,
+    oldestOpenRun: progress.oldestOpenRun,
+    latestOtherRun: progress.latestOtherRun,
   };
 }
 

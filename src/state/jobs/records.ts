@@ -1,9 +1,23 @@
 import type { StringMap } from '../../common/string-map.ts';
-import type { Instant, JobName, WallMs } from '../../common/units.ts';
-import { amount, flag, instant, listOf, nullable, type StaticFields, text } from '../../encoding/shapes.ts';
+import type { Instant, JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
+import { stamp } from '../../common/units.ts';
+import {
+  amount,
+  count,
+  flag,
+  instant,
+  later,
+  listOf,
+  long,
+  nullable,
+  record,
+  type StaticFields,
+  text,
+} from '../../encoding/shapes.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import { type endedStatuses, parentEnd } from '../runs/records.ts';
+import { unrepeatedSummary } from '../runs/unrepeated/records.ts';
 import { timeRange } from '../schedules/time-range.ts';
 
 /**
@@ -202,6 +216,20 @@ export interface EncodedDefinition {
   readonly encodedDefinition?: Uint8Array | undefined;
 }
 
+const noStamp = stamp(0n);
+
+/** The progress that earlier releases and backups don't contain. It is derived from the stored runs. */
+export const derivedProgress = {
+  latestRun: noStamp,
+  lastDone: null,
+  failure: null,
+  unrepeated: null,
+  blocked: null,
+  waitsFor: null,
+  latestOtherRun: noStamp,
+  oldestOpenRun: noStamp,
+} as const;
+
 /** What changes when a job runs. */
 export const progressFields = {
   /**
@@ -224,7 +252,7 @@ export const progressFields = {
   /** Number of running executions. Retention never deletes these. */
   executionsRunning: amount(),
   notesKept: amount(),
-  /** Number of failed runs since the last success. Only counted for jobs with `pauseAfterFailures`, and otherwise 0. */
+  /** Number of failed runs since the job last worked, or since a user resumed it. */
   failuresInRow: amount(),
   /** Number of unfinished runs that wait for other runs to finish (`queue` and `replace`). */
   runsWaiting: amount(),
@@ -240,10 +268,7 @@ export const progressFields = {
    * in chronological order. There are almost always none.
    */
   recordedAhead: listOf(timeRange),
-  /**
-   * Finished runs of its parents that haven't triggered a run yet, oldest first. Only used if the job waits for all of
-   * several parents.
-   */
+  /** Only under the rules of release 0.7: finished runs of its parents that haven't triggered a run yet. */
   parentEnds: listOf(parentEnd),
   /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */
   skipsNext: flag,
@@ -252,6 +277,37 @@ export const progressFields = {
    * last changed. For a schedule with `after the last run`, it is when the last run ended.
    */
   anchorMs: amount<WallMs>(),
+  /** The latest run that has started on a node, apart from trials and runs on some of the job's nodes. 0 if there is none. */
+  latestRun: later(long<Stamp>(), noStamp),
+  /**
+   * The success for the latest time, and when it ended. `realForMs`: the latest time for which the job had something to
+   * do, and did it.
+   */
+  lastDone: later(record({ forMs: amount<WallMs>(), atMs: amount<WallMs>(), realForMs: amount<WallMs>() }), null),
+  /**
+   * Null while the job works. `forMs`: the latest time for which it has failed since. `runStamp`: the last
+   * run that has failed, or 0. `node`: set if only runs that a
+   * user has started on this one node have failed.
+   */
+  failure: later(
+    record({
+      forMs: amount<WallMs>(),
+      sinceMs: amount<WallMs>(),
+      runStamp: long<Stamp>(),
+      node: later(text<NodeName>()),
+    }),
+    null,
+  ),
+  /** Null if all work was done. */
+  unrepeated: later(unrepeatedSummary, null),
+  /** Set if the job couldn't start in its latest cycle. `parents`: the positions of those that have not succeeded. */
+  blocked: later(record({ forMs: amount<WallMs>(), parents: listOf(count()) }), null),
+  /** Set if some parents have the required results. `parents`: the positions of the others. */
+  waitsFor: later(record({ parents: listOf(count()), sinceMs: amount<WallMs>() }), null),
+  /** No unfinished run has an earlier stamp, so that they can be found without reading all stored runs. */
+  oldestOpenRun: later(long<Stamp>(), noStamp),
+  /** The latest trial, or run on some of the job's nodes. */
+  latestOtherRun: later(long<Stamp>(), noStamp),
 };
 export type Progress = StaticFields<typeof progressFields>;
 

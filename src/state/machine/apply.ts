@@ -3,6 +3,7 @@ import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { jobSchedule } from '../jobs/apply-job.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
+import { startWaitingPlans } from '../runs/apply-planned-run.ts';
 import type { Change } from './changes.ts';
 import type { CommandResult, Origin } from './command-results.ts';
 import type { Command } from './commands.ts';
@@ -35,7 +36,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   const former = (command.keepsFormer === true ? jobs(command, ledger) : []).map((name) => ({
     name,
     job: ledger.job(name),
-    id: ledger.idForDeletion(name),
+    id: ledger.idOf(name),
   }));
   // Without a token, the name of the user is `local`.
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;
@@ -43,6 +44,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   const first = out.length;
   const result = apply(ledger, command, out, index);
   continueReruns(ledger, out);
+  startWaitingPlans(ledger, out);
   if (ledger.hasUnknownRules) abandonRuns(ledger, out, first);
   if (command.by !== undefined && result.type !== 'refused') {
     for (const before of former)

@@ -313,6 +313,8 @@ export type Change =
        * as lost.
        */
       readonly isCorrection?: true;
+      /** Set if the job works again because of this run: the number of failed runs before it. */
+      readonly endedFailures?: number;
       /** The execution that has succeeded after all, if its job was deleted. It is no longer stored. */
       readonly dropped?: ExecutionRecord;
       readonly problem?: string;
@@ -356,9 +358,9 @@ export const isLateStart = ({ start }: Extract<Change, { type: 'executionOpened'
 
 export const isFailedStatus = (status: string): boolean => status === 'failed' || status === 'partially_failed';
 
-/** Whether the run succeeded after the previous one had failed. */
-export const isRecovery = ({ status, before }: Extract<Change, { type: 'launchEnded' }>): boolean =>
-  status === 'success' && isFailedStatus(before);
+/** Whether the job works again because of this run. */
+export const isRecovery = ({ endedFailures }: Extract<Change, { type: 'launchEnded' }>): boolean =>
+  endedFailures !== undefined;
 
 /**
  * Whether the change can cause a notification: a problem, a recovery, a run that didn't take place, or anything else

@@ -12,11 +12,13 @@ import { pauseCommands } from '../pauses/commands.ts';
 import { poolCommands } from '../pools/commands.ts';
 import { problemCommands } from '../problems/commands.ts';
 import { rerunCommands } from '../reruns/commands.ts';
+import { convertParentEnds } from '../runs/chains/previous-rules/parent-ends.ts';
 import { runCommands } from '../runs/commands.ts';
 import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
 import { settingCommands } from '../settings/commands.ts';
 import { variableCommands } from '../variables/commands.ts';
+import { release08Level } from './command-levels.ts';
 import { DONE } from './command-results.ts';
 import { command } from './command-row.ts';
 
@@ -57,6 +59,7 @@ export const commands = {
     purpose: 'end',
     isRequested: false,
     apply(ledger, { level }) {
+      if (level >= release08Level && !ledger.hasRules(release08Level)) convertParentEnds(ledger);
       ledger.adoptRules(level);
       return DONE;
     },

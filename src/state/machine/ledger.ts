@@ -82,6 +82,7 @@ export function recountJob(ledger: Ledger, job: JobRecord): JobRecord {
   return {
     ...job,
     openRuns: ledger.runs.openRuns(job.name).length,
+    oldestOpenRun: stamp(0n),
     runsWaiting: waiting.queue + waiting.replace,
     executionsWaiting: waiting.job,
     executionsWaitingForNode: waiting.node,
@@ -307,8 +308,8 @@ export class Ledger {
     return job === item.job ? null : { ...item, job };
   }
 
-  /** Returns the permanent ID of a job for the record of its deletion. */
-  idForDeletion(name: JobName): string {
+  /** Returns the permanent ID of a job. Empty if there is no such job. */
+  idOf(name: JobName): string {
     return this.overlay.table('jobIds').get(name) ?? '';
   }
 

@@ -288,7 +288,7 @@ export class StateReader extends StoredTables {
   }
 
   /** Returns the names of jobs that have waiting attempts, or a history. They are sorted, and start after `after`. */
-  jobsWith(table: 'work' | 'history', after: string, limit: number): readonly JobName[] {
+  jobsWith(table: 'work' | 'history' | 'unrepeated', after: string, limit: number): readonly JobName[] {
     return jobsWith(this.store, { table, after, limit });
   }
 

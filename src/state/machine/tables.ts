@@ -1,5 +1,5 @@
 import type { LogIndex } from '../../common/units.ts';
-import { amount, count, text } from '../../encoding/shapes.ts';
+import { amount, count, flag, text } from '../../encoding/shapes.ts';
 import { accessSingles, accessTables } from '../access/tables.ts';
 import { calendarTables } from '../calendars/tables.ts';
 import { crontabTables } from '../crontabs/tables.ts';
@@ -69,6 +69,8 @@ export const singles = {
   ruleLevel: single(field(count()), clusterInternals),
   /** Only during a conversion: the last job that it has completed. */
   convertedJob: single(field(text()), clusterInternals),
+  /** Only during a conversion: whether the state is from a release that didn't store problems. */
+  lacksProblems: single(field(flag), clusterInternals),
   ...jobSingles,
   ...runSingles,
   ...accessSingles,

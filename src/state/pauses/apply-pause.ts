@@ -13,6 +13,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { settleRun } from '../runs/apply-finish.ts';
+import { forDueTime } from '../runs/purposes.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { skipWaitingRuns } from './pause-rules.ts';
 import type { PausedJob, SchedulePause } from './records.ts';
@@ -89,8 +90,8 @@ function resumeJob(
     return null;
   }
   ledger.pauses.forget(name, nowMs);
-  const { dueMs: scheduledAtMs, follows } = paused;
-  const step = { job: name, scheduledAtMs, cause: 'skipped', after: [] } as const;
+  const { dueMs: scheduledAtMs, follows, purpose = forDueTime(scheduledAtMs) } = paused;
+  const step = { job: name, scheduledAtMs, cause: 'skipped', after: [], purpose } as const;
   return follows === undefined ? step : { ...step, follows };
 }
 

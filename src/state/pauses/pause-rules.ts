@@ -6,13 +6,16 @@ import { recordAbsence } from '../runs/absences.ts';
 import { startedByParents } from '../runs/begin-launch.ts';
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { isFirstAttempt } from '../runs/launch-rules.ts';
+import { forDueTime } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
-import type { ParentEnd, Run, UnplacedWork } from '../runs/records.ts';
+import type { ParentEnd, Run, RunParent, RunPurpose, UnplacedWork } from '../runs/records.ts';
 import type { SchedulePause } from './records.ts';
 
 interface PausedTimes extends DueTimes {
   /** The parent runs that have triggered the job. Undefined if it is due by its own schedule. */
-  readonly follows?: readonly ParentEnd[];
+  readonly follows?: readonly RunParent[];
+  /** What the run for the last of these times would have been for. */
+  readonly purpose: RunPurpose;
   /** The stamp of the run, if it had already begun. */
   readonly runStamp?: Stamp;
 }
@@ -48,7 +51,7 @@ export function skipIfPaused(
 function recordPaused(
   ledger: Ledger,
   job: JobRecord,
-  { follows, ...due }: PausedTimes,
+  { follows, purpose, ...due }: PausedTimes,
   pauses: readonly SchedulePause[],
   out: Change[],
 ): void {
@@ -62,12 +65,20 @@ function recordPaused(
   const reason = because('paused', pause.reason);
   const absence = { ...due, ...trigger, job: job.name, kind: 'skipped', reason, isDue: follows === undefined } as const;
   // A run that was already waiting when the pause began may be recorded after later due times.
-  const latest = before !== undefined && before.dueMs > due.toMs ? before : { dueMs: due.toMs, follows };
+  const latest =
+    before !== undefined && before.dueMs > due.toMs
+      ? before
+      : {
+          dueMs: due.toMs,
+          purpose,
+          follows: follows?.map((parent) => ({ endedAtMs: due.toMs, origins: [], ...parent })),
+        };
   ledger.pauses.putPausedJob(pause, job.name, {
     note: recordAbsence(ledger, absence, out, before?.note),
     dueMs: latest.dueMs,
     isOwed: before?.isOwed === true || pauses.some(({ onResume }) => onResume === 'run-once'),
-    ...(latest.follows === undefined ? {} : { follows: latest.follows }),
+    ...(latest.follows && { follows: latest.follows }),
+    ...(latest.purpose && { purpose: latest.purpose }),
   });
 }
 
@@ -148,7 +159,13 @@ function skipWaiting(
   if (ignoresPauses(run) || !dropIfWaiting(ledger, run, waiting)) return false;
   ledger.reruns.setReason(run, because('paused_again'));
   const { scheduledAtMs, runStamp } = run;
-  const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1, runStamp };
+  const due = {
+    fromMs: scheduledAtMs,
+    toMs: scheduledAtMs,
+    count: 1,
+    runStamp,
+    purpose: run.purpose ?? forDueTime(scheduledAtMs),
+  };
   recordPaused(ledger, job, run.cause === 'parent' ? { ...due, follows: parentEndsOf(run) } : due, pauses, out);
   return true;
 }

@@ -1,7 +1,7 @@
 import type { Stamp, WallMs } from '../../common/units.ts';
 import { amount, flag, later, listOf, long, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
-import { parentEnd } from '../runs/records.ts';
+import { parentEnd, runPurpose } from '../runs/records.ts';
 
 /** What happens when a pause ends: each job that was due runs once, or not at all. */
 export const resumeRules = ['run-once', 'skip'] as const;
@@ -37,5 +37,7 @@ export const pausedJob = record({
   isOwed: flag,
   /** The parent runs that would have triggered the job. Undefined if it was due by its own schedule. */
   follows: later(listOf(parentEnd)),
+  /** Undefined if release 0.7 has stored the record. */
+  purpose: later(runPurpose),
 });
 export type PausedJob = Static<typeof pausedJob>;

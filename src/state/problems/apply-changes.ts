@@ -1,20 +1,17 @@
-import { type JobName, type WallMs, wallMsOf } from '../../common/units.ts';
-import { type Change, isFailedStatus, isLateStart } from '../machine/changes.ts';
+import { executionId, type JobName, type WallMs, wallMsOf } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import { type Change, isLateStart } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { purposeOf } from '../runs/purposes.ts';
+import { isBlocked } from '../runs/reasons.ts';
 import { newRun, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { recordPastTroubles } from './past-troubles.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
+import { hasLateStart, recordTrouble } from './record-trouble.ts';
 import type { AffectedJob, JobAlarm } from './records.ts';
-import {
-  findLateStart,
-  hasLateStart,
-  recordTrouble,
-  troubleOfFailure,
-  troubleOfLateStart,
-  troubleOfMiss,
-} from './run-troubles.ts';
+import { findLateStart, troubleOfFailure, troubleOfLateStart, troubleOfMiss } from './run-troubles.ts';
 
 /**
  * Updates the problems with the changes that a command has caused, from position `first`. Changes that a problem has
@@ -57,7 +54,9 @@ function recordRun(ledger: Ledger, change: RunChange, nowMs: WallMs): string | u
     return run && recordLateStart(ledger, run, nowMs);
   }
   if (change.type === 'launchNoted') {
-    const job = change.note.result === 'missed' ? ledger.job(change.note.job) : undefined;
+    // The problem of a blocked job is that of its parent.
+    const job =
+      change.note.result === 'missed' && !isBlocked(change.note.reason) ? ledger.job(change.note.job) : undefined;
     return job?.disabled === false ? recordTrouble(problems, job, troubleOfMiss(job, change.note), nowMs) : undefined;
   }
   if (change.result === null) return undefined;
@@ -71,7 +70,7 @@ function recordRun(ledger: Ledger, change: RunChange, nowMs: WallMs): string | u
   const isLate = findLateStart(runs, run) !== undefined;
   if (isLate && change.isCorrection !== true) recordLateStart(ledger, run, nowMs);
   const isOwn = !isTrialRun(run);
-  const solved = runEnded(ledger, run, { hasSucceeded: isOwn && change.result === 'succeeded', isLate }, nowMs);
+  const solved = runEnded(ledger, run, isLate, nowMs);
   const job = isOwn && isFailedResult(change.result) && change.isCorrection !== true ? ledger.job(run.job) : undefined;
   return job?.disabled === false ? recordTrouble(problems, job, troubleOfFailure(runs, run), nowMs) : solved;
 }
@@ -90,34 +89,46 @@ const endAlarms = ({ alarms }: AffectedJob, ends: (alarm: JobAlarm) => boolean):
     : alarms;
 
 /** Ends the trouble that this run shows to be over. Returns a problem in which the job had failed or missed runs, if it has recovered. */
-function runEnded(
-  { problems, runs }: Ledger,
-  run: Run,
-  { hasSucceeded, isLate }: { readonly hasSucceeded: boolean; readonly isLate: boolean },
-  nowMs: WallMs,
-): string | undefined {
+function runEnded(ledger: Ledger, run: Run, isLate: boolean, nowMs: WallMs): string | undefined {
+  const { problems, runs } = ledger;
+  const job = ledger.job(run.job);
+  const hasSucceeded = run.result === 'succeeded' && !isTrialRun(run);
+  const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
+    runs.executionsOf(run).some(({ stamp, node }) => execution === executionId(stamp, node));
   let solved: string | undefined;
   for (const { problem, affected } of problems.ofJob(run.job)) {
-    const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
-      runs.executionsOf(run).some(({ stamp, node }) => execution === `${stamp}-${node}`);
-    const isOver = affected.awaits === 'success' ? hasSucceeded : run.cause === 'schedule' && !isLate;
+    const hasRecovered = hasSucceeded && isCaughtUp(job, affected, run);
+    const isOver = affected.awaits === 'success' ? hasRecovered : run.cause === 'schedule' && !isLate;
     const awaits = isOver ? null : affected.awaits;
-    const alarms = endAlarms(affected, (alarm) => (alarm.event === 'slow' ? isOfRun(alarm) : hasSucceeded));
+    const alarms = endAlarms(affected, (alarm) =>
+      alarm.event === 'slow' ? isOfRun(alarm) : hasSucceeded && endsAlarm(job, run, nowMs),
+    );
     const condition = affected.condition !== null && isOfRun(affected.condition) ? null : affected.condition;
     if (awaits === affected.awaits && alarms === affected.alarms && condition === affected.condition) continue;
     const end: JobEnd = { how: hasSucceeded ? 'succeeded' : 'cleared', atMs: nowMs, runStamp: run.runStamp };
     problems.relieve(problem.id, { ...affected, awaits, alarms, condition }, end);
-    if (hasSucceeded && affected.failures + affected.misses > 0) solved = problem.id;
+    if (hasRecovered && affected.failures + affected.misses > 0) solved = problem.id;
   }
   return solved;
 }
+
+/** After failures, the job has to work again. After other trouble, it has to succeed for the last missed time or a later one. */
+function isCaughtUp(job: JobRecord | undefined, { failures, runs }: AffectedJob, success: Run): boolean {
+  const missedMs = runs.map(({ state, atMs, dueMs }) => (state === 'missed' ? atMs : state === 'late' ? dueMs : 0));
+  const doneMs = Math.max(success.purpose?.nodes === undefined ? success.scheduledAtMs : 0, job?.lastDone?.forMs ?? 0);
+  return (failures === 0 || job?.failure == null) && doneMs >= Math.max(0, ...missedMs);
+}
+
+/** Only a success for the latest time ends an alarm. */
+const endsAlarm = (job: JobRecord | undefined, success: Run, nowMs: WallMs): boolean =>
+  job === undefined || (job.lastDone?.atMs === nowMs && job.lastDone.forMs >= (purposeOf(success)?.forMs ?? 0));
 
 function jobChanged(ledger: Ledger, { schedule, how }: Extract<Change, { type: 'jobSet' }>, nowMs: WallMs): void {
   const job = ledger.job(schedule.name);
   if (job === undefined) return;
   if (how === 'created' || how === 'enabled') {
     // The job may have been imported with its status, or may have failed before it was disabled.
-    if (isFailedStatus(job.status)) recordPastTroubles(ledger, job, nowMs);
+    if (job.failure !== null) recordPastTroubles(ledger, job, nowMs, null);
   } else if (job.disabled) relieveAll(ledger, job.name, clearedAt(nowMs, 'disabled'));
   else {
     const { slowAfter, overdueAfter, doneBy } = job.notify ?? {};

@@ -1,12 +1,13 @@
-import type { JobName, WallMs } from '../../common/units.ts';
+import type { ExecutionId, JobName, WallMs } from '../../common/units.ts';
+import { nodeOf, stampOf } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { awaitedNodeReason } from '../runs/held-runs.ts';
 import { causeOf, kindOf } from './causes.ts';
+import { findDownNode, findReturnedNode } from './choose-problem.ts';
 import { problemLimits } from './limits.ts';
 import { clearedAt } from './problem-ledger.ts';
 import { jobsOf } from './problem-reads.ts';
 import type { JobAlarm, JobCondition, JobFinding, NodeFinding, Problem, ReportFinding } from './records.ts';
-import { findDownNode, findReturnedNode } from './run-troubles.ts';
 
 /** Maximum number of alarms of a job in one problem. Each slow run has its own. */
 const ALARMS_PER_JOB = 10;
@@ -79,11 +80,8 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
   // The run may have ended since the leader has raised the alarm.
   const isOver =
     event === 'slow'
-      ? !runs
-          .executions(name)
-          .some(({ stamp, node, outcome }) => outcome === 'running' && `${stamp}-${node}` === execution)
-      : job.disabled ||
-        (job.status === 'success' && (job.lastSuccess?.[0] ?? 0) * 1_000 > sinceMs && event === 'overdue');
+      ? runs.execution(name, stampOf(execution as ExecutionId), nodeOf(execution as ExecutionId))?.outcome !== 'running'
+      : job.disabled || (event === 'overdue' && (job.lastDone?.atMs ?? 0) > sinceMs);
   if (isOver) return;
   const own = problems.ofJob(name);
   // An alarm that is raised again stays in its problem.

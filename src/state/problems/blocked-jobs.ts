@@ -1,6 +1,6 @@
 import type { JobName, Stamp } from '../../common/units.ts';
-import { childrenOf } from '../jobs/apply-rename.ts';
 import type { StateReads } from '../machine/state-reader.ts';
+import { childrenOf } from '../runs/chains/after.ts';
 import type { AffectedJob } from './records.ts';
 
 export const limits = {

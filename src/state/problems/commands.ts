@@ -2,6 +2,7 @@ import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
+import { expireUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { applyAcknowledge, jobsOfCause } from './acknowledgements.ts';
 import {
   applyAlarm,
@@ -38,14 +39,17 @@ export const problemCommands = {
       reports: listOf(reportFinding),
       jobs: listOf(jobFinding),
       expired: listOf(text()),
+      /** Jobs with unrepeated runs that have expired. */
+      expiredRuns: later(listOf(text<JobName>())),
     }),
     purpose: 'end',
     isRequested: false,
-    apply(ledger, { nowMs, nodes, reports, jobs, expired }) {
+    apply(ledger, { nowMs, nodes, reports, jobs, expired, expiredRuns = [] }) {
       for (const finding of reports) applyReportFinding(ledger, finding, nowMs);
       for (const finding of nodes) applyNodeFinding(ledger, finding, nowMs);
       for (const finding of jobs) applyJobFinding(ledger, finding, nowMs);
       for (const id of expired) expireMissedRuns(ledger, id, nowMs);
+      for (const job of expiredRuns) expireUnrepeated(ledger, job, nowMs);
       return DONE;
     },
   }),

@@ -81,7 +81,7 @@ export function withEvent(
 }
 
 /** How a job comes to be affected. */
-interface Occurrence {
+export interface Occurrence {
   readonly job: JobName;
   readonly sinceMs: WallMs;
   readonly atMs: WallMs;
@@ -100,10 +100,10 @@ function keepFailure(after: AffectedJob, stored: AffectedJob | undefined): Affec
 
 /** Returns the part with which a job that has left a problem is affected again. */
 function rejoined(stored: AffectedJob, { job, sinceMs, isAftermath }: Occurrence): AffectedJob {
-  const { end, totals, runs } = stored;
+  const { end, totals, runs, failingSinceMs } = stored;
   if (isAftermath === true && end?.how === 'succeeded' && sinceMs < end.atMs)
     return { ...stored, end: null, recovery: end };
-  return { ...unaffected(job, sinceMs), totals, runs };
+  return { ...unaffected(job, sinceMs), totals, runs, ...(failingSinceMs !== undefined && { failingSinceMs }) };
 }
 
 /** Opens a resolved problem again. An aftermath shows that it wasn't over yet, so it is no relapse. */

@@ -235,6 +235,8 @@ export const affectedJob = record({
   earlierFailure: later(runEvidence),
   /** The success that becomes the `end` as soon as the leader has noticed that the condition is over. */
   recovery: later(jobEnd),
+  /** Set if the job was already failing when it was affected: since when. */
+  failingSinceMs: later(amount<WallMs>()),
 });
 export type AffectedJob = Static<typeof affectedJob>;
 

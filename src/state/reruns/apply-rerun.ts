@@ -1,5 +1,6 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
+import { release08Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting } from '../pauses/pause-rules.ts';
@@ -7,9 +8,11 @@ import { recordNotRepeated, recordSkippedRun } from '../runs/absences.ts';
 import { settleRun } from '../runs/apply-finish.ts';
 import { checkRun, type RunReads } from '../runs/apply-launch.ts';
 import { hasTooManyRuns, tooManyRuns } from '../runs/launch-rules.ts';
+import { forDueTime, forRequest, repeating } from '../runs/purposes.ts';
 import { because } from '../runs/reasons.ts';
-import type { Begun, RunInput } from '../runs/records.ts';
+import type { Begun, RunInput, WorkRef } from '../runs/records.ts';
 import { startAfterPause, startRequestedRun } from '../runs/requested-runs.ts';
+import { findRecord, mayBeCounted } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { inputOfStep, isRerunActive, type NewRerun } from './reruns.ts';
@@ -43,7 +46,7 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
  * Starts a backfill, which runs past due times of a job again. Its input is checked now, and again when each run starts.
  */
 export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandResult {
-  const { name, nowNs, dueTimes, atOnce, input, ownParams = [] } = command;
+  const { name, nowNs, dueTimes, atOnce, input, ownParams = [], gapsMs = [] } = command;
   const checked = checkRun(ledger, name, input);
   if (!checked.ok) return checked.refusal;
   for (const own of ownParams) {
@@ -59,7 +62,8 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandRe
   const steps = dueTimes.map((scheduledAtMs, at): PlannedStep => {
     const params = ownParams[at] ?? {};
     const own = Object.keys(params).length === 0 ? {} : { input: { params } };
-    return { job: name, scheduledAtMs, cause: null, after: [], ...own };
+    const purpose = repeating(forDueTime(scheduledAtMs, scheduledAtMs + (gapsMs[at] ?? 0)));
+    return { job: name, scheduledAtMs, cause: null, after: [], purpose, ...own };
   });
   const given = { kind: 'backfill', who: ledger.requester, atOnce, input: input ?? { params: {} } } as const;
   ledger.reruns.begin(given, steps, nowNs);
@@ -197,7 +201,18 @@ function beginStep(ledger: Ledger, rerun: Rerun, at: number, step: PlannedStep, 
   const input = inputOfStep(rerun, step) ?? { params: {} };
   const obstacle = findStepObstacle(ledger, job, input);
   if (obstacle !== null) return { type: 'refused', reason: because('refused', obstacle) };
-  const startedBy = { how: kind, who, ...(step.repeats === undefined ? {} : { repeats: step.repeats }) };
-  const request = { rerun: ref, startedBy, waitsForOthers: kind !== 'plan' };
+  const { repeats, follows } = step;
+  const purpose =
+    step.purpose ?? repeating(repeats === undefined ? forDueTime(scheduledAtMs) : forRequest(scheduledAtMs, repeats));
+  if (purpose.isRepair && ledger.hasRules(release08Level) && !isOutstanding(ledger, job, purpose))
+    return { type: 'refused', reason: because('repeated_meanwhile') };
+  const parents = follows?.map(({ job, runStamp, status }) => ({ job: ledger.currentName(job), runStamp, status }));
+  const startedBy = { how: kind, who, ...(parents && { parents }), ...(repeats && { repeats }) };
+  const request = { rerun: ref, startedBy, purpose, waitsForOthers: kind !== 'plan' };
   return startRequestedRun(ledger, { job, scheduledAtMs, input, ...request }, nowNs, out);
+}
+
+function isOutstanding(ledger: Ledger, name: JobName, work: WorkRef): boolean {
+  const job = ledger.job(name);
+  return job !== undefined && (mayBeCounted(job, work.forMs) || findRecord(ledger.runs.reads, job, work) !== undefined);
 }

@@ -13,6 +13,8 @@ export const backfillFields = record({
   input: later(runInput),
   /** Parameters of each run that differ from `input`, in the order of `dueTimes`. */
   ownParams: later(listOf(sortedStringMap)),
+  /** For each due time, the time until the job is due again. */
+  gapsMs: later(listOf(count())),
 });
 export type StartBackfill = Static<typeof backfillFields>;
 

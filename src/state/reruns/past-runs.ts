@@ -1,24 +1,21 @@
-import {
-  instantOfMs,
-  type JobName,
-  type Stamp,
-  type WallMs,
-  wallMs,
-  wallMsOf,
-  wallMsOfInstant,
-} from '../../common/units.ts';
+import { instantOfMs, type JobName, type Stamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { intervalAfterEndSeconds } from '../../schedule/after-end.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
-import type { DueOutcome, RunInput } from '../runs/records.ts';
+import { forDueTime, forRequest, isSameWork, repeating } from '../runs/purposes.ts';
+import { isBlocked } from '../runs/reasons.ts';
+import type { DueOutcome, Run, RunPurpose } from '../runs/records.ts';
 import { isRepetition, isRequestedRun, isTrialRun, type StoredRun } from '../runs/runs.ts';
+import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
+import { mayBeCounted, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { rerunLimits } from './limits.ts';
-import type { RerunCause, RerunRequest } from './records.ts';
+import type { PlannedStep, RerunCause, RerunRequest } from './records.ts';
 
 export interface PastRunSources {
-  readonly state: OutcomeReads & Pick<StateReads, 'runs'>;
+  readonly state: OutcomeReads & Pick<StateReads, 'runs' | 'openRuns'>;
   readonly rules: Pick<JobRules, 'preview' | 'dueTimes'>;
   /** Called if the due times in a period can't be determined, because the schedule has changed since then. */
   readonly onUnknownTimes: (job: JobName, period: MissedPeriod) => void;
@@ -32,23 +29,23 @@ export interface MissedPeriod {
 }
 
 /** A stored job, or a deleted one. */
-export type PastJob = Pick<JobRecord, 'lastSuccess' | 'openRuns' | 'anchorMs'> &
+export type PastJob = Pick<JobRecord, 'lastDone' | 'unrepeated' | 'openRuns' | 'anchorMs'> &
   Pick<JobRecord, 'name' | 'schedule' | 'timezone' | 'startsAt' | 'clockChange' | 'calendars'>;
 
 /** A run that didn't succeed. */
-export interface PastRun {
-  readonly scheduledAtMs: WallMs;
+export interface PastRun extends Omit<PlannedStep, 'after' | 'cause' | 'purpose'> {
   readonly cause: RerunCause;
-  readonly input: RunInput | undefined;
-  /** The run, if a user has requested it. */
-  readonly repeats: Stamp | undefined;
+  readonly purpose: RunPurpose;
+  /** The work of its parents that has to be done first. */
+  readonly blockedBy?: UnrepeatedRun['blockedBy'];
   /** Whether a user has requested the run, and its input is unknown, because retention has deleted it. */
   readonly isInputLost: boolean;
   /** Why the run doesn't have to be repeated. Null if it has to be. */
   readonly settled: string | null;
 }
 
-const causeOfResult: Readonly<Record<DueOutcome, RerunCause | null>> = {
+const causeOfResult: Readonly<Record<DueOutcome | 'blocked', RerunCause | null>> = {
+  blocked: 'missed',
   succeeded: null,
   failed: 'failed',
   partially_failed: 'failed',
@@ -70,45 +67,108 @@ interface Found {
 
 /** Returns the runs of a job in this period that had one of the requested results, in the order of their due times. */
 export function findPastRuns(sources: PastRunSources, job: PastJob, request: RerunRequest): readonly PastRun[] {
+  const isInPeriod = ({ atMs }: UnrepeatedRun): boolean => request.fromMs <= atMs && atMs <= request.toMs;
+  const listed = job.unrepeated === null ? [] : unrepeatedRuns(sources.state, job.name).filter(isInPeriod);
+  const runs = listed
+    .map((run) => pastRunOf(sources, job, run, request))
+    .filter(({ cause }) => request.causes.includes(cause));
+  return [...runs, ...findInHistory(sources, job, request, listed)].sort((a, b) => a.scheduledAtMs - b.scheduledAtMs);
+}
+
+/** Returns how work that is listed as not repeated is repeated. */
+export function pastRunOf(
+  sources: PastRunSources,
+  job: PastJob,
+  run: UnrepeatedRun,
+  { skipsRecovered }: Pick<RerunRequest, 'skipsRecovered'>,
+): PastRun {
+  const { atMs, state, purpose, input, runStamp, follows, blockedBy, recordedMs, wasDone, nodes } = run;
+  const isOwn = (open: Run): boolean =>
+    isSameWork(open.purpose ?? forDueTime(open.scheduledAtMs), purpose) && !isTrialRun(open);
+  const isRunning = job.openRuns > 0 && sources.state.openRuns(job.name).some(isOwn);
+  // Only the node on which the work has failed afterwards has to do it again.
+  const [node] = wasDone && nodes?.length === 1 ? nodes : [];
+  const own = node === undefined ? input : { params: {}, ...input, node };
+  return {
+    job: job.name,
+    scheduledAtMs: atMs,
+    cause: causeOfResult[state] ?? 'failed',
+    purpose: { ...repeating(withGap(sources, job, purpose)), isRepair: true },
+    ...(own && { input: own }),
+    ...(purpose.id !== '' && follows === undefined && runStamp && { repeats: runStamp }),
+    ...(follows?.length && { follows: follows.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
+    blockedBy,
+    isInputLost: false,
+    settled: (isRunning ? 'is running now' : null) ?? describeRecovery(job, recordedMs, skipsRecovered),
+  };
+}
+
+const describeRecovery = ({ lastDone }: PastJob, endedMs: number, skipsRecovered: boolean): string | null =>
+  skipsRecovered && (lastDone?.atMs ?? 0) > endedMs ? 'the job has succeeded since' : null;
+
+/** A run only stores the time until its job's next due time if the job had children then. */
+function withGap({ rules }: Pick<PastRunSources, 'rules'>, job: PastJob, purpose: RunPurpose): RunPurpose {
+  return purpose.gapMs > 0 || purpose.id !== '' ? purpose : { ...purpose, gapMs: gapAfter(rules, job, purpose.forMs) };
+}
+
+/** Returns the time from a due time of a job to the next one. 0 if its schedule doesn't say. */
+export function gapAfter(rules: PastRunSources['rules'], job: PastJob, dueMs: WallMs): number {
+  if (job.schedule === '' || intervalAfterEndSeconds(job.schedule) !== null) return 0;
+  const [nextMs = dueMs] = rules.dueTimes(job, job.anchorMs, dueMs);
+  return nextMs - dueMs;
+}
+
+/** Returns the runs that aren't listed as not repeated: skipped and stopped ones, repeated ones, and very old ones. */
+function findInHistory(
+  sources: PastRunSources,
+  job: PastJob,
+  request: RerunRequest,
+  listed: readonly UnrepeatedRun[],
+): readonly PastRun[] {
   const { state } = sources;
   const outcomes = new StoredOutcomes(state, job.name, sources.rules);
-  const ranges = outcomes.between(request.fromMs, wallMs(request.toMs + 1)).filter(({ kind, isTrial }) => {
+  const ranges = outcomes.between(request.fromMs, wallMs(request.toMs + 1)).filter(({ kind, isTrial, reason }) => {
     const cause = causeOfResult[kind];
+    // The history has neither the parameters of planned runs, nor the cycles of blocked ones.
+    if (cause === null || isBlocked(reason) || reason?.request === 'plan') return false;
     // A trial run is only repeated if the request selects a single due time.
-    return cause !== null && request.causes.includes(cause) && (isTrial !== true || request.fromMs === request.toMs);
+    return request.causes.includes(cause) && (isTrial !== true || request.fromMs === request.toMs);
   });
   if (ranges.length === 0) return [];
   const runs = state.runs(job.name);
+  const known = new Set<WallMs | Stamp>(
+    listed.map(({ purpose, atMs, runStamp, follows }) => (purpose.id === '' || follows ? atMs : (runStamp ?? atMs))),
+  );
   const found = new Map<WallMs | Stamp, Found>();
   for (const range of ranges) {
     const named = runs.find(({ runStamp }) => runStamp === range.runStamp);
     const runStamp = named === undefined || isRequestedRun(named) ? range.runStamp : undefined;
     for (const atMs of timesOfRange(sources, job, range, request)) {
       // Another range may contain the final result of this due time.
-      if (!range.isEven && outcomes.of(atMs)?.kind !== range.kind) continue;
+      if (known.has(runStamp ?? atMs) || (!range.isEven && outcomes.of(atMs)?.kind !== range.kind)) continue;
       const own = runs.filter((run) => run.scheduledAtMs === atMs && belongsTo(run, runStamp));
       found.set(runStamp ?? atMs, { atMs, result: range.kind, runStamp, own });
     }
   }
-  const sorted = [...found.values()].sort((a, b) => a.atMs - b.atMs || Number((a.runStamp ?? 0n) - (b.runStamp ?? 0n)));
-  const repeated = repeatedManually(sorted, runs);
-  const lastSuccessMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
-  return sorted.map((one) => {
-    const { atMs, result, runStamp, own } = one;
-    const ends = own.flatMap(({ executions }) => executions).map(({ finishedAtNs }) => wallMsOf(finishedAtNs));
-    const hasRecovered = request.skipsRecovered && lastSuccessMs > Math.max(atMs, ...ends);
+  return [...found.values()].map(({ atMs, result, runStamp, own }): PastRun => {
+    const original = own.find((run) => run.result === result) ?? own[0];
+    const { input, startedBy: { parents } = { parents: undefined } } = original ?? {};
+    const purpose = original?.purpose ?? (runStamp === undefined ? forDueTime(atMs) : forRequest(atMs, runStamp));
+    const isCounted = result !== 'skipped' && mayBeCounted(job, purpose.forMs);
     const settled =
       (outcomes.isRepeated(atMs, runStamp) ? 'has succeeded since' : null) ??
       (own.some((run) => run.result === null) ? 'is running now' : null) ??
       (result === 'stopped' ? 'was stopped by a user' : null) ??
       (result === 'replaced' ? 'was replaced by a newer run' : null) ??
-      (repeated.has(one) ? 'was repeated manually, and succeeded' : null) ??
-      (hasRecovered ? 'the job has succeeded since' : null);
+      describeRecovery(job, Math.max(atMs, ...own.map(({ endedAtMs }) => endedAtMs)), request.skipsRecovered);
     return {
+      job: job.name,
       scheduledAtMs: atMs,
       cause: causeOfResult[result] ?? 'failed',
-      input: inputOf(one),
-      repeats: runStamp,
+      purpose: { ...repeating(withGap(sources, job, purpose)), ...(isCounted && { isRepair: true }) },
+      ...(input && { input }),
+      ...(runStamp && { repeats: runStamp }),
+      ...(parents && { follows: parents.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
       isInputLost: runStamp !== undefined && own.length === 0,
       settled,
     };
@@ -119,27 +179,6 @@ export function findPastRuns(sources: PastRunSources, job: PastJob, request: Rer
 function belongsTo(run: StoredRun, runStamp: Stamp | undefined): boolean {
   if (!isRequestedRun(run)) return runStamp === undefined || isRepetition(run);
   return runStamp !== undefined && (run.runStamp === runStamp || run.startedBy?.repeats === runStamp);
-}
-
-const inputOf = ({ own, result }: Found): RunInput | undefined =>
-  (own.find((run) => run.result === result) ?? own[0])?.input;
-
-/**
- * Returns the failed runs that a user has already repeated: the job was started manually with the same parameters later
- * on, and succeeded. Each success only counts for the last failure before it.
- */
-function repeatedManually(found: readonly Found[], runs: readonly StoredRun[]): ReadonlySet<Found> {
-  const textOf = (input: RunInput | undefined): string => JSON.stringify(input ?? { params: {} });
-  const successes = runs.filter(
-    (run) => run.cause === 'manual' && run.result === 'succeeded' && !isRepetition(run) && !isTrialRun(run),
-  );
-  const repeated = new Set<Found>();
-  const open = found.filter(({ result }) => result !== 'skipped').map((one) => ({ one, text: textOf(inputOf(one)) }));
-  for (const { scheduledAtMs, input } of successes) {
-    const at = open.findLastIndex(({ one, text }) => one.atMs < scheduledAtMs && text === textOf(input));
-    for (const { one } of at < 0 ? [] : open.splice(at, 1)) repeated.add(one);
-  }
-  return repeated;
 }
 
 /**

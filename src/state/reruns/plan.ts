@@ -1,6 +1,6 @@
+import { oncePerKey } from '../../common/caches.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
-import { crc32c } from '../../encoding/crc32c.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
 import { byWhom } from '../access/access.ts';
 import { definitionChecksum, readVersion } from '../jobs/job-changes.ts';
@@ -8,11 +8,16 @@ import { everyJob, selectsJob } from '../jobs/job-selector.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
-import type { RunInput } from '../runs/records.ts';
+import { shortHash } from '../problems/causes.ts';
+import { awaitsAll, lineOf, parentsOf } from '../runs/chains/after.ts';
+import type { RunInput, WorkRef } from '../runs/records.ts';
+import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
+import { findUnrepeated, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
 import { findStepObstacle } from './apply-rerun.ts';
+import { findLostCycles, findLostResults, followersIn } from './followers.ts';
 import { rerunLimits } from './limits.ts';
-import { findTriggeredJobs, orderSteps } from './order.ts';
-import { findPastRuns, type MissedPeriod, type PastRun, type PastRunSources } from './past-runs.ts';
+import { orderSteps } from './order.ts';
+import { findPastRuns, type MissedPeriod, type PastRun, type PastRunSources, pastRunOf } from './past-runs.ts';
 import { type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
 import { isRerunActive, stepsPrefix } from './reruns.ts';
 
@@ -50,11 +55,9 @@ export interface RerunPlan {
   readonly leftOut: readonly LeftOutRuns[];
   /** For the job of each step, the jobs that start after it has succeeded, one after the other. */
   readonly triggered: ReadonlyMap<JobName, readonly JobName[]>;
-  /** For each job whose definition was changed after the first run to repeat, a sentence that says so. */
-  readonly changed: ReadonlyMap<JobName, string>;
+  /** What users should know before they start the rerun, such as that a job was changed. */
+  readonly notes: readonly { readonly job: JobName; readonly message: string }[];
 }
-
-type Candidate = Omit<PlannedStep, 'after'>;
 
 const notFound = "can't be repeated: the job doesn't exist, or you have no permission to run it";
 const tooMany = `more than ${rerunLimits.rerunSteps} runs would be repeated: choose a shorter period, or fewer jobs`;
@@ -71,71 +74,208 @@ export function* planRerun(
       const job = mayRun(planner, name) ? given.state.job(name) : undefined;
       if (job === undefined || !selectsJob(request.selector, job) || !mayHaveRuns(job, request)) continue;
       draft.add(job, request);
-      if (draft.candidates.length > rerunLimits.rerunSteps * 10) return tooMany;
+      if (draft.size > rerunLimits.rerunSteps * 10) return tooMany;
     }
     yield;
   }
   addDeletedJobs(draft.leftOut, draft.sources, request, planner);
-  return completePlan(given, draft.candidates, draft.leftOut);
+  return draft.complete();
 }
 
 /** Number of chosen runs to look up in one time slice, which takes a few milliseconds. */
 const CHOSEN_PER_SLICE = 10;
 
-/**
- * Plans a rerun of runs that the user has chosen: one scheduled time for each job. Jobs that are running are left out.
- */
+/** A run that a user has chosen. `id`: see `WorkRef`. Without it, all runs with this scheduled time are meant. */
+export interface ChosenRun {
+  readonly job: JobName;
+  readonly atMs: WallMs;
+  readonly id?: string | undefined;
+}
+
+/** Plans a rerun of runs that the user has chosen. Jobs that are running are left out. */
 export function* planChosenRuns(
   given: PlanSources,
-  chosen: ReadonlyMap<JobName, WallMs>,
+  chosen: readonly ChosenRun[],
   planner: Planner,
 ): TimeSliced<RerunPlan | string> {
   const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state));
-  let planned = 0;
-  for (const [name, atMs] of chosen) {
+  for (const [at, { job: name, atMs, id }] of chosen.entries()) {
     const job = mayRun(planner, name) ? given.state.job(name) : undefined;
     const request = { fromMs: atMs, toMs: atMs, causes: rerunCauses, selector: everyJob, skipsRecovered: false };
     if (job === undefined) draft.leftOut.add(name, atMs, notFound);
     else if (job.openRuns > 0) draft.leftOut.add(name, atMs, 'is not repeated, because the job is running');
-    else if (draft.add(job, request) === 0) draft.leftOut.add(name, atMs, "can't be repeated: it is not stored");
-    planned += 1;
-    if (planned % CHOSEN_PER_SLICE === 0) yield;
+    else if (draft.add(job, request, id) === 0) draft.leftOut.add(name, atMs, "can't be repeated: it is not stored");
+    if (at % CHOSEN_PER_SLICE === CHOSEN_PER_SLICE - 1) yield;
   }
-  return completePlan(given, draft.candidates, draft.leftOut);
+  return draft.complete();
+}
+
+/** Plans a rerun of listed runs, and of whatever else the jobs that they have blocked are waiting for. */
+export function* planUnrepeated(
+  given: PlanSources,
+  runsByJob: Iterable<readonly UnrepeatedRun[]>,
+  planner: Planner,
+): TimeSliced<RerunPlan | string> {
+  const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), true);
+  for (const runs of runsByJob) {
+    for (const run of runs) if (mayRun(planner, run.job)) draft.addListed(run.job, run);
+    if (draft.size > rerunLimits.rerunSteps * 10) return tooMany;
+    yield;
+  }
+  return draft.complete();
 }
 
 /** Collects the runs of a plan before they are ordered. */
 class PlanDraft {
-  readonly candidates: Candidate[] = [];
   readonly leftOut = new LeftOutList();
   readonly sources: PastRunSources & PlanSources;
   readonly #planner: Planner;
   readonly #owners: ReadonlyMap<string, string>;
+  readonly #completesCycles: boolean;
+  readonly #followersOf: ReturnType<typeof followersIn>;
+  readonly #steps: PastRun[] = [];
+  /** The blocked runs that start by themselves when the steps have succeeded. */
+  readonly #blocked: UnrepeatedRun[] = [];
+  readonly #seen = new Set<string>();
 
   /** `owners`: see `readPlannedSteps`. */
-  constructor(given: PlanSources, planner: Planner, owners: ReadonlyMap<string, string>) {
-    this.#planner = planner;
-    this.#owners = owners;
+  constructor(given: PlanSources, planner: Planner, owners: ReadonlyMap<string, string>, completesCycles = false) {
+    [this.#planner, this.#owners, this.#completesCycles] = [planner, owners, completesCycles];
+    this.#followersOf = followersIn(given.state);
     this.sources = { ...given, onUnknownTimes: (job, period) => this.leftOut.addPeriod(job, period) };
+  }
+
+  get size(): number {
+    return this.#steps.length;
   }
 
   /**
    * Adds the requested runs of a job to the plan, or records why they are left out. Returns the number of runs,
    * including those that are left out.
    */
-  add(job: JobRecord, request: RerunRequest): number {
-    const { name } = job;
-    const runs = findPastRuns(this.sources, job, request);
-    for (const run of runs) {
-      const owner = this.#owners.get(name) ?? this.#owners.get(runKey(name, run.scheduledAtMs));
-      const ofOther = owner === undefined ? null : `is part of ${owner}`;
-      const reason = run.settled ?? ofOther ?? obstacleOf(job, run, this.#planner);
-      const { scheduledAtMs, cause, input, repeats } = run;
-      const details = { ...(input === undefined ? {} : { input }), ...(repeats === undefined ? {} : { repeats }) };
-      if (reason !== null) this.leftOut.add(name, scheduledAtMs, reason);
-      else this.candidates.push({ job: name, scheduledAtMs, cause, ...details });
-    }
+  add(job: JobRecord, request: RerunRequest, id?: string): number {
+    const runs = findPastRuns(this.sources, job, request).filter(({ purpose }) => (id ?? purpose.id) === purpose.id);
+    for (const run of runs) this.#addRun(job, run);
     return runs.length;
+  }
+
+  addListed(name: JobName, run: UnrepeatedRun): void {
+    const job = this.sources.state.job(name);
+    if (job === undefined) return;
+    if (mayRun(this.#planner, name)) this.#addRun(job, pastRunOf(this.sources, job, run, { skipsRecovered: false }));
+    else this.leftOut.add(name, run.atMs, notFound);
+  }
+
+  #addRun(job: JobRecord, run: PastRun): void {
+    const { name } = job;
+    const { scheduledAtMs, purpose } = run;
+    const key = `${runKey(name, purpose.forMs)}\0${purpose.id}`;
+    if (this.#seen.has(key)) return;
+    this.#seen.add(key);
+    const owner = this.#owners.get(name) ?? this.#owners.get(runKey(name, scheduledAtMs));
+    const reason =
+      run.settled ??
+      this.#addBlockers(job, run) ??
+      (owner && `is part of ${owner}`) ??
+      obstacleOf(job, run, this.#planner);
+    if (reason !== null) this.leftOut.add(name, scheduledAtMs, reason);
+    else this.#steps.push(run);
+    for (const { blocked } of this.#completesCycles ? this.#followersOf(job, purpose) : [])
+      if (blocked !== undefined && mayRun(this.#planner, blocked.job)) this.addListed(blocked.job, blocked);
+  }
+
+  /** A blocked job starts by itself once the work of its parents is done, so that work is repeated instead. */
+  #addBlockers(job: JobRecord, { purpose, blockedBy = [] }: PastRun): string | null {
+    const { state } = this.sources;
+    const parents = blockedBy.filter((one) => parentsOf(job).includes(one.job));
+    for (const { job: name, work } of parents) {
+      const parent = state.job(name);
+      const run = parent && findUnrepeated(state, parent, work);
+      if (run !== undefined) this.addListed(name, run);
+    }
+    if (parents.length === 0) return null;
+    this.#blocked.push(...[findUnrepeated(state, job, purpose) ?? []].flat());
+    return `starts when ${parents.map((one) => one.job).join(' and ')} ${parents.length === 1 ? 'has' : 'have'} succeeded`;
+  }
+
+  complete(): RerunPlan | string {
+    const { state } = this.sources;
+    if (this.size > rerunLimits.rerunSteps) return tooMany;
+    if (Buffer.byteLength(JSON.stringify(this.#steps.map(({ input }) => input))) > limits.rerunInputBytes)
+      return 'the runs have too many parameters for one rerun: choose a shorter period, or fewer jobs';
+    const separate = this.#withoutTriggered();
+    const steps = orderSteps(
+      separate.map(({ blockedBy, isInputLost, settled, ...step }) => step),
+      (name) => state.job(name),
+    );
+    const jobs = [...new Set(steps.map(({ job }) => job))].flatMap((name) => state.job(name) ?? []);
+    const text = JSON.stringify([steps, jobs.map(definitionChecksum)], (_, value) =>
+      typeof value === 'bigint' ? String(value) : value,
+    );
+    const triggered = new Map(jobs.map((job) => [job.name, this.#triggeredBy(job, steps)]));
+    return {
+      id: shortHash(text),
+      steps,
+      leftOut: this.leftOut.all,
+      triggered,
+      notes: [...changesSince(state, steps), ...this.#warnings(steps)],
+    };
+  }
+
+  /** Leaves out the runs of a child that a step of its parent starts anyway, because they would run twice. */
+  #withoutTriggered(): readonly PastRun[] {
+    const works = new Set(this.#steps.map(({ job, purpose }) => `${runKey(job, purpose.forMs)}\0${purpose.id}`));
+    const ancestors = oncePerKey((name: JobName) => lineOf(this.sources.state, name));
+    return this.#steps.filter(({ job, purpose, scheduledAtMs }) => {
+      const line = ancestors(job);
+      const isSimple = line.every((one) => parentsOf(one).length < 2 && one.after?.on !== 'failure');
+      const parent = isSimple
+        ? line.slice(1).find(({ name }) => works.has(`${runKey(name, purpose.forMs)}\0${purpose.id}`))
+        : undefined;
+      if (parent !== undefined) this.leftOut.add(job, scheduledAtMs, `starts when ${parent.name} has succeeded`);
+      return parent === undefined;
+    });
+  }
+
+  /** Returns the jobs that start after the steps of a job, directly or through other jobs. */
+  #triggeredBy(first: JobRecord, steps: readonly PlannedStep[]): readonly JobName[] {
+    const found = new Set<JobName>();
+    // The list grows while it is iterated.
+    const open = steps.flatMap(({ job, purpose }) =>
+      job === first.name && purpose ? { parent: first, work: purpose as WorkRef } : [],
+    );
+    for (const { parent, work } of open)
+      for (const { job, blocked } of this.#followersOf(parent, work)) {
+        if (found.has(job.name) || (awaitsAll(job) && blocked === undefined)) continue;
+        found.add(job.name);
+        open.push({ parent: job, work: blocked?.purpose ?? work });
+      }
+    return [...found];
+  }
+
+  #warnings(steps: readonly PlannedStep[]): RerunPlan['notes'] {
+    const { state } = this.sources;
+    const followers = steps.flatMap(({ job: name, purpose }) => {
+      const job = state.job(name);
+      return job && purpose ? this.#followersOf(job, purpose).flatMap(({ blocked }) => blocked ?? []) : [];
+    });
+    const blocked = [
+      ...new Map([...this.#blocked, ...followers].map((run) => [unrepeatedKey(run.job, run.purpose), run])).values(),
+    ];
+    const successes = blocked.map(({ job, follows }) => ({
+      job,
+      follows: follows?.filter(({ status }) => status === 'success'),
+    }));
+    const children = new Set(
+      [...blocked, ...steps.filter(({ follows }) => follows !== undefined)].map(({ job }) => job),
+    );
+    return [...children].flatMap((name) => {
+      const [job, isOwn] = [state.job(name), (run: { readonly job: JobName }): boolean => run.job === name];
+      const message =
+        (job && findLostCycles(state, job, blocked.filter(isOwn))) ??
+        findLostResults(state, [...successes, ...steps].filter(isOwn));
+      return message === null ? [] : { job: name, message };
+    });
   }
 }
 
@@ -162,10 +302,10 @@ const mayRun = ({ prefixes }: Planner, job: string): boolean => prefixes.some((p
 const longerOf = (one: string, other: string): string => (one.length > other.length ? one : other);
 
 /** Yields the names of jobs that the user may run and that the request may select, in batches. */
-function* jobNamesOf(
+export function* jobNamesOf(
   state: PlanSources['state'],
-  { prefixes }: Planner,
-  { selector }: RerunRequest,
+  { prefixes }: Pick<Planner, 'prefixes'>,
+  { selector }: Pick<RerunRequest, 'selector'>,
 ): Generator<readonly JobName[]> {
   for (const prefix of prefixes)
     if (prefix.startsWith(selector.jobs) || selector.jobs.startsWith(prefix))
@@ -189,8 +329,8 @@ function* jobNames(state: PlanSources['state'], prefix: string): Generator<reado
 /**
  * Whether the job may have had problems since the beginning of the period. If not, its history doesn't have to be read.
  */
-const mayHaveRuns = ({ lastError, notesKept }: Pick<JobRecord, 'lastError' | 'notesKept'>, { fromMs }: RerunRequest) =>
-  notesKept > 0 || (lastError !== null && wallMsOfInstant(lastError) >= fromMs);
+const mayHaveRuns = ({ lastError, notesKept, unrepeated }: JobRecord, { fromMs }: RerunRequest): boolean =>
+  notesKept > 0 || unrepeated !== null || (lastError !== null && wallMsOfInstant(lastError) >= fromMs);
 
 function obstacleOf(job: JobRecord, { input, isInputLost }: PastRun, { mayUseInput }: Planner): string | null {
   if (isInputLost && job.params !== null)
@@ -213,76 +353,24 @@ function addDeletedJobs(
     if (by.atMs < request.fromMs || !mayRun(planner, name) || state.job(name) !== undefined) continue;
     const job = readVersion(former);
     if (!selectsJob(request.selector, job)) continue;
-    const past = { ...job, openRuns: 0, notesKept: 0, anchorMs: wallMs(0) };
+    const past = { ...job, openRuns: 0, unrepeated: null, lastDone: null, anchorMs: wallMs(0) };
     for (const { scheduledAtMs, settled } of findPastRuns(sources, past, request))
       if (settled === null) leftOut.add(name, scheduledAtMs, `can't be repeated: the job was deleted${byWhom(by)}`);
   }
 }
 
-function completePlan(
-  { state }: PlanSources,
-  candidates: readonly Candidate[],
-  leftOut: LeftOutList,
-): RerunPlan | string {
-  const find = (name: JobName): JobRecord | undefined => state.job(name);
-  const parents = findTriggeredJobs(candidates, find);
-  const separate = candidates.filter(({ job, scheduledAtMs }) => {
-    const parent = parents.get(job);
-    if (parent !== undefined) leftOut.add(job, scheduledAtMs, `starts when ${parent} has succeeded`);
-    return parent === undefined;
-  });
-  if (separate.length > rerunLimits.rerunSteps) return tooMany;
-  if (Buffer.byteLength(JSON.stringify(separate.map(({ input }) => input))) > limits.rerunInputBytes)
-    return 'the runs have too many parameters for one rerun: choose a shorter period, or fewer jobs';
-  const steps = orderSteps(separate, find);
-  const jobs = [...new Set(steps.map(({ job }) => job))];
-  const definitions = jobs.map((name) => {
-    const job = find(name);
-    return job === undefined ? 0 : definitionChecksum(job);
-  });
-  const checksum = crc32c(
-    new TextEncoder().encode(
-      JSON.stringify([steps, definitions], (_, value) => (typeof value === 'bigint' ? String(value) : value)),
-    ),
-  );
-  return {
-    id: checksum.toString(16).padStart(8, '0'),
-    steps,
-    leftOut: leftOut.all,
-    triggered: followersOf(jobs, parents),
-    changed: changesSince(state, steps),
-  };
-}
-
-/** For each of the jobs, returns those that it triggers, directly or through other jobs. */
-function followersOf(
-  jobs: readonly JobName[],
-  parents: ReadonlyMap<JobName, JobName>,
-): ReadonlyMap<JobName, readonly JobName[]> {
-  const children = new Map<JobName, JobName[]>();
-  for (const [name, parent] of parents) {
-    const known = children.get(parent);
-    if (known === undefined) children.set(parent, [name]);
-    else known.push(name);
-  }
-  return new Map(
-    jobs.map((job) => {
-      const found = new Set([job]);
-      for (const one of found) for (const child of children.get(one) ?? []) found.add(child);
-      return [job, [...found].slice(1)];
-    }),
-  );
-}
-
-function changesSince(state: PlanSources['state'], steps: readonly PlannedStep[]): ReadonlyMap<JobName, string> {
-  const changed = new Map<JobName, string>();
+function changesSince(state: PlanSources['state'], steps: readonly PlannedStep[]): RerunPlan['notes'] {
+  const changed: RerunPlan['notes'][number][] = [];
   const seen = new Set<JobName>();
   for (const { job, scheduledAtMs } of steps) {
     const [latest] = seen.has(job) ? [] : state.jobChanges(job);
     seen.add(job);
     if (latest === undefined || latest.by.atMs < scheduledAtMs) continue;
     const time = formatInstant([Math.floor(latest.by.atMs / 1_000), 0]);
-    changed.set(job, `the job was changed at ${time}${byWhom(latest.by)}; repeated runs use the current definition`);
+    changed.push({
+      job,
+      message: `the job was changed at ${time}${byWhom(latest.by)}; repeated runs use the current definition`,
+    });
   }
   return changed;
 }

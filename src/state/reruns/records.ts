@@ -15,7 +15,7 @@ import {
 } from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
 import { reasonShape } from '../runs/reasons.ts';
-import { parentEnd, runInput } from '../runs/records.ts';
+import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
 
 /** Outcomes of runs that a rerun can repeat. */
 export const rerunCauses = ['failed', 'lost', 'missed', 'skipped'] as const;
@@ -42,10 +42,12 @@ export const plannedStep = record({
   input: absentAsNull(runInput),
   /** Positions of the steps that must end before this one starts. They all come before this step. */
   after: listOf(count()),
-  /** The parent runs that would have triggered the job during a pause. Undefined if it was due by its own schedule. */
+  /** The results of its parents, if the job runs after others. */
   follows: later(listOf(parentEnd)),
   /** See `startedBy`. */
   repeats: later(long<Stamp>()),
+  /** Undefined if a server of release 0.7 has planned the step. */
+  purpose: later(runPurpose),
 });
 export type PlannedStep = Static<typeof plannedStep>;
 

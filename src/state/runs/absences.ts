@@ -1,6 +1,7 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { changedJob } from '../jobs/job-fields.ts';
 import type { Change } from '../machine/changes.ts';
+import { release08Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OutcomeRange } from './history/history-records.ts';
 import { statsOfRun } from './history/minute-stats.ts';
@@ -114,6 +115,10 @@ export function recordDroppedWork(
     run !== undefined && isFirstAttempt(work.reason) && run.pending <= 1 && run.succeeded + run.failed === 0;
   if (isWholeRun) ledger.runs.put({ ...run, reason });
   const isRequested = ledger.reruns.setReason(run, reason) || run?.plan !== undefined;
+  if (isWholeRun && run.plan !== undefined) {
+    recordUnstartedPlan(ledger, run, reason, nowNs, out);
+    return;
+  }
   const skipped = isRequested
     ? notRepeated(job, scheduledAtMs, reason, nowNs)
     : skippedAt(job, scheduledAtMs, reason, cause);
@@ -135,4 +140,14 @@ export function recordNotRepeated(
   out: Change[],
 ): void {
   if (ledger.job(job) !== undefined) recordAbsence(ledger, notRepeated(job, dueMs, reason, nowNs), out);
+}
+
+/** Records a planned run that didn't start, at its planned time. Release 0.7 records it at the current time. */
+export function recordUnstartedPlan(ledger: Ledger, run: Run, given: Reason, nowNs: WallNs, out: Change[]): void {
+  const { job, scheduledAtMs, startedBy } = run;
+  const reason = { ...given, request: 'plan', requestedMs: scheduledAtMs } as const;
+  const absence = ledger.hasRules(release08Level)
+    ? { ...skippedAt(job, scheduledAtMs, reason, 'manual'), isDue: true, startedBy }
+    : notRepeated(job, scheduledAtMs, given, nowNs);
+  recordAbsence(ledger, { ...absence, runStamp: run.runStamp || undefined }, out);
 }

@@ -4,14 +4,14 @@ import {
   type Instant,
   instantOfNs,
   nodeOf,
-  stamp,
   stampOf,
   type WallNs,
   wallMsOf,
 } from '../../common/units.ts';
-import { applyDeleteJob, stopExecution } from '../jobs/apply-job.ts';
+import { applyDeleteJob, stopExecution, stopRequester } from '../jobs/apply-job.ts';
 import type { JobRecord, Progress } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release08Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../notifications/notify-policy.ts';
@@ -20,112 +20,109 @@ import { addSuccess } from '../reruns/run-series.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { recordAbsence, recordDroppedWork, recordSkippedRun, skippedAt } from './absences.ts';
 import { type NewRun, openUnplacedRun, openUnplacedWork, startedByParents } from './begin-launch.ts';
-import { parentsOf } from './chains/after.ts';
-import { takeParentEnds } from './chains/apply-after.ts';
-import { originsOf } from './chains/parent-cycles.ts';
+import type { ChildStart } from './chains/apply-after.ts';
+import { childrenAsBefore } from './chains/previous-rules/parent-ends.ts';
 import type { Finish, FinishItem } from './command-fields.ts';
+import { concludeAbsence, concludeRun } from './conclude-run.ts';
 import { endRun } from './end-run.ts';
 import { detailsOf } from './execution-result.ts';
 import { correctDeletedRun, finishDeleted } from './history/deleted-runs.ts';
 import { statsOfExecution, statsOfRun } from './history/minute-stats.ts';
 import { hasSurplusExecutions } from './history/retention.ts';
-import { defaultInput, findRunObstacle, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
+import { defaultInput, findRunObstacle, isExclusive, isFirstAttempt, isWorkDisabled, noRetry } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
+import { countFailuresAsBefore } from './previous-rules/failures-in-row.ts';
 import { because, type Reason } from './reasons.ts';
-import type { Begun, ExecutionRecord, ParentEnd, Run, RunRef, RunResult, UnplacedWork, WaitCause } from './records.ts';
+import type {
+  Begun,
+  EndedRun,
+  ExecutionRecord,
+  Run,
+  RunRef,
+  RunResult,
+  StopReason,
+  UnplacedWork,
+  WaitCause,
+} from './records.ts';
 import { isEarlier } from './run-ledger.ts';
-import {
-  countLateSuccess,
-  countNode,
-  hadNothingToDo,
-  isFailedResult,
-  isRunResult,
-  isStoppedResult,
-  statusOfResult,
-  withStop,
-} from './run-results.ts';
+import { countLateSuccess, countNode, hadNothingToDo, isRunResult, statusOfResult, withStop } from './run-results.ts';
 import { isTrialRun } from './runs.ts';
+import { addUnrepeated } from './unrepeated/unrepeated-ledger.ts';
+import { findUnrepeated } from './unrepeated/unrepeated-reads.ts';
 
-/**
- * Ends a run once none of its attempts is pending. Its result determines the job's status, triggers its children, and
- * deletes an ephemeral job after a success.
- */
+/** Ends a run once none of its attempts is pending. An ephemeral job is deleted after a success. */
 export function settleRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]): void {
-  const { job: name, runStamp } = of;
   const open = ledger.runs.open(of);
-  const stored = ledger.job(name);
+  const stored = ledger.job(of.job);
   if (open === undefined || stored === undefined || open.pending > 0) return;
-  // If a user has stopped a rerun on failed nodes before it had started on all of them, the job keeps its status.
+  // If a user has stopped a rerun on failed nodes before it had started on all of them, it has no result.
   const isAbandoned = open.failed === 0 && ledger.reruns.wasStopped(open);
   const run = endRun(ledger, isAbandoned ? withStop(open, 'request') : open, wallMsOf(atNs));
-  const result = isRunResult(run.result) && !isAbandoned ? run.result : null;
-  const status = result === null ? null : statusOfResult(result);
-  const isTrial = isTrialRun(run);
-  const keepsStatus = status === null || isTrial;
+  const [oldest] = stored.openRuns > 1 ? ledger.runs.openRuns(run.job, 1, stored.oldestOpenRun) : [];
   const job = ledger.changeProgress(stored, {
     openRuns: stored.openRuns - 1,
-    status: keepsStatus ? stored.status : status,
-    failuresInRow: failuresAfter(stored, result, isTrial),
+    oldestOpenRun: oldest?.runStamp ?? stored.oldestOpenRun,
   });
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
+  ledger.runs.plans.runEnded(job, atNs);
   ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, job, wallMsOf(atNs), out);
-  const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
-  out.push({
-    type: 'launchEnded',
-    job: name,
-    runStamp,
-    status: status ?? '',
-    before: stored.status,
-    result,
-    ...(isReported ? { isReported } : {}),
-  });
-  if (status === null || hadNothingToDo(run)) return;
-  if (job.dependentJobs !== null) {
-    const end: ParentEnd = { job: name, runStamp, status, endedAtMs: wallMsOf(atNs), origins: originsOf(run) };
-    const start = { atNs, ...pauseRuleAfter(ledger, run) };
-    // A run that was stopped or replaced has not failed, even though the job's status is `failed`.
-    for (const child of new Set(job.dependentJobs))
-      if (!isStoppedResult(result) || ledger.job(child)?.after?.on !== 'failure')
-        parentEnded(ledger, child, end, start, out);
-  }
+  if (isAbandoned) out.push(endOfRun(job, run, null));
+  else announceResult(ledger, run, atNs, out);
+  const isDone = run.result === 'succeeded' && !hadNothingToDo(run) && !isTrialRun(run);
   // As in Dkron, an ephemeral job with children is not deleted: `applyDeleteJob` refuses this.
-  if (status === 'success' && job.ephemeral && !keepsStatus) applyDeleteJob(ledger, name, 'kept', out);
+  if (isDone && job.ephemeral && (run.purpose?.nodes === undefined || !ledger.hasRules(release08Level)))
+    applyDeleteJob(ledger, job.name, 'kept', out);
 }
 
-/** Counts the failed runs in a row. Runs that were stopped or replaced don't count. */
-function failuresAfter(job: JobRecord, result: RunResult | null, isTrial: boolean): number {
-  if (job.pauseAfterFailures === null || result === null || isTrial || isStoppedResult(result))
-    return job.failuresInRow;
-  return result === 'succeeded' ? 0 : job.failuresInRow + 1;
+/** Draws the conclusions from the result of a run, and starts its children. `lost`: see `concludeRun`. */
+function announceResult(ledger: Ledger, run: EndedRun, atNs: WallNs, out: Change[], lost?: Run): void {
+  const [before, nowMs] = [ledger.job(run.job), wallMsOf(atNs)];
+  if (before === undefined) return;
+  const position = out.push({
+    ...endOfRun(before, run, isRunResult(run.result) ? run.result : null),
+    ...(lost && { isCorrection: true }),
+  });
+  let starts: Iterable<ChildStart> = concludeRun(ledger, run, nowMs, out, lost);
+  if (!ledger.hasRules(release08Level)) {
+    countFailuresAsBefore(ledger, before, run, lost !== undefined);
+    if (lost === undefined) starts = childrenAsBefore(ledger, before, run, nowMs, out);
+  }
+  const ended = out[position - 1];
+  if (ended?.type === 'launchEnded' && before.failure !== null && ledger.job(run.job)?.failure === null)
+    out[position - 1] = { ...ended, endedFailures: Math.max(1, before.failuresInRow) };
+  for (const start of starts) launchChild(ledger, start, pauseRuleAfter(ledger, run), atNs, out);
 }
 
-interface ChildStart extends PauseRule {
-  readonly atNs: WallNs;
+function endOfRun(job: JobRecord, run: Run, result: RunResult | null): Extract<Change, { type: 'launchEnded' }> {
+  const status = result === null ? '' : statusOfResult(result);
+  const isReported = status === 'success' && !hadNothingToDo(run) && hasNotificationFor(job.notify, 'success');
+  return {
+    type: 'launchEnded',
+    job: job.name,
+    runStamp: run.runStamp,
+    status,
+    before: job.status,
+    result,
+    ...(isReported && { isReported }),
+  };
 }
 
-function parentEnded(ledger: Ledger, childName: string, end: ParentEnd, start: ChildStart, out: Change[]): void {
-  const child = ledger.job(childName);
-  if (child === undefined || !parentsOf(child).includes(end.job)) return;
-  const follows = takeParentEnds(ledger, child, end, out);
-  if (follows !== null) launchChild(ledger, child, follows, start, out);
-}
-
-function launchChild(
-  ledger: Ledger,
-  child: JobRecord,
-  follows: readonly ParentEnd[],
-  { atNs, ...chain }: ChildStart,
-  out: Change[],
-): void {
-  const scheduledAtMs = wallMsOf(atNs);
-  const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1, follows };
-  if (chain.ignoresPauses !== true && skipIfPaused(ledger, child, due, out)) return;
+function launchChild(ledger: Ledger, start: ChildStart, chain: PauseRule, atNs: WallNs, out: Change[]): void {
+  const { job, purpose, follows } = start;
+  const [child, scheduledAtMs] = [ledger.job(job), wallMsOf(atNs)];
+  const listed = child && findUnrepeated(ledger.runs.reads, child, purpose);
+  // If this run doesn't take place either, a rerun can start the child without its parents.
+  if (listed?.blockedBy !== undefined) addUnrepeated(ledger, { ...listed, blockedBy: [], follows });
+  const due = { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1, follows, purpose };
+  if (child === undefined || (chain.ignoresPauses !== true && skipIfPaused(ledger, child, due, out))) return;
   const startedBy = startedByParents(follows);
   const times = { scheduledAtMs, stampAtNs: atNs, nowNs: atNs };
-  const begun = startByRules(ledger, { job: child.name, cause: 'parent', startedBy, ...times, follows, ...chain }, out);
-  if (begun.type === 'refused')
-    recordSkippedRun(ledger, child.name, scheduledAtMs, begun.reason, out, 'parent', startedBy);
+  const begun = startByRules(ledger, { ...start, cause: 'parent', startedBy, ...times, ...chain }, out);
+  if (begun.type !== 'refused') return;
+  const { reason } = begun;
+  recordSkippedRun(ledger, job, scheduledAtMs, reason, out, 'parent', startedBy);
+  concludeAbsence(ledger, { job, purpose, atMs: scheduledAtMs, recordedMs: scheduledAtMs, reason, follows }, out);
 }
 
 /**
@@ -136,9 +133,15 @@ export function startByRules(ledger: Ledger, given: Omit<NewRun, 'input'>, out: 
   const stored = ledger.job(given.job);
   if (stored === undefined) return { type: 'refused', reason: because('job_missing', given.job) };
   const job = ledger.withVariables(stored);
-  const obstacle = findRunObstacle(job, wallMsOf(given.nowNs), ledger.findMissingVariable(stored.params));
+  // A rerun can complete several cycles at once. Their runs wait for each other, instead of being skipped or replaced.
+  const takesTurns =
+    given.cause === 'parent' && given.purpose?.isBelated && isExclusive(job) && ledger.hasRules(release08Level);
+  const missing = ledger.findMissingVariable(stored.params);
+  const obstacle = findRunObstacle(takesTurns ? { ...job, concurrency: 'queue' } : job, wallMsOf(given.nowNs), missing);
   if (obstacle !== null) return { type: 'refused', reason: obstacle };
-  const admission = admitRun(ledger, given, out);
+  const admission: Admission = takesTurns
+    ? { waitsFor: job.openRuns > 0 ? 'queue' : null }
+    : admitRun(ledger, given, out);
   if ('reason' in admission) return { type: 'refused', reason: admission.reason };
   const runStamp = openUnplacedRun(ledger, { ...given, ...defaultInput(job) }, admission.waitsFor, out);
   return runStamp === null ? { type: 'blocked' } : { type: 'started', runStamp };
@@ -169,22 +172,27 @@ export function admitRun(
 }
 
 /** Stops all running executions of a job, and drops its waiting attempts. */
-function replaceOpen(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs, out: Change[]): void {
-  const executions = ledger.runs.openRuns(name, openRuns).flatMap((run) => ledger.runs.executionsOf(run));
+function replaceOpen(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change[]): void {
+  const executions = ledger.runs.openRunsOf(job).flatMap((run) => ledger.runs.executionsOf(run));
   for (const record of executions.sort((a, b) => (isEarlier(a, b) ? -1 : 1))) {
     if (record.outcome === 'running') stopExecution(ledger, record, 'replaced', out);
   }
   const waiting: UnplacedWork[] = [];
-  ledger.visitWork(name, (work) => waiting.push(work) > 0);
+  ledger.visitWork(job.name, (work) => waiting.push(work) > 0);
   for (const work of waiting) {
     ledger.deleteWork(work);
     if (isFirstAttempt(work.reason)) recordDroppedWork(ledger, work, because('replaced'), nowNs, out);
-    // Marks the previous attempt as replaced, to explain why it wasn't retried.
     const before = repeatedBy(ledger, work);
-    if (before !== undefined) ledger.runs.putExecution({ ...before, stop: 'replaced' });
+    if (before !== undefined) markRetryCancelled(ledger, before, 'replaced');
     ledger.runs.change(work, (run) => withStop(run, 'replaced'));
     dropUnplacedWork(ledger, work, nowNs, out);
   }
+}
+
+/** The attempt itself has failed without a stop. Release 0.7 records it as stopped. */
+export function markRetryCancelled(ledger: Ledger, attempt: ExecutionRecord, stop: StopReason): void {
+  const by = stop === 'request' ? stopRequester(ledger) : {};
+  ledger.runs.putExecution({ ...attempt, ...by, ...(!ledger.hasRules(release08Level) && { stop }) });
 }
 
 /** Returns the attempt that the work repeats. Undefined for first attempts, and if retention has deleted it. */
@@ -204,6 +212,7 @@ export function dropUnplacedWork(ledger: Ledger, work: UnplacedWork, atNs: WallN
       outcome: work.reason === 'rerun' ? 'lost' : 'failed',
       late: null,
       stop: null,
+      attempt: 1,
     };
     nodeEnded(ledger, run, last, out);
   }
@@ -237,13 +246,13 @@ function finishOne(ledger: Ledger, item: FinishItem, nowNs: WallNs, out: Change[
     return;
   }
   if (record.outcome !== 'running') {
-    if (record.outcome === 'lost' && record.late === null) correctLostExecution(ledger, job, record, item, out);
+    if (record.outcome === 'lost' && record.late === null) correctLostExecution(ledger, job, record, item, nowNs, out);
     return;
   }
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
   ledger.runs.putExecution(ended);
   ledger.stats.add(statsOfExecution(ended, wallMsOf(nowNs)));
-  const counted = ledger.changeProgress(job, countEnd(job, item));
+  const counted = ledger.changeProgress(job, countEnd(job, item, isTrialRun(record)));
   if (item.outcome === 'success') addSuccess(ledger.runs, job, record);
   const again = nextAttempt(ledger, counted, ended, item, nowNs);
   out.push({
@@ -292,46 +301,32 @@ const endOf = (record: ExecutionRecord, item: FinishItem): ExecutionRecord => ({
 
 /**
  * Records the actual result of an execution that was recorded as lost. If it has succeeded, this corrects the result of
- * its run and the status of the job. The other effects of the loss remain: no counter is lowered, and no child starts.
+ * its run, with all consequences.
  */
 function correctLostExecution(
   ledger: Ledger,
   job: JobRecord,
   lost: ExecutionRecord,
   item: FinishItem,
+  nowNs: WallNs,
   out: Change[],
 ): void {
   const { outcome } = item;
   if (outcome === 'lost') return;
-  const corrected: ExecutionRecord = { ...lost, late: outcome };
+  const corrected: ExecutionRecord = {
+    ...lost,
+    late: outcome,
+    ...(ledger.hasRules(release08Level) && detailsOf({ values: item.values, hadNothingToDo: item.hadNothingToDo })),
+  };
   ledger.runs.putExecution(corrected);
   if (outcome !== 'success') return;
   addSuccess(ledger.runs, job, corrected);
-  const stored = ledger.putJob({ ...job, ...successOf(job, item) });
+  ledger.changeProgress(job, successOf(job, item, isTrialRun(lost)));
   const before = ledger.runs.get(corrected);
   if (before === undefined || isRepeated(ledger, corrected)) return;
-  if (before.result === null) {
-    ledger.runs.put(countLateSuccess(before));
-    return;
-  }
-  const { result, runStamp } = endRun(ledger, countLateSuccess(before), before.endedAtMs);
-  if (!isRunResult(result) || isTrialRun(corrected)) return;
-  const later: Run[] = [];
-  ledger.runs.visit(
-    job.name,
-    (run) => run.result === null || isTrialRun(run) || later.push(run) > 0,
-    stamp(runStamp + 1n),
-  );
-  // The status of the job no longer depends on this run if a later one has ended.
-  if (later.length > 0) {
-    const failures = later.filter((run) => isFailedResult(run.result)).length;
-    if (result === 'succeeded' && failures < stored.failuresInRow)
-      ledger.putJob({ ...stored, failuresInRow: failures });
-    return;
-  }
-  const status = statusOfResult(result);
-  ledger.putJob({ ...stored, status, failuresInRow: status === 'success' ? 0 : stored.failuresInRow });
-  out.push({ type: 'launchEnded', job: job.name, runStamp, status, before: stored.status, result, isCorrection: true });
+  const counted = countLateSuccess(before, corrected);
+  if (before.result === null) ledger.runs.put(counted);
+  else announceResult(ledger, endRun(ledger, counted, before.endedAtMs), nowNs, out, before);
 }
 
 /** Whether another attempt has repeated this one, or is waiting to do so. */
@@ -342,17 +337,21 @@ function isRepeated(ledger: Ledger, lost: ExecutionRecord): boolean {
   return [...attempts, ...waiting].some(({ repeats }) => repeats === executionId(lost.stamp, lost.node));
 }
 
-/** Returns the counters of a job after an execution has ended. */
-function countEnd(job: JobRecord, item: FinishItem): Partial<Progress> {
+/** Returns the counters of a job after an execution has ended. A trial doesn't change when the job last succeeded or failed. */
+function countEnd(job: JobRecord, item: FinishItem, isTrial: boolean): Partial<Progress> {
   const executionsRunning = job.executionsRunning - 1;
-  if (item.outcome === 'success') return { executionsRunning, ...successOf(job, item) };
-  const lastError = later(job.lastError, instantOfNs(item.finishedAtNs));
+  if (item.outcome === 'success') return { executionsRunning, ...successOf(job, item, isTrial) };
+  const lastError = isTrial ? job.lastError : later(job.lastError, instantOfNs(item.finishedAtNs));
   return { executionsRunning, errorCount: job.errorCount + 1, lastError };
 }
 
-const successOf = (job: JobRecord, { finishedAtNs }: FinishItem): Pick<JobRecord, 'successCount' | 'lastSuccess'> => ({
+const successOf = (
+  job: JobRecord,
+  { finishedAtNs }: FinishItem,
+  isTrial: boolean,
+): Pick<JobRecord, 'successCount' | 'lastSuccess'> => ({
   successCount: job.successCount + 1,
-  lastSuccess: later(job.lastSuccess, instantOfNs(finishedAtNs)),
+  lastSuccess: isTrial ? job.lastSuccess : later(job.lastSuccess, instantOfNs(finishedAtNs)),
 });
 
 const later = (a: Instant | null, b: Instant): Instant => (a !== null && compareInstants(a, b) > 0 ? a : b);
@@ -426,6 +425,13 @@ function leaveOutNodes(ledger: Ledger, run: Run, reasonOf: (nodes: number) => Re
   if (remaining.length === 0) return;
   for (const work of remaining) ledger.deleteWork(work);
   const reason = reasonOf(remaining.length);
-  ledger.runs.put({ ...run, pending: run.pending - remaining.length, failed: run.failed + remaining.length, reason });
+  const failedNodes = remaining.flatMap(({ node }) => node ?? []);
+  ledger.runs.put({
+    ...run,
+    pending: run.pending - remaining.length,
+    failed: run.failed + remaining.length,
+    reason,
+    failedNodes,
+  });
   recordAbsence(ledger, { ...skippedAt(run.job, run.scheduledAtMs, reason), isDue: false }, out);
 }

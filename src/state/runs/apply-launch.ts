@@ -1,16 +1,20 @@
 import {
   executionId,
   type JobName,
+  laterStamp,
   type NodeName,
   type Stamp,
   type WallMs,
   type WallNs,
   wallMsOf,
+  wallMsOfInstant,
   wallNs,
   wallNsOf,
   ZERO_INSTANT,
 } from '../../common/units.ts';
+import { intervalAfterEndSeconds } from '../../schedule/after-end.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
+import { changedJob } from '../jobs/job-fields.ts';
 import { resolveParams } from '../jobs/params.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change, ExecutionStart } from '../machine/changes.ts';
@@ -18,6 +22,7 @@ import { type CommandResult, DONE, type Refused, refused } from '../machine/comm
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { skipIfPaused, skipWaitingIfPaused, skipWaitingRuns } from '../pauses/pause-rules.ts';
+import { continueLatestRun } from '../reruns/node-parts.ts';
 import { withSeries } from '../reruns/run-series.ts';
 import { dropPassedRanges } from '../schedules/apply-rewind.ts';
 import { missedReason } from '../schedules/catchup.ts';
@@ -39,6 +44,7 @@ import type {
   ReassignItem,
   RunRequest,
 } from './command-fields.ts';
+import { concludeAbsence, concludeMissed } from './conclude-run.ts';
 import { reasonText } from './explanations/reason-texts.ts';
 import { forgetExecution } from './history/deleted-runs.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
@@ -56,9 +62,11 @@ import {
   tooManyRuns,
 } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
+import { forDueTime } from './purposes.ts';
 import { because, type Reason } from './reasons.ts';
 import type { ExecutionRecord, RunInput, RunRef, Target, UnplacedWork, WorkWait } from './records.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
+import { isTrialRun } from './runs.ts';
 
 /**
  * Applies launches requested by the scheduler. Whether each one starts, waits or is skipped is only decided here,
@@ -100,7 +108,12 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     if (stored.skipsNext) putAndNotify(ledger, ledger.job(name) ?? job, 'updated', out);
     return;
   }
-  if (skipIfPaused(ledger, job, due, out, wallMsOf(nowNs))) return;
+  const purpose = forDueTime(scheduledAtMs, nextDueMsOf(job, item));
+  if (skipIfPaused(ledger, job, { ...due, purpose }, out, wallMsOf(nowNs))) return;
+  const skip = (reason: Reason): void => {
+    recordSkippedRun(ledger, name, scheduledAtMs, reason, out);
+    concludeAbsence(ledger, { job: name, purpose, atMs: scheduledAtMs, recordedMs: wallMsOf(nowNs), reason }, out);
+  };
   const absent = item.absentNodes ?? [];
   const hasNode = targets.length + absent.length > 0 || item.awaitsNode === true;
   const filled = ledger.withVariables(job);
@@ -108,7 +121,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     findRunObstacle(filled, scheduledAtMs, ledger.findMissingVariable(job.params)) ??
     (hasNode ? null : because('no_targets', name));
   if (reason !== null) {
-    recordSkippedRun(ledger, name, scheduledAtMs, reason, out);
+    skip(reason);
     return;
   }
   // The job runs now, so it doesn't have to run again because of a pause that has just ended.
@@ -119,6 +132,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const planned: NewRun = {
     job: name,
     cause: 'schedule',
+    purpose,
     scheduledAtMs,
     stampAtNs,
     nowNs,
@@ -127,7 +141,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   };
   const admission = admitRun(ledger, planned, out);
   if ('reason' in admission) {
-    recordSkippedRun(ledger, name, scheduledAtMs, admission.reason, out);
+    skip(admission.reason);
     return;
   }
   if (admission.waitsFor !== null || targets.length + absent.length === 0) {
@@ -136,8 +150,12 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   }
   const full = queueFull(ledger, ledger.job(name) ?? job, targets);
   if (full === null) openRun(ledger, planned, targets, out, absent);
-  else recordSkippedRun(ledger, name, scheduledAtMs, full, out);
+  else skip(full);
 }
+
+/** Returns the due time after those of an item. 0 if there is none, or if it depends on the end of the run. */
+const nextDueMsOf = ({ schedule }: JobRecord, { next }: LaunchItem | MissedItem): number =>
+  next === null || intervalAfterEndSeconds(schedule) !== null ? 0 : wallMsOfInstant(next);
 
 const isLate = (dueMs: WallMs, nowNs: WallNs): boolean => wallMsOf(nowNs) - dueMs > runLimits.lateStartThresholdMs;
 
@@ -216,10 +234,15 @@ function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: 
   const { retention } = job;
   const executionsKept = job.executionsKept + 1;
   const executionsRunning = job.executionsRunning + 1;
-  const kept = { executionsKept, executionsRunning, retention };
-  const drops = hasSurplusExecutions(kept) || isTurnToDrop(job);
-  const dropped = drops ? dropSurplus(ledger, job.name, kept) : 0;
-  ledger.changeProgress(job, { executionsKept: executionsKept - dropped, executionsRunning });
+  const latest = isTrialRun(run) || run.purpose?.nodes !== undefined ? 'latestOtherRun' : 'latestRun';
+  const counted = {
+    executionsKept,
+    executionsRunning,
+    [latest]: laterStamp(run.runStamp, job[latest]),
+  };
+  const drops = hasSurplusExecutions({ executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
+  const dropped = drops ? dropSurplus(ledger, changedJob(job, counted)) : 0;
+  ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
   const start = executionStart(job, record, ledger.pools.of(job));
   const change = { type: 'executionOpened', start } as const;
   out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
@@ -326,6 +349,8 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
     ...input,
     ...(series === undefined ? {} : { series }),
     startedBy: { how: isRerun ? 'failed_nodes' : 'request', who: ledger.requester },
+    key: command.key,
+    ...continueLatestRun(ledger, job, command, input.input),
   };
   const runStamp = openRun(ledger, planned, targets, out);
   if (isRerun) listAsRerun(ledger, { job: name, runStamp }, nowNs);
@@ -392,9 +417,11 @@ export function applyMissed(ledger: Ledger, command: Missed, out: Change[]): Com
       recordSkippedRun(ledger, name, fromMs, because('skipped_by_user'), out);
       continue;
     }
-    if (skipIfPaused(ledger, stored, dueTimes, out)) continue;
+    const nextMs = nextDueMsOf(job, item);
+    if (skipIfPaused(ledger, stored, { ...dueTimes, purpose: forDueTime(toMs, nextMs) }, out)) continue;
     const why = reason === rolledBackText ? because('rolled_back') : missedReason(job.catchup);
     recordAbsence(ledger, { ...dueTimes, job: name, kind: 'missed', reason: why, cause: 'schedule', isDue: true }, out);
+    concludeMissed(ledger, { job: name, reason: why, recordedMs: command.nowMs ?? toMs }, dueTimes, nextMs, out);
   }
   return DONE;
 }

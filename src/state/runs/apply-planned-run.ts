@@ -1,19 +1,26 @@
 import { type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release08Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { findStepObstacle } from '../reruns/apply-rerun.ts';
-import { recordNotRepeated } from './absences.ts';
+import { recordUnstartedPlan } from './absences.ts';
+import { concludeAbsence, unrepeatedOf } from './conclude-run.ts';
 import { runLimits } from './limits.ts';
 import { findPlan, hasJob, type PlannedRecord, recordOfPlan, withoutStart } from './plan-ledger.ts';
+import { forPlan } from './purposes.ts';
 import { because } from './reasons.ts';
 import type { Begun, PlannedRun, PlannedRunRef, Run, RunInput } from './records.ts';
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
 import { reusedKeyMessage } from './run-keys.ts';
+import { isTrialRun } from './runs.ts';
 
 const limits = {
-  /** How long a planned run is put off if its job has as many unfinished runs as may wait. */
+  /** How long release 0.7 puts off a planned run if its job has as many unfinished runs as may wait. */
   postponedMs: 5_000,
+  /** Number of waiting planned runs of a job that one command starts or refuses. */
+  waitingPlansPerCommand: 100,
 } as const;
 
 /** Number of expired keys that are removed with each new one. It is more than one, so that they can't accumulate. */
@@ -74,9 +81,38 @@ export function applyStartPlannedRuns(
 ): CommandResult {
   for (const ref of due) {
     const run = findDue(ledger, ref);
-    if (run !== undefined) startPlannedRun(ledger, run, nowNs, out);
+    if (run !== undefined) startOrWait(ledger, run, nowNs, out);
   }
   return DONE;
+}
+
+function startOrWait(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out: Change[]): void {
+  const { plans } = ledger.runs;
+  plans.take(run);
+  // Thousands of runs can be planned for the same time. They must not be dropped because the queue of the job is full.
+  const job = hasJob(plans.reads, run) ? ledger.job(run.job) : undefined;
+  if (job === undefined || !isQueueFull(job)) startPlannedRun(ledger, run, nowNs, out);
+  else if (ledger.hasRules(release08Level)) plans.addWaiting(run);
+  else plans.add({ ...run, plan: { ...run.plan, startsAtMs: wallMs(wallMsOf(nowNs) + limits.postponedMs) } });
+}
+
+const isQueueFull = ({ openRuns }: Pick<JobRecord, 'openRuns'>): boolean =>
+  openRuns >= runLimits.queuedExecutionsPerJob;
+
+/** Called after each command. If it has ended runs, the planned runs that have waited longest take their places. */
+export function startWaitingPlans(ledger: Ledger, out: Change[]): void {
+  const { plans } = ledger.runs;
+  for (const [name, nowNs] of plans.takeRelieved()) {
+    const jobId = ledger.idOf(name);
+    const hasRoom = (): boolean => !isQueueFull(ledger.job(name) ?? { openRuns: 0 });
+    for (const run of plans.waiting(jobId, limits.waitingPlansPerCommand)) {
+      if (!hasRoom()) break;
+      plans.take(run);
+      startPlannedRun(ledger, run, nowNs, out);
+    }
+    // If the runs were refused, no end of a run follows. The scheduler then continues with the others.
+    if (hasRoom()) plans.wake(jobId);
+  }
 }
 
 function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out: Change[]): void {
@@ -84,12 +120,6 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
   const { job, scheduledAtMs, plan, input = { params: {} }, startedBy = { how: 'plan', who: '' } } = run;
   const nowMs = wallMsOf(nowNs);
   const isCurrent = hasJob(plans.reads, run);
-  plans.take(run);
-  // Thousands of runs can be planned for the same time. They must not be dropped because the queue of the job is full.
-  if (isCurrent && (ledger.job(job)?.openRuns ?? 0) >= runLimits.queuedExecutionsPerJob) {
-    plans.add({ ...run, plan: { ...plan, startsAtMs: wallMs(nowMs + limits.postponedMs) } });
-    return;
-  }
   const request = { job, scheduledAtMs, input, plan, startedBy, waitsForOthers: false };
   const obstacle = isCurrent ? findStepObstacle(ledger, job, input) : null;
   const begun: Begun =
@@ -97,6 +127,14 @@ function startPlannedRun(ledger: Ledger, run: PlannedRecord, nowNs: WallNs, out:
       ? startRequestedRun(ledger, request, nowNs, out)
       : { type: 'refused', reason: obstacle === null ? because('job_deleted') : because('refused', obstacle) };
   if (begun.type !== 'refused') return;
-  plans.addEnded(withoutStart(run, begun.reason, nowMs));
-  if (isCurrent) recordNotRepeated(ledger, job, scheduledAtMs, begun.reason, nowNs, out);
+  const ended = withoutStart(run, begun.reason, nowMs);
+  plans.addEnded(ended);
+  if (!isCurrent) return;
+  recordUnstartedPlan(ledger, ended, begun.reason, nowNs, out);
+  if (!isTrialRun(run))
+    concludeAbsence(
+      ledger,
+      { ...unrepeatedOf(ended, forPlan(scheduledAtMs, plan), nowMs), reason: { ...begun.reason, request: 'plan' } },
+      out,
+    );
 }

@@ -1,11 +1,11 @@
 import { executionId } from '../../common/units.ts';
-import { stopExecution, stopRequester } from '../jobs/apply-job.ts';
+import { stopExecution } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { dropIfWaiting, dropWaiting, waitingWorkOf } from '../pauses/pause-rules.ts';
 import { recordDroppedWork } from './absences.ts';
-import { dropUnplacedWork, settleRun } from './apply-finish.ts';
+import { dropUnplacedWork, markRetryCancelled, settleRun } from './apply-finish.ts';
 import type { Stop, StopRun } from './command-fields.ts';
 import { because } from './reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from './records.ts';
@@ -27,7 +27,8 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
   }
   const next = nextAttemptOf(ledger, record);
   if (next === null) return refused('execution_ended', `execution ${id} has ended, and nothing follows it`);
-  ledger.runs.putExecution({ ...record, stop: 'request', ...stopRequester(ledger) });
+  markRetryCancelled(ledger, record, 'request');
+  ledger.runs.change(record, (run) => withStop(run, 'request'));
   // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.
   out.push({ type: 'executionStopping', id, job, runStamp: record.runStamp, reason: 'request' });
   ledger.deleteWork(next);

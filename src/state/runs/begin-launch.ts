@@ -1,14 +1,18 @@
-import { type JobName, type Stamp, stamp, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
+import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release08Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
 import { lateLaunches } from '../schedules/catchup.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { awaitsPool } from './capacity.ts';
-import { dropEarlierEnds, originsAfter } from './chains/apply-after.ts';
+import { parentBegan } from './chains/apply-after.ts';
+import { dropEarlierEnds, originsAfter } from './chains/previous-rules/parent-ends.ts';
 import { boundToNode, placementOf, poolOf, retryPauses } from './launch-rules.ts';
 import { isPlanned } from './plan-ledger.ts';
+import { forPlan, forRequest } from './purposes.ts';
+import type { RunParent, RunPurpose } from './records.ts';
 import {
   type Cause,
   type LateStartCause,
@@ -23,6 +27,7 @@ import {
   type UnplacedWork,
   type WaitCause,
 } from './records.ts';
+import { isTrialRun } from './runs.ts';
 
 /** A run that is about to begin. */
 export interface NewRun {
@@ -35,7 +40,10 @@ export interface NewRun {
   /** The series that the run continues, if it is a rerun on failed nodes. */
   readonly series?: RunSeries;
   /** The parent runs that triggered this run. */
-  readonly follows?: readonly ParentEnd[];
+  readonly follows?: readonly (RunParent & Partial<ParentEnd>)[];
+  /** By default, a scheduled run is for its due time, and any other run for itself. */
+  readonly purpose?: RunPurpose | undefined;
+  readonly key?: string | undefined;
   /** See `Run`. */
   readonly ignoresPauses?: boolean;
   /** The step of a rerun that starts this run. */
@@ -46,7 +54,7 @@ export interface NewRun {
   readonly waitedFor?: LateStartCause;
 }
 
-export const startedByParents = (parents: readonly ParentEnd[]): StartedBy => ({
+export const startedByParents = (parents: readonly RunParent[]): StartedBy => ({
   how: 'parents',
   who: '',
   parents: parents.map(({ job, runStamp, status }) => ({ job, runStamp, status })),
@@ -92,40 +100,35 @@ export function beginRun(
 ): void {
   const { cause, scheduledAtMs, input, startedBy, ignoresPauses, rerun, plan, series, waitedFor, follows } = given;
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
-  const origins = follows?.length ? originsAfter(ledger, job, follows, { job: job.name, runStamp }) : undefined;
-  const chain = cause === 'schedule' ? undefined : chainOf(ledger, job, given);
-  const details = { input, startedBy, origins, chain, ignoresPauses, rerun, plan, series, waitedFor };
+  const hasRules = ledger.hasRules(release08Level);
+  const origins =
+    follows?.length && !hasRules ? originsAfter(ledger, job, follows, { job: job.name, runStamp }) : undefined;
+  const purpose = choosePurpose(job, given, runStamp);
+  const details = { input, startedBy, origins, purpose, ignoresPauses, rerun, plan, series, waitedFor };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : { ...plain, ...Object.fromEntries(set) };
   ledger.runs.add(run);
   if (isPlanned(run)) ledger.runs.plans.begun(run);
-  restartInterval(ledger, ledger.changeProgress(job, { openRuns: job.openRuns + 1 }), wallMsOf(given.nowNs), out);
-  dropEarlierEnds(ledger, job, run);
+  restartInterval(
+    ledger,
+    ledger.changeProgress(job, {
+      openRuns: job.openRuns + 1,
+      oldestOpenRun: job.openRuns === 0 ? runStamp : job.oldestOpenRun,
+    }),
+    wallMsOf(given.nowNs),
+    out,
+  );
+  if (!hasRules) dropEarlierEnds(ledger, job, run);
+  else if (purpose !== undefined && job.dependentJobs !== null && ledger.followers > 0)
+    parentBegan(ledger, job, purpose, wallMsOf(given.nowNs));
   out.push({ type: 'launchBegan', job: job.name, runStamp, cause, scheduledAtMs });
 }
 
-/**
- * Returns the date of a run in a chain. If several runs began the chain, the earliest one counts. A run that repeats another
- * one has the same date.
- */
-function chainOf(
-  { runs }: Ledger,
-  { name, parentJob }: JobRecord,
-  { follows = [], scheduledAtMs, rerun }: NewRun,
-): Run['chain'] {
-  if (parentJob === '') return undefined;
-  const dates = follows.flatMap((parent) => {
-    const run = runs.get(parent);
-    return run === undefined ? [] : (run.chain ?? { job: run.job, dueMs: run.scheduledAtMs });
-  });
-  if (follows.length === 0 && rerun !== undefined) {
-    const addOriginal = (run: Run): boolean => {
-      if (run.scheduledAtMs === scheduledAtMs && run.chain !== undefined) dates.push(run.chain);
-      return run.scheduledAtMs <= scheduledAtMs && dates.length === 0;
-    };
-    runs.visit(name, addOriginal, stamp(wallNsOf(scheduledAtMs)));
-  }
-  return dates.sort((a, b) => a.dueMs - b.dueMs)[0];
+/** Undefined if `purposeOf` can derive it, so that most scheduled runs don't store it. */
+function choosePurpose({ dependentJobs }: JobRecord, given: NewRun, runStamp: Stamp): RunPurpose | undefined {
+  const { cause, purpose, scheduledAtMs, plan, key } = given;
+  if (isTrialRun(given) || (cause === 'schedule' && dependentJobs === null)) return undefined;
+  return purpose ?? (plan === undefined ? forRequest(scheduledAtMs, runStamp, key) : forPlan(scheduledAtMs, plan));
 }
 
 /** Stores an attempt that has no node yet, and notifies the dispatcher. */

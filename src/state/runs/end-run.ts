@@ -1,14 +1,32 @@
 import type { WallMs } from '../../common/units.ts';
+import { release08Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isPlanned } from './plan-ledger.ts';
 import type { EndedRun, Run } from './records.ts';
-import { withResult } from './run-results.ts';
+import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
+
+const limits = {
+  /** Maximum number of failed nodes that a run stores. If there are more, only the whole run can be repeated. */
+  failedNodesPerRun: 1_000,
+} as const;
 
 /** Stores the result of a run, or corrects it after a late success. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
   const { runs } = ledger;
-  const run = withResult(open, atMs);
+  const { ownFailures: _, ...asBefore } = open;
+  const run = withResult(withFailedNodes(ledger, ledger.hasRules(release08Level) ? open : asBefore), atMs);
   if (open.result === null && isPlanned(run)) runs.plans.ended(run);
   runs.put(run);
   return run;
+}
+
+/** While a run is open, `failedNodes` only has the nodes that it has left out. */
+function withFailedNodes({ runs }: Ledger, run: Run): Run {
+  const { failedNodes: known = [], ...rest } = run;
+  if (run.failed === 0 || run.failed > limits.failedNodesPerRun) return rest;
+  if (run.succeeded + run.failed === 1 && run.series === undefined) return rest;
+  const last = lastAttempts(runs.executionsOf(run));
+  const nodes = new Set([...known, ...last.map(({ node }) => node)]);
+  for (const attempt of last) if (hasSucceeded(attempt)) nodes.delete(attempt.node);
+  return { ...rest, failedNodes: [...nodes].sort() };
 }

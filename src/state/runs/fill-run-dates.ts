@@ -102,10 +102,9 @@ export function dateOfRun(
   { job: name, runStamp, scheduledAtMs }: Pick<Run, 'job' | 'runStamp' | 'scheduledAtMs'>,
   job: TimedDefinition | undefined,
 ): { readonly job: TimedDefinition | undefined; readonly dueMs: WallMs } {
-  const chain = state.get('runs', keyOfRun(name, runStamp))?.chain;
-  if (chain === undefined) return { job, dueMs: scheduledAtMs };
-  const first = state.job(currentName(state, chain.job));
-  if (first === undefined || job === undefined) return { job, dueMs: chain.dueMs };
+  const { origin, forMs: dueMs = scheduledAtMs } = state.get('runs', keyOfRun(name, runStamp))?.purpose ?? {};
+  const first = origin === undefined ? undefined : state.job(currentName(state, origin));
+  if (first === undefined || job === undefined) return { job, dueMs };
   const { schedule, anchorMs, startsAt, clockChange, calendars } = first;
   const timing = {
     name: first.name,
@@ -116,5 +115,5 @@ export function dateOfRun(
     calendars,
     timezone: job.timezone || first.timezone,
   };
-  return { job: { ...job, ...timing }, dueMs: chain.dueMs };
+  return { job: { ...job, ...timing }, dueMs };
 }

@@ -1,5 +1,8 @@
+import type { WallNs } from '../../common/units.ts';
 import { type JobName, jobName, stamp, type WallMs, wallMs } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay, OverlayTable, TableReader } from '../machine/overlay.ts';
+import { runLimits } from './limits.ts';
 import type { Reason } from './reasons.ts';
 import { keyOfRun, newRun, type PlannedRun, type PlannedRunRef, type Run, type RunPlan } from './records.ts';
 import { isRunResult, withResult } from './run-results.ts';
@@ -30,6 +33,9 @@ export const planLists = {
   /** Runs that haven't begun, by the time at which they start. */
   due: 'due\0',
   dueOf: (jobId: string): string => `job\0${jobId}\0`,
+  /** Runs that are due, but wait because their job has too many unfinished runs. They aren't in `due`. */
+  allWaiting: 'waiting\0',
+  waiting: (jobId: string): string => `waiting\0${jobId}\0`,
   /** Runs that have ended or were cancelled, and those that could not start, by the time at which they expire. */
   ended: 'ended\0',
   failed: 'failed\0',
@@ -80,6 +86,7 @@ export class PlanLedger {
   readonly reads: Reads;
   readonly #runs: OverlayTable<Run>;
   readonly #index: OverlayTable<string>;
+  readonly #relieved = new Map<JobName, WallNs>();
 
   constructor(overlay: Overlay) {
     this.#runs = overlay.table('runs');
@@ -95,7 +102,44 @@ export class PlanLedger {
   /** Removes a run that hasn't begun. The caller must then add it again, begin it, or end it. */
   take(run: PlannedRecord): void {
     this.#runs.delete(planKey(run.plan));
-    for (const key of dueKeys(run)) this.#index.delete(key);
+    for (const key of [...dueKeys(run), waitingKey(run)]) this.#index.delete(key);
+  }
+
+  /** Stores a run that is due, but has to wait. That costs nothing until a run of its job ends. */
+  addWaiting(run: PlannedRecord): void {
+    this.add(run);
+    this.#index.delete(dueKeys(run)[0]);
+    this.#index.put(waitingKey(run), '');
+  }
+
+  /** Returns the runs of a job that have waited longest. */
+  waiting(jobId: string, limit: number): readonly PlannedRecord[] {
+    const runs: PlannedRecord[] = [];
+    this.#index.visit(
+      planLists.waiting(jobId),
+      (key) => runs.push(...[readPlan(this.reads, parseListKey(key)) ?? []].flat()) < limit,
+    );
+    return runs;
+  }
+
+  /** Hands waiting runs back to the scheduler. */
+  wake(jobId: string): void {
+    for (const run of this.waiting(jobId, Number.POSITIVE_INFINITY)) {
+      this.#index.delete(waitingKey(run));
+      this.#index.put(dueKeys(run)[0], '');
+    }
+  }
+
+  /** Called when any run of a job has ended. Planned runs only wait while the queue of the job is full. */
+  runEnded({ name, openRuns }: Pick<JobRecord, 'name' | 'openRuns'>, nowNs: WallNs): void {
+    if (openRuns === runLimits.queuedExecutionsPerJob - 1) this.#relieved.set(name, nowNs);
+  }
+
+  /** Returns the jobs whose queues have ceased to be full since the last call. */
+  takeRelieved(): readonly (readonly [JobName, WallNs])[] {
+    const jobs = [...this.#relieved];
+    if (jobs.length > 0) this.#relieved.clear();
+    return jobs;
   }
 
   /** Visits the runs that haven't begun, in the order in which they start. With `ref`, only those with its time and ID. */
@@ -159,10 +203,13 @@ export class PlanLedger {
   }
 }
 
-const dueKeys = ({ plan, scheduledAtMs }: PlannedRecord): readonly string[] => [
+const dueKeys = ({ plan, scheduledAtMs }: PlannedRecord): readonly [string, string] => [
   listKey(planLists.due, plan.startsAtMs, plan),
   listKey(planLists.dueOf(plan.jobId), scheduledAtMs, plan),
 ];
+
+const waitingKey = ({ plan, scheduledAtMs }: PlannedRecord): string =>
+  listKey(planLists.waiting(plan.jobId), scheduledAtMs, plan);
 
 /** Returns the record of a run that was requested for a later time. */
 export const recordOfPlan = ({ job, atMs, id, by, input }: PlannedRun, jobId: string): PlannedRecord => ({

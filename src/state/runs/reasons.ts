@@ -50,6 +50,11 @@ export const reasonCodes = [
   'skipped_by_user',
   /** The run has succeeded, but starts no other jobs. */
   'nothing_to_do',
+  /** The parents that have not succeeded in the cycle. */
+  'blocked',
+  /** The job's `after.within`. */
+  'results_expired',
+  'repeated_meanwhile',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
@@ -95,7 +100,19 @@ const obstacles: ReadonlySet<ReasonCode> = new Set([
   'missing_variable',
   'missing_parameter',
   'rolled_back',
+  'blocked',
+  'results_expired',
 ] as const);
 
-/** Whether a run should have taken place. All other runs that didn't start were skipped on purpose. */
-export const isObstacle = ({ code }: Reason): boolean => obstacles.has(code);
+const choices: ReadonlySet<ReasonCode> = new Set(['cancelled', 'run_stopped', 'replaced', 'job_deleted'] as const);
+
+/**
+ * Whether a run should have taken place. All other runs that didn't start were skipped on purpose. Nobody means
+ * to skip a planned run by changing its job.
+ */
+export const isObstacle = ({ code, request }: Reason): boolean =>
+  obstacles.has(code) || (request === 'plan' && !choices.has(code));
+
+/** Whether a child didn't start because of its parents. */
+export const isBlocked = (reason: Reason | undefined): boolean =>
+  reason?.code === 'blocked' || reason?.code === 'results_expired';

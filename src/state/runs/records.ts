@@ -58,20 +58,50 @@ export const runPlan = record({
 });
 export type RunPlan = Static<typeof runPlan>;
 
-/** The end of a parent's run. */
+/** Identifies a piece of work of a job. Runs that repeat each other are for the same piece. */
+const workFields = {
+  /** The due time, the planned time, or the time of the request. For a child, it is that of its cycle. */
+  forMs: amount<WallMs>(),
+  /** Distinguishes requests, because several can have the same time. Empty for due times. */
+  id: text(),
+};
+export const workRef = record(workFields);
+export type WorkRef = Static<typeof workRef>;
+
+/** What a run is for. It is decided when the run is created, and never changes. */
+export const runPurpose = record({
+  ...workFields,
+  /** The time until the job that began the chain is due again. 0 if it has no regular schedule, and for requests. */
+  gapMs: count(),
+  /** For a child: the job that began the chain. */
+  origin: later(text<JobName>()),
+  /** For a child: the work of each earlier job of the chain that has several children, by the job's permanent ID. */
+  forks: later(listOf(record({ jobId: text(), ...workFields }))),
+  /** Set if the run, or one before it in its chain, does work whose time has passed. */
+  isBelated: later(constant(true)),
+  /** Set if the work was listed as not repeated when the run was requested. */
+  isRepair: later(constant(true)),
+  /** Set if the run only does the part of these nodes. */
+  nodes: later(listOf(text<NodeName>())),
+  /** The client's `Idempotency-Key`, or the ID of the planned run. */
+  key: later(text()),
+});
+export type RunPurpose = Static<typeof runPurpose>;
+
+/** The end of a parent's run, as the run of a child gets it. */
 export const parentEnd = record({
   job: text<JobName>(),
   runStamp: long<Stamp>(),
   status: oneOf(...endedStatuses),
   /** When the run ended, by the clock of the server that proposed the command. */
   endedAtMs: amount<WallMs>(),
-  /** The runs at the start of the chain of jobs that led to this run. See `Run`. */
+  /** See `Run.origins`. */
   origins: listOf(runRef),
 });
 export type ParentEnd = Static<typeof parentEnd>;
 
 /**
- * When each parent of a job was due when all of them first triggered it together. For a parent that is itself triggered by
+ * When each parent of a job was due in the first cycle that all of them took part in. For a parent that is itself triggered by
  * other jobs, this is the due time of the job at the start of the chain.
  */
 export const parentCycle = listOf(record({ job: text<JobName>(), dueMs: amount<WallMs>() }));
@@ -112,10 +142,10 @@ export type RunInput = Static<typeof runInput>;
 /**
  * What has started a run other than the schedule of its job. `request`: a user. `plan`: a user who has requested the run
  * for a later time. `pause`: the job runs once after a pause. `parents`: other jobs have ended. `failed_nodes`: the job
- * runs again on the nodes on which it has not succeeded.
+ * runs again on the nodes on which it has not succeeded. `one_node`: the same for a node that a user has selected.
  */
 export const startedBy = record({
-  how: oneOf('request', 'plan', 'rerun', 'backfill', 'pause', 'parents', 'failed_nodes'),
+  how: oneOf('request', 'plan', 'rerun', 'backfill', 'pause', 'parents', 'failed_nodes', 'one_node'),
   /** The name of the user or token. Empty if it is unknown. */
   who: text(),
   /** The runs of other jobs that have triggered the run. */
@@ -263,12 +293,9 @@ export const rareRunFields = {
       times: listOf(dueRange),
     }),
   ),
-  /**
-   * For a run that was triggered by other jobs: the runs at the start of the chain of jobs that led to it. They
-   * determine which parent runs belong together. Undefined if no job used `after` at the time.
-   */
+  /** Only under the rules of release 0.7: the runs at the start of the chain that led to this one. */
   origins: later(listOf(runRef)),
-  /** For the same runs: the job that began the chain, and when it was due. All runs of a chain have this date. */
+  /** Only in the data of release 0.7. The conversion replaces it with `purpose`. */
   chain: later(record({ job: text<JobName>(), dueMs: amount<WallMs>() })),
   /**
    * Whether jobs that follow this run start even if their schedules are paused. If undefined, they do so only after a
@@ -285,6 +312,12 @@ export const rareRunFields = {
   stop: later(stopReason),
   /** Number of nodes that had nothing to do. It is a part of `succeeded`. */
   idle: later(count()),
+  /** Undefined for trials, and for scheduled runs of jobs without children. See `purposeOf`. */
+  purpose: later(runPurpose),
+  /** Number of nodes on which an attempt has failed by itself, and not because it was stopped. It is a part of `failed`. */
+  ownFailures: later(count()),
+  /** Only for runs on several nodes: those on which the run has failed or didn't start. Retention may delete their attempts. */
+  failedNodes: later(listOf(text<NodeName>())),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */

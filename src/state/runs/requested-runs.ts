@@ -7,12 +7,14 @@ import type { PlannedStep } from '../reruns/records.ts';
 import { startByRules } from './apply-finish.ts';
 import { type CheckedRun, checkRun, type RunReads } from './apply-launch.ts';
 import { type NewRun, openUnplacedRun, startedByParents } from './begin-launch.ts';
+import { concludeAbsence } from './conclude-run.ts';
 import { hasTooManyRuns, isExclusive } from './launch-rules.ts';
+import { forDueTime } from './purposes.ts';
 import { because } from './reasons.ts';
 import type { Begun, RerunRef, RunInput } from './records.ts';
 
 /** A run that a user has requested in advance or together with others. `rerun` and `plan`: the request. */
-interface RequestedRun extends Pick<NewRun, 'rerun' | 'plan' | 'startedBy'> {
+interface RequestedRun extends Pick<NewRun, 'rerun' | 'plan' | 'startedBy' | 'purpose'> {
   readonly job: JobName;
   readonly scheduledAtMs: WallMs;
   readonly input: RunInput | undefined;
@@ -46,7 +48,7 @@ export function startRequestedRun(
  */
 export function startAfterPause(
   ledger: Ledger,
-  { job, scheduledAtMs, follows }: PlannedStep,
+  { job, scheduledAtMs, follows, purpose = forDueTime(scheduledAtMs) }: PlannedStep,
   { who, rerun }: { readonly who: string; readonly rerun: RerunRef },
   nowNs: WallNs,
   out: Change[],
@@ -56,7 +58,10 @@ export function startAfterPause(
       ? ({ cause: 'manual', startedBy: { how: 'pause', who } } as const)
       : ({ cause: 'parent', startedBy: startedByParents(follows), follows } as const);
   const run = { job, scheduledAtMs, stampAtNs: nowNs, nowNs, ...trigger, ignoresPauses: false };
-  return startByRules(ledger, { ...run, rerun }, out);
+  const begun = startByRules(ledger, { ...run, purpose, rerun }, out);
+  const missed = { job, purpose, atMs: scheduledAtMs, recordedMs: wallMsOf(nowNs), ...(follows && { follows }) };
+  if (begun.type === 'refused') concludeAbsence(ledger, { ...missed, reason: begun.reason }, out);
+  return begun;
 }
 
 /** Whether another run of the job is unfinished, or is about to start because a pause has ended. */

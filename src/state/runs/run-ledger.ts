@@ -1,6 +1,7 @@
 import { assert } from '../../common/assert.ts';
 import type { JobName, NodeName, Stamp } from '../../common/units.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Overlay, OverlayTable, TableReader } from '../machine/overlay.ts';
 import { HistoryLedger } from './history/history.ts';
 import { type StatsLedger, statsOfExecution, statsOfRun } from './history/minute-stats.ts';
@@ -98,11 +99,11 @@ const never = (): boolean => false;
 export class RunLedger {
   readonly history: HistoryLedger;
   readonly plans: PlanLedger;
+  readonly reads: Pick<TableReader, 'get' | 'scan'>;
   readonly #runs: OverlayTable<Run>;
   readonly #attempts: OverlayTable<ExecutionRecord>;
   readonly #outputs: OverlayTable<Uint8Array>;
   readonly #stats: StatsLedger;
-  readonly #reads: Pick<TableReader, 'get' | 'scan'>;
 
   constructor(overlay: Overlay, stats: StatsLedger) {
     // The end of an execution needs the same records as its start, so these are cached.
@@ -112,7 +113,7 @@ export class RunLedger {
     this.#stats = stats;
     this.history = new HistoryLedger(overlay);
     this.plans = new PlanLedger(overlay);
-    this.#reads = {
+    this.reads = {
       get: (table, key) => overlay.table(table).get(key),
       scan: (table, prefix, visit, from) => overlay.table(table).visit(prefix, visit, from),
     };
@@ -173,24 +174,33 @@ export class RunLedger {
   }
 
   /** Returns the unfinished runs of a job. `most`: their number, if it is known. */
-  openRuns(job: JobName, most = Number.POSITIVE_INFINITY): readonly Run[] {
+  openRuns(job: JobName, most = Number.POSITIVE_INFINITY, from?: Stamp): readonly Run[] {
     const open: Run[] = [];
-    if (most > 0) this.visit(job, (run) => run.result !== null || open.push(run) < most);
+    if (most > 0) this.visit(job, (run) => run.result !== null || open.push(run) < most, from);
     // `put` needs runs from `get`, because the timeline must know what they replace.
     return open.map((run) => this.get(run) ?? run);
   }
 
+  /** Like `openRuns`, without reading the runs that have ended before them. */
+  openRunsOf({
+    name,
+    openRuns,
+    oldestOpenRun,
+  }: Pick<JobRecord, 'name' | 'openRuns' | 'oldestOpenRun'>): readonly Run[] {
+    return this.openRuns(name, openRuns, oldestOpenRun);
+  }
+
   execution(job: JobName, at: Stamp, node: NodeName): ExecutionRecord | undefined {
-    return findAttempt(this.#reads, job, at, node);
+    return findAttempt(this.reads, job, at, node);
   }
 
   executionsOf(ref: RunRef): readonly ExecutionRecord[] {
     const run = this.get(ref);
-    return run === undefined ? [] : attemptsOf(this.#reads, run);
+    return run === undefined ? [] : attemptsOf(this.reads, run);
   }
 
   visitExecutions(job: JobName, visit: VisitExecution): void {
-    visitExecutions(this.#reads, job, visit);
+    visitExecutions(this.reads, job, visit);
   }
 
   executions(job: JobName): readonly ExecutionRecord[] {

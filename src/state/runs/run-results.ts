@@ -22,7 +22,8 @@ export function endStateOf(execution: Pick<ExecutionRecord, 'outcome' | 'late' |
  * job, its children, notifications and all views read the result from the record.
  *
  * Only the last attempt on each node counts, while Dkron also counts failures that were retried. If a user has stopped
- * the run, or a newer run has replaced it, it neither succeeded nor failed, whatever the exit code of the job was.
+ * the run, or a newer run has replaced it, it neither succeeded nor failed, whatever the exit code of the job was. But an
+ * attempt that had already failed by itself remains a failure.
  */
 export function withResult(run: Run, endedAtMs: WallMs): EndedRun {
   const result = decide(run);
@@ -30,26 +31,34 @@ export function withResult(run: Run, endedAtMs: WallMs): EndedRun {
   return { ...run, result, endedAtMs, reason: because('nothing_to_do') };
 }
 
-function decide({ succeeded, failed, lost, stop, reason }: Run): DueOutcome {
-  if (succeeded + failed === 0) return reason !== undefined && isObstacle(reason) ? 'missed' : 'skipped';
-  if (stop !== undefined) return stop === 'replaced' ? 'replaced' : 'stopped';
+function decide({ succeeded, failed, lost, stop, reason, plan, ownFailures = 0 }: Run): DueOutcome {
+  if (succeeded + failed === 0)
+    return reason !== undefined && isObstacle(plan ? { ...reason, request: 'plan' } : reason) ? 'missed' : 'skipped';
+  if (stop !== undefined && ownFailures === 0) return stop === 'replaced' ? 'replaced' : 'stopped';
   if (failed === 0) return 'succeeded';
   if (succeeded > 0) return 'partially_failed';
   return lost === failed ? 'lost' : 'failed';
 }
 
 /** Returns the new counters of a run after its last attempt on a node has ended. */
-export function countNode(run: Run, last: Pick<ExecutionRecord, 'outcome' | 'late' | 'stop' | 'hadNothingToDo'>): Run {
+export function countNode(
+  run: Run,
+  last: Pick<ExecutionRecord, 'outcome' | 'late' | 'stop' | 'attempt' | 'hadNothingToDo'>,
+): Run {
   const pending = run.pending - 1;
+  // A retry only takes place after a failure.
+  const own = last.stop === null || last.attempt > 1 ? { ownFailures: (run.ownFailures ?? 0) + 1 } : {};
   const counted = hasSucceeded(last)
     ? { ...run, pending, succeeded: run.succeeded + 1, ...(last.hadNothingToDo && { idle: (run.idle ?? 0) + 1 }) }
-    : { ...run, pending, failed: run.failed + 1, lost: run.lost + Number(last.outcome === 'lost') };
+    : { ...run, pending, failed: run.failed + 1, lost: run.lost + Number(last.outcome === 'lost'), ...own };
   return last.stop === null ? counted : withStop(counted, last.stop);
 }
 
 /** Returns the new counters of a run after a node that counted as lost has reported a success. */
-export const countLateSuccess = (run: Run): Run => ({
+export const countLateSuccess = (run: Run, { stop, attempt, hadNothingToDo }: ExecutionRecord): Run => ({
   ...run,
+  ...(hadNothingToDo && { idle: (run.idle ?? 0) + 1 }),
+  ...(run.ownFailures && (stop === null || attempt > 1) && { ownFailures: run.ownFailures - 1 }),
   succeeded: run.succeeded + 1,
   failed: Math.max(0, run.failed - 1),
   lost: Math.max(0, run.lost - 1),

@@ -1,7 +1,6 @@
 import { assertNever } from '../../common/assert.ts';
 import { idOfStamp, type Stamp, stamp, stampOfText, type WallMs } from '../../common/units.ts';
 import type { ExecutionRecord, Run, RunInput, RunResult, StartedBy } from './records.ts';
-import { isStoppedResult } from './run-results.ts';
 
 /** A run that has begun, with all its stored attempts. */
 export interface StoredRun extends Run {
@@ -54,6 +53,8 @@ function describeStarter({ cause, startedBy, scheduledAtMs }: TriggeredRun, time
       return 'after the pause';
     case 'failed_nodes':
       return `rerun on failed nodes${by}`;
+    case 'one_node':
+      return `on one node${by}`;
     case 'parents':
       return `by ${parents.map(({ job }) => job).join(' and ')}`;
     default:
@@ -64,12 +65,12 @@ function describeStarter({ cause, startedBy, scheduledAtMs }: TriggeredRun, time
 /** Describes the start of a run that `describeTrigger` has described, such as `Started by ann`. */
 export function describeStart(trigger: string): string {
   if (trigger === '') return 'Started';
-  return `Started ${/^(?:by|after|manually)\b/.test(trigger) ? '' : 'as '}${trigger}`;
+  return `Started ${/^(?:by|after|manually|on)\b/.test(trigger) ? '' : 'as '}${trigger}`;
 }
 
 /** Whether a run has repeated an earlier one for the same due time. */
 export const isRepetition = ({ cause, startedBy }: Pick<TriggeredRun, 'cause' | 'startedBy'>): boolean =>
-  cause === 'manual' && ['rerun', 'backfill', 'pause'].includes(startedBy?.how ?? '');
+  cause === 'manual' && ['rerun', 'backfill', 'pause', 'failed_nodes', 'one_node'].includes(startedBy?.how ?? '');
 
 /** Whether a user has requested this very run, or it repeats such a run. Other runs of the job can have the same time. */
 export const isRequestedRun = (run: Pick<TriggeredRun, 'cause' | 'startedBy'>): boolean =>
@@ -77,7 +78,3 @@ export const isRequestedRun = (run: Pick<TriggeredRun, 'cause' | 'startedBy'>): 
 
 /** Whether a run had a different command or environment than the job. */
 export const isTrialRun = ({ input }: WithInput): boolean => (input?.command ?? input?.env) !== undefined;
-
-/** Whether the result of a run says something about its job: it has ended by itself, with the job's own command. */
-export const hasOwnResult = (run: Run): boolean =>
-  run.result !== null && !isStoppedResult(run.result) && !isTrialRun(run);

@@ -13,10 +13,12 @@ import {
   unhashed,
   withChecksum,
 } from '../machine/table-row.ts';
+import { waitingCycle } from './chains/records.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, unplacedWork } from './records.ts';
 import { decodeRun, encodeRun, executionCodec } from './run-codec.ts';
+import { unrepeatedRun } from './unrepeated/records.ts';
 
 export const runTables = {
   /** Keys: see `keyOfRun`, `absentRuns`, `planKey` and `lostRunKey`. */
@@ -49,7 +51,11 @@ export const runTables = {
     fields(runKeyEntry),
     notInBackups('a key only protects a client that repeats a request to the same cluster'),
   ),
-  /** See `ParentCycles`. Keys: the job that runs after several parents. */
+  /** Keys: see `unrepeatedKey`. */
+  unrepeated: table(115, fields(unrepeatedRun), derivedData),
+  /** Keys: the job that runs after several parents, and the number of the cycle. */
+  cycles: table(116, fields(waitingCycle), unfinishedWork),
+  /** See `Parents.firstDueMs`. Keys: the job that runs after several parents. */
   parentCycles: table(57, field(parentCycle), notInBackups('the next runs of the parents record it again')),
 } as const;
 

@@ -1,3 +1,4 @@
+import { keepRecent } from '../../../../src/common/caches.ts';
 import { compareInstants, EPOCH_INSTANT, type Instant, type JobName, jobName } from '../../../../src/common/units.ts';
 import { crontabKey } from '../../../../src/state/crontabs/crontab-key.ts';
 import { lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
@@ -6,7 +7,6 @@ import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import { type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
-import { keepRecent } from '../../server/caches.ts';
 import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
 

@@ -1,3 +1,4 @@
+import { keepRecent } from '../../../../src/common/caches.ts';
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../../src/common/units.ts';
 import { groupByProblem, type JobGroup } from '../../../../src/notifications/reported-problems.ts';
@@ -7,7 +8,6 @@ import { OutcomeCache } from '../../../../src/state/runs/history/outcome-cache.t
 import { type ReportQuery, type RunReport, reportRuns } from '../../../../src/state/runs/report/report.ts';
 import type { JobIndex } from '../../jobs/job-index/job-index.ts';
 import type { JobListing } from '../../jobs/job-index/listing.ts';
-import { keepRecent } from '../../server/caches.ts';
 import type { Clock } from '../../server/clock.ts';
 import { CoalescedRead } from '../../server/shared-reads.ts';
 

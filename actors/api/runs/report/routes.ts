@@ -1,3 +1,4 @@
+import { oncePerKey } from '../../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
 import { executionId, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
@@ -11,7 +12,6 @@ import { compareTexts } from '../../jobs/job-index/stored-order.ts';
 import { jobListLimits } from '../../jobs/limits.ts';
 import { repetitionsOf } from '../../reruns/repetitions.ts';
 import { timeOf } from '../../server/answers.ts';
-import { oncePerKey } from '../../server/caches.ts';
 import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';

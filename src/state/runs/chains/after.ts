@@ -1,12 +1,14 @@
 import type { StringMap } from '../../../common/string-map.ts';
-import { type WallMs, wallMs } from '../../../common/units.ts';
+import type { JobName } from '../../../common/units.ts';
+import { jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { listOf, oneOf, record, type Static, stringMap, text } from '../../../encoding/shapes.ts';
+import { isJobName } from '../../jobs/definition/job-rules.ts';
 import { jobLimits } from '../../jobs/limits.ts';
 import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
 import { runLimits } from '../limits.ts';
-import type { ParentEnd, RunParent } from '../records.ts';
 import { endedStatuses } from '../records.ts';
+import type { ParentResult } from './records.ts';
 
 const limits = {
   /** How many lines of each parent's output are passed to a job in its environment. */
@@ -25,9 +27,39 @@ export function parentsOf({ after, parentJob }: Follower): readonly string[] {
 export const awaitsAll = ({ after }: Follower): boolean =>
   after !== null && after.when === 'all' && after.jobs.length > 1;
 
-/** Whether a parent's run with this result triggers the job, or counts as one of the results for which it waits. */
-export const followsStatus = ({ after }: Follower, status: RunParent['status']): boolean =>
-  after?.on === 'end' || (after?.on !== 'failure') === (status === 'success');
+/** Whether this result of a parent starts the job, or is one of the results for which it waits. */
+export function startsChild({ after }: Follower, outcome: ParentResult['outcome']): boolean {
+  if (outcome === 'absent' || outcome === 'idle') return false;
+  // A run that was stopped or replaced has ended, but has not failed.
+  return after?.on === 'end' || (after?.on === 'failure' ? outcome.endsWith('failed') : outcome === 'success');
+}
+
+/** Whether a job can't do its work because of this result of a parent. If somebody has stopped the parent, that was a choice. */
+export const blocksChild = (child: Follower, outcome: ParentResult['outcome']): boolean =>
+  child.after?.on !== 'failure' && !startsChild(child, outcome) && outcome !== 'stopped' && outcome !== 'idle';
+
+type Jobs = { readonly job: (name: JobName) => JobRecord | undefined };
+
+/** Returns the existing jobs that run after this one. */
+export const childrenOf = (jobs: Jobs, { name, dependentJobs }: JobRecord): readonly JobRecord[] =>
+  // Clients can send any names in `dependent_jobs`.
+  [...new Set(dependentJobs)].flatMap((child) => {
+    const job = isJobName(child) ? jobs.job(jobName(child)) : undefined;
+    return job !== undefined && parentsOf(job).includes(name) ? [job] : [];
+  });
+
+/** Returns a job, followed by its ancestors. */
+export function lineOf(jobs: Jobs, name: string): readonly JobRecord[] {
+  const line: JobRecord[] = [];
+  // The set grows while it is iterated.
+  const names = new Set([name]);
+  for (const one of names) {
+    const job = line.length < runLimits.ancestorsCompared ? jobs.job(jobName(one)) : undefined;
+    if (job !== undefined) line.push(job);
+    for (const parent of job === undefined ? [] : parentsOf(job)) names.add(parent);
+  }
+  return line;
+}
 
 /**
  * If the job is its own ancestor, returns the jobs of this cycle in the order in which they trigger each other,
@@ -55,7 +87,8 @@ export function findParentCycle(
 }
 
 /** How long the result of a finished parent is valid while the job waits for its other parents. */
-export const getParentWaitMs = ({ within }: AfterRule): number => goDurationMs(within) ?? jobLimits.maxParentWaitMs;
+export const getParentWaitMs = (after: AfterRule | null): number =>
+  goDurationMs(after?.within ?? '') ?? jobLimits.maxParentWaitMs;
 
 /** Describes a job that waits for its remaining parents, because some of them have finished and others haven't. */
 export interface AwaitedParents {
@@ -66,27 +99,19 @@ export interface AwaitedParents {
 }
 
 /** Returns the parents that the job is still waiting for, or null if none of its parents has finished. */
-export function awaitedParents({ after, parentEnds }: Pick<JobRecord, 'after' | 'parentEnds'>): AwaitedParents | null {
-  const latest = parentEnds.at(-1);
-  if (after === null || latest === undefined) return null;
-  const ended = new Set(parentEnds.filter((end) => hasCompatibleOrigins(latest, end)).map(({ job }) => job as string));
-  const missing = after.jobs.filter((name) => !ended.has(name));
+export function awaitedParents({ after, waitsFor }: Pick<JobRecord, 'after' | 'waitsFor'>): AwaitedParents | null {
+  if (after === null || waitsFor === null) return null;
+  const { parents, sinceMs } = waitsFor;
   return {
-    // Even if all parents have finished, their runs may originate from different runs of a common ancestor. The job
-    // then waits until the other parents have finished a run that originates from the same ancestor run as the latest
-    // parent run.
-    jobs: missing.length > 0 ? missing : after.jobs.filter((name) => name !== latest.job),
-    sinceMs: latest.endedAtMs,
-    untilMs: wallMs(latest.endedAtMs + getParentWaitMs(after)),
+    jobs: parents.flatMap((at) => after.jobs[at] ?? []),
+    sinceMs,
+    untilMs: wallMs(sinceMs + getParentWaitMs(after)),
   };
 }
 
-/**
- * Whether two parent runs can trigger a job together. They can't if they originate from different runs of the same
- * ancestor.
- */
-export const hasCompatibleOrigins = ({ origins }: ParentEnd, other: ParentEnd): boolean =>
-  origins.every(({ job, runStamp }) => other.origins.every((one) => one.job !== job || one.runStamp === runStamp));
+/** Returns the parents because of which a job couldn't start in its latest cycle. Null if it isn't blocked. */
+export const blockingParents = (job: Follower & Pick<JobRecord, 'blocked'>): readonly string[] | null =>
+  job.blocked?.parents.flatMap((at) => parentsOf(job)[at] ?? []) ?? null;
 
 /** Information about a parent's run that is passed to the job that follows it. */
 export const parentRun = record({
@@ -161,4 +186,11 @@ export function readValues(file: Uint8Array): ReadValues {
     }
   }
   return { ok: true, values };
+}
+
+/** Whether the results that wait for other parents remain valid after a job is changed. */
+export function hasSameParents({ after, parentJob }: Follower, stored: Follower | undefined): boolean {
+  const before = stored?.after ?? null;
+  if (after === null || before === null) return after === before && parentJob === stored?.parentJob;
+  return after.when === before.when && after.on === before.on && `${after.jobs}` === `${before.jobs}`;
 }

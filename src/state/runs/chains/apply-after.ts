@@ -1,275 +1,189 @@
-import { type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
-import type { AfterRule, JobRecord } from '../../jobs/records.ts';
+import type { JobName, WallMs } from '../../../common/units.ts';
+import { jobName, stamp } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import type { PlannedStep, Rerun } from '../../reruns/records.ts';
-import { stepsPrefix } from '../../reruns/reruns.ts';
-import { runLimits } from '../limits.ts';
-import type { ParentEnd, Run, RunRef } from '../records.ts';
-import { awaitsAll, followsStatus, getParentWaitMs, hasCompatibleOrigins, parentsOf } from './after.ts';
-import { originsOf, ParentCycles } from './parent-cycles.ts';
+import { findRunObstacle } from '../launch-rules.ts';
+import { eachPurposeOf, isSameWork, repeating, wholeOf } from '../purposes.ts';
+import { because } from '../reasons.ts';
+import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
+import { runId } from '../runs.ts';
+import { awaitsAll, blocksChild, childrenOf, parentsOf, startsChild } from './after.ts';
+import { block } from './blocked-runs.ts';
+import { purposeOfCycle } from './cycle-matching.ts';
+import type { Cycle, ParentResult } from './records.ts';
+import { WaitingCycles } from './waiting-cycles.ts';
 
-const limits = {
-  /** Maximum number of finished parent runs that a job stores until its other parents have finished. */
-  parentEndsPerJob: 200,
-} as const;
-
-/**
- * Returns the origins of a new run, which are the runs at the start of the chain that led to it. Undefined if no job
- * uses `after`, because nothing needs them then.
+/*
+ * What the end of a parent's work means for its children: they start, wait for their other parents, or are blocked.
+ * `waiting-cycles.ts` collects the results of several parents, and `cycle-matching.ts` decides which belong together.
  */
-export function originsAfter(
-  ledger: Ledger,
-  { after }: JobRecord,
-  ends: readonly ParentEnd[],
-  run: RunRef,
-): readonly RunRef[] | undefined {
-  if (ledger.followers === 0) return undefined;
-  const origins = new Map(ends.flatMap((end) => end.origins.map((origin) => [origin.job, origin])));
-  // This job may run once for each of its parents, even if the same run of an ancestor has triggered them all. Adding
-  // the new run to its origins makes it possible to distinguish these runs.
-  if (after?.when === 'any' && after.jobs.length > 1) origins.set(run.job, run);
-  return [...origins.values()];
+
+/** How some work of a job has ended. */
+export interface WorkEnd extends Omit<ParentResult, 'parent'> {
+  /** Further due times that were missed together with this one. */
+  readonly laterMs?: readonly WallMs[] | undefined;
+  /** Whether a run that was recorded as lost has succeeded. Children that follow any end have already started. */
+  readonly isCorrection?: boolean;
 }
 
-/** Finds the ancestors of a job's parents. A job counts as its own ancestor. */
-class Ancestry {
-  readonly #ledger: Ledger;
-  readonly #known = new Map<string, ReadonlySet<string>>();
-  readonly cycles: ParentCycles;
-
-  constructor(ledger: Ledger, child: JobRecord) {
-    this.#ledger = ledger;
-    this.cycles = new ParentCycles(ledger, child, (name) => this.of(name));
-  }
-
-  of(name: string): ReadonlySet<string> {
-    const known = this.#known.get(name);
-    if (known !== undefined) return known;
-    // The set grows while it is iterated, so this visits all ancestors.
-    const found = new Set([name]);
-    for (const one of found) {
-      if (found.size > runLimits.ancestorsCompared) break;
-      const job = this.#ledger.job(one);
-      if (job !== undefined) for (const parent of parentsOf(job)) found.add(parent);
-    }
-    this.#known.set(name, found);
-    return found;
-  }
-
-  /**
-   * Whether two parent runs can trigger a job together. If the parents have a common ancestor, the same run of that
-   * ancestor must have led to both. Otherwise, both must belong to the same cycle of their schedules. A parent that was
-   * started manually matches any run.
-   */
-  belongTogether(one: ParentEnd, other: ParentEnd): boolean {
-    const [shared, sharedByOther] = [this.#shared(one, other.job), this.#shared(other, one.job)];
-    if (shared.length === 0 || sharedByOther.length === 0) return this.cycles.belongTogether(one, other);
-    const hasCommon = shared.some(({ runStamp }) => sharedByOther.some((origin) => origin.runStamp === runStamp));
-    return hasCommon && hasCompatibleOrigins({ ...one, origins: shared }, { ...other, origins: sharedByOther });
-  }
-
-  /** Whether this parent's run originates from a job that is also an ancestor of another parent. */
-  isShared({ jobs }: AfterRule, end: Pick<ParentEnd, 'job' | 'origins'>): boolean {
-    return jobs.some((other) => other !== end.job && this.#shared(end, other).length > 0);
-  }
-
-  #shared({ origins }: Pick<ParentEnd, 'origins'>, other: string): readonly RunRef[] {
-    return origins.filter(({ job }) => this.of(other).has(job));
-  }
+/** A run of a child that has to start now. */
+export interface ChildStart {
+  readonly job: JobName;
+  readonly purpose: RunPurpose;
+  readonly follows: readonly RunParent[];
 }
 
-/**
- * Called when a parent has finished. Returns the parent runs that trigger the child now, in the order of the child's
- * parents, or null if it isn't triggered yet.
- */
-export function takeParentEnds(
-  ledger: Ledger,
-  child: JobRecord,
-  end: ParentEnd,
-  out: Change[],
-): readonly ParentEnd[] | null {
-  const { after } = child;
-  if (after === null || !awaitsAll(child)) return takeCurrentEnds(ledger, child, end, out);
-  const repetition = findRepetition(ledger, end.origins);
-  if (repetition === null) {
-    const others = child.parentEnds.filter((one) => isOfRepeatedNight(ledger, after, one, end.endedAtMs));
-    return takeEndsWithout(ledger, child, others, end, out);
-  }
-  // If the parents have a common ancestor, its runs determine which results belong together.
-  return new Ancestry(ledger, child).isShared(after, end)
-    ? takeCurrentEnds(ledger, child, end, out)
-    : takeRepeatedEnds(ledger, { ...child, after }, end, repetition, out);
-}
-
-/** Handles `end` as if the results in `others` were not stored, but keeps them for later runs. */
-function takeEndsWithout(
-  ledger: Ledger,
-  child: JobRecord,
-  others: readonly ParentEnd[],
-  end: ParentEnd,
-  out: Change[],
-): readonly ParentEnd[] | null {
-  if (others.length === 0) return takeCurrentEnds(ledger, child, end, out);
-  const parentEnds = child.parentEnds.filter((one) => !others.includes(one));
-  const follows = takeCurrentEnds(ledger, ledger.putJob({ ...child, parentEnds }), end, out);
-  const changed = ledger.job(child.name) ?? child;
-  ledger.putJob({ ...changed, parentEnds: [...others, ...changed.parentEnds].slice(-limits.parentEndsPerJob) });
-  return follows;
-}
-
-/** The step of a rerun that has started a run, directly or through other jobs. */
-interface Repetition {
-  readonly rerun: Rerun;
-  readonly step: PlannedStep;
-  readonly startedAtMs: WallMs;
-}
-
-/** Returns null if no rerun has started the run with these origins. */
-function findRepetition({ reruns }: Ledger, origins: readonly RunRef[]): Repetition | null {
-  for (const { runStamp } of origins) {
-    const startedAtMs = wallMsOf(wallNs(runStamp));
-    for (const rerun of reruns.all('rerun')) {
-      if (startedAtMs < rerun.startedAtMs || (rerun.endedAtMs !== null && startedAtMs > rerun.endedAtMs)) continue;
-      const step = reruns.stepOfRun(rerun, runStamp);
-      if (step !== undefined) return { rerun, step: step.planned, startedAtMs };
+/** Passes the end of a job's work on to its children, and returns those that have to start. */
+export function passOn(ledger: Ledger, first: JobRecord, firstEnd: WorkEnd, out: Change[]): readonly ChildStart[] {
+  const starts: ChildStart[] = [];
+  // The list grows while it is iterated, because a child that doesn't start affects its own children.
+  const ends = [{ parent: first, end: firstEnd }];
+  for (const { parent, end } of ends) {
+    const children = childrenOf(ledger, parent);
+    const passed = { ...end, purpose: inherited(ledger, parent, end.purpose, children.length > 1) };
+    for (const child of children) {
+      if (end.isCorrection === true && child.after?.on === 'end' && !awaitsAll(child)) continue;
+      const effects = (awaitsAll(child) ? joinParents : followParent)(ledger, child, parent.name, passed, out);
+      for (const effect of effects)
+        if ('follows' in effect) starts.push(effect);
+        else ends.push({ parent: child, end: effect });
     }
   }
-  return null;
+  return starts;
 }
 
-/**
- * Whether an unfinished rerun has produced this result, and it is too old to be combined with results of the time
- * `atMs`. It then waits for other results of the same rerun, and regular runs of the parents don't affect it.
- */
-const isOfRepeatedNight = (ledger: Ledger, after: AfterRule, end: ParentEnd, atMs: WallMs): boolean =>
-  end.endedAtMs < atMs - getParentWaitMs(after) && findRepetition(ledger, end.origins)?.rerun.endedAtMs === null;
-
-/** The time at which the run that led to this result was originally due. */
-function originallyDueMs(ledger: Ledger, { origins }: ParentEnd): WallMs {
-  const dueMs = origins.map((origin) => ledger.runs.get(origin)?.scheduledAtMs ?? wallMsOf(wallNs(origin.runStamp)));
-  return wallMs(Math.min(...dueMs));
-}
-
-/**
- * Called when a parent has finished that was started by a rerun. A rerun can repeat several nights, and results of
- * different nights must not trigger the child together. So the result is treated as if the run had started on time, and
- * is only combined with results that are at most `within` older or newer.
- */
-function takeRepeatedEnds(
+/** Returns what the children of a job get as their purpose. */
+export function inherited(
   ledger: Ledger,
-  child: JobRecord & { readonly after: AfterRule },
-  ended: ParentEnd,
-  { rerun, step, startedAtMs }: Repetition,
-  out: Change[],
-): readonly ParentEnd[] | null {
-  const end = { ...ended, endedAtMs: wallMs(ended.endedAtMs - startedAtMs + step.scheduledAtMs) };
-  const waitMs = getParentWaitMs(child.after);
-  const isSameNight = (atMs: WallMs): boolean => Math.abs(atMs - end.endedAtMs) <= waitMs;
-  const others = child.parentEnds.filter(({ endedAtMs }) => !isSameNight(endedAtMs));
-  const ancestors = new Ancestry(ledger, child).of(child.name);
-  let hasOthers = false;
-  ledger.overlay.table('rerunSteps').visit(stepsPrefix(rerun), (_, { planned: { job, scheduledAtMs } }) => {
-    hasOthers = job !== step.job && ancestors.has(job) && isSameNight(scheduledAtMs);
-    return !hasOthers;
+  { name }: JobRecord,
+  given: RunPurpose,
+  hasSeveralChildren: boolean,
+): RunPurpose {
+  const { forMs, id, forks = [] } = given;
+  const purpose = { ...wholeOf(given), origin: given.origin ?? name };
+  return hasSeveralChildren ? { ...purpose, forks: [...forks, { jobId: ledger.idOf(name), forMs, id }] } : purpose;
+}
+
+type Effects = readonly (ChildStart | WorkEnd)[];
+
+/** For a child that doesn't wait for other parents. */
+function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: WorkEnd, out: Change[]): Effects {
+  const { outcome, runStamp, laterMs } = end;
+  const { isRepair: _, ...purpose } = end.purpose;
+  const isOnlyParent = parentsOf(child).length === 1;
+  if (startsChild(child, outcome)) {
+    // With `when: any`, the child runs for each result, even if two are for the same time.
+    const own = isOnlyParent ? purpose : { ...purpose, id: runId(runStamp) };
+    return [{ job: child.name, purpose: own, follows: [parentRunOf(parent, end)] }];
+  }
+  if (!isOnlyParent) return [];
+  // Only a job that waits for several parents can use the news that a poll before it had nothing to do.
+  if (outcome === 'idle') return ledger.followers > 0 ? [end] : [];
+  if (!blocksChild(child, outcome) || !isExpectedToRun(ledger, child, end)) return [];
+  const blockedBy = [{ job: parent, work: { forMs: purpose.forMs, id: purpose.id } }];
+  const run = { job: child.name, purpose, atMs: purpose.forMs, recordedMs: end.endedAtMs, blockedBy };
+  const follows = runStamp === 0n ? [] : [parentRunOf(parent, end)];
+  block(ledger, { ...run, reason: because('blocked', parent), follows, ...(laterMs && { laterMs }) }, out);
+  return [absent(purpose, end, laterMs)];
+}
+
+/** For a child that waits for all of its parents. */
+function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: WorkEnd, out: Change[]): Effects {
+  const { laterMs = [], isCorrection: _, ...first } = end;
+  const cycles = new WaitingCycles(ledger, child);
+  const effects = eachPurposeOf(first.purpose, laterMs).flatMap((purpose): Effects => {
+    const result = { ...first, purpose, parent: parentsOf(child).indexOf(parent) };
+    const cycle = cycles.add(result);
+    const decided =
+      cycle !== undefined && cycles.isComplete(cycle) ? decide(ledger, child, cycles, cycle, result, out) : [];
+    if (cycles.isWanted(result) && !decided.some((effect) => 'follows' in effect)) {
+      const { job: _, ...run } = parentRunOf(parent, result);
+      out.push({ type: 'parentEnded', job: child.name, parent, ...run });
+    }
+    return decided;
   });
-  // Without results of the other parents, the child would seem to wait for them, although they don't run again.
-  if (others.length === child.parentEnds.length && !hasOthers && !isSameNight(ended.endedAtMs)) return null;
-  return takeEndsWithout(ledger, child, others, end, out);
+  cycles.save(end.endedAtMs);
+  return effects;
 }
 
-/**
- * If the child waits for all its parents, the result of this one is stored until the others have finished. Each result
- * is used for one run only.
- */
-function takeCurrentEnds(ledger: Ledger, child: JobRecord, end: ParentEnd, out: Change[]): readonly ParentEnd[] | null {
-  const { after } = child;
-  if (!followsStatus(child, end.status)) return null;
-  if (after === null || !awaitsAll(child)) return [end];
-  const waiting = child.parentEnds.filter(({ endedAtMs }) => endedAtMs >= end.endedAtMs - getParentWaitMs(after));
-  const ancestry = new Ancestry(ledger, { ...child, parentEnds: waiting });
-  // Only the latest run of each parent is stored. If parents have a common ancestor, this applies separately to each
-  // run of that ancestor.
-  const isReplaced = (one: ParentEnd, by: ParentEnd): boolean => {
-    const areShared = ancestry.isShared(after, one) && ancestry.isShared(after, by);
-    if (one.job !== by.job) return !areShared && ancestry.cycles.isOutdated(one, by);
-    return areShared ? hasCompatibleOrigins(one, by) : !ancestry.cycles.isNeeded(one, by);
-  };
-  const set = completeSet(after, end, waiting, ancestry);
-  if (set !== null) {
-    // An earlier result of the same parent may have waited for a run that was lost.
-    const isOver = (one: ParentEnd): boolean =>
-      set.some((used) => used.job === one.job && used.runStamp > one.runStamp && isReplaced(one, used));
-    const parentEnds = waiting.filter((one) => !set.includes(one) && !isOver(one));
-    ancestry.cycles.triggered(set);
-    ledger.putJob({ ...child, parentEnds });
-    return set;
+/** Called when each parent has a result in a cycle. `arrived`: the last one. */
+function decide(
+  ledger: Ledger,
+  child: JobRecord,
+  cycles: WaitingCycles,
+  cycle: Cycle,
+  arrived: ParentResult,
+  out: Change[],
+): Effects {
+  const { results } = cycle;
+  const nameOf = ({ parent }: ParentResult): JobName => jobName(parentsOf(child)[parent] ?? '');
+  const missing = results.filter((result) => !cycles.isWanted(result));
+  const { isRepair: _, ...combined } = purposeOfCycle(results);
+  const purpose = cycle.blocked === undefined ? combined : repeating({ ...combined, ...cycle.blocked });
+  const follows = results.flatMap((result) => (result.runStamp === 0n ? [] : parentRunOf(nameOf(result), result)));
+  if (missing.length === 0 && !cycles.hasExpired(cycle, arrived)) {
+    cycles.drop((one) => one === cycle);
+    return [{ job: child.name, purpose, follows }];
   }
-  const parentEnds = [...waiting.filter((one) => !isReplaced(one, end)), end].slice(-limits.parentEndsPerJob);
-  ledger.putJob({ ...child, parentEnds });
-  out.push({ type: 'parentEnded', job: child.name, parent: end.job, runStamp: end.runStamp, status: end.status });
-  return null;
+  const isBlocked = child.after?.on !== 'failure' && missing.every(({ outcome }) => blocksChild(child, outcome));
+  if (!isBlocked || !isExpectedToRun(ledger, child, arrived)) return [];
+  const reason =
+    missing.length > 0
+      ? because('blocked', ...missing.map(nameOf))
+      : because('results_expired', child.after?.within ?? '');
+  const blockedBy = missing.map((result) => ({
+    job: nameOf(result),
+    work: { forMs: result.purpose.forMs, id: result.purpose.id },
+  }));
+  block(
+    ledger,
+    { job: child.name, purpose, atMs: purpose.forMs, recordedMs: arrived.endedAtMs, reason, follows, blockedBy },
+    out,
+  );
+  cycles.put({ ...cycle, blocked: purpose });
+  return [absent(purpose, arrived)];
 }
 
-/** Returns this parent run and the latest matching run of each other parent. Null if a parent has no matching run. */
-function completeSet(
-  { jobs }: AfterRule,
-  end: ParentEnd,
-  waiting: readonly ParentEnd[],
-  ancestry: Ancestry,
-): readonly ParentEnd[] | null {
-  const [first, ...others] = jobs.filter((job) => job !== end.job);
-  const latestOf = (job: string | undefined): ParentEnd[] => waiting.filter((one) => one.job === job).reverse();
-  if (others.some((job) => latestOf(job).length === 0)) return null;
-  // A manually started parent matches any run of an ancestor. The other parents still have to match each other.
-  for (const candidate of latestOf(first)) {
-    const set = [end];
-    for (const options of [[candidate], ...others.map(latestOf)]) {
-      const fitting = options.find((one) => set.every((chosen) => ancestry.belongTogether(chosen, one)));
-      if (fitting !== undefined) set.push(fitting);
-    }
-    if (set.length === jobs.length) return set.sort((a, b) => jobs.indexOf(a.job) - jobs.indexOf(b.job));
-  }
-  return null;
-}
+/** A child that is disabled or paused wouldn't have run anyway. */
+const isExpectedToRun = (ledger: Ledger, child: JobRecord, { endedAtMs }: Pick<WorkEnd, 'endedAtMs'>): boolean =>
+  findRunObstacle({ ...child, openRuns: 0, params: null }, endedAtMs, null) === null &&
+  ledger.pauses.covering(child, endedAtMs).length === 0;
 
-/**
- * Called when a run begins. The results of earlier runs of the same job then no longer trigger its children. This
- * doesn't apply to results that belong to an earlier run of a common ancestor, because the other parents may still be
- * processing that run. A rerun of an earlier night doesn't affect the results of later nights, and regular runs don't
- * affect the results of a rerun.
- */
-export function dropEarlierEnds(ledger: Ledger, { name, dependentJobs }: JobRecord, run: Run): void {
-  if (dependentJobs === null || ledger.followers === 0) return;
-  const begun = { job: name, origins: originsOf(run) };
-  for (const childName of new Set(dependentJobs)) {
-    const child = ledger.job(childName);
-    if (child === undefined || child.after === null || !child.parentEnds.some(({ job }) => job === name)) continue;
-    const { after } = child;
-    const ancestry = new Ancestry(ledger, child);
-    const isApart = ancestry.isShared(after, begun);
-    // When a rerun starts a run, its step doesn't refer to this run yet.
-    const isStep = run.rerun !== undefined && run.startedBy?.how === 'rerun';
-    const repeated = isStep ? run : findRepetition(ledger, begun.origins)?.step;
-    const isOfOtherNight = (end: ParentEnd): boolean =>
-      repeated === undefined
-        ? isOfRepeatedNight(ledger, after, end, run.scheduledAtMs)
-        : originallyDueMs(ledger, end) > repeated.scheduledAtMs ||
-          isOfRepeatedNight(ledger, after, end, repeated.scheduledAtMs);
-    const isKept = (end: ParentEnd): boolean =>
-      (isApart && ancestry.isShared(after, end)) || isOfOtherNight(end) || ancestry.cycles.isNeeded(end, begun);
-    const parentEnds = child.parentEnds.filter((end) => end.job !== name || isKept(end));
-    ledger.putJob({ ...child, parentEnds });
+const absent = (
+  purpose: RunPurpose,
+  { endedAtMs }: Pick<WorkEnd, 'endedAtMs'>,
+  laterMs?: readonly WallMs[],
+): WorkEnd => ({
+  purpose,
+  outcome: 'absent',
+  runStamp: stamp(0n),
+  endedAtMs,
+  laterMs,
+});
+
+/** Dkron has no status for runs that were stopped. */
+const parentRunOf = (job: JobName, { runStamp, outcome }: Pick<WorkEnd, 'runStamp' | 'outcome'>): RunParent => ({
+  job,
+  runStamp,
+  status: outcome === 'success' || outcome === 'partially_failed' ? outcome : 'failed',
+});
+
+/** Called when a run of a job begins. */
+export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpose, nowMs: WallMs): void {
+  const isPoll = parent.executorConfig?.nothing_to_do_codes !== undefined;
+  if (isPoll || purpose.isBelated || purpose.nodes !== undefined) return;
+  const children = childrenOf(ledger, parent);
+  for (const child of children.filter(({ waitsFor }) => waitsFor !== null)) {
+    const cycles = new WaitingCycles(ledger, child);
+    cycles.parentBegan(parentsOf(child).indexOf(parent.name), inherited(ledger, parent, purpose, children.length > 1));
+    cycles.save(nowMs);
   }
 }
 
-/**
- * Called when a job is created or changed. Returns the finished parent runs that can still trigger the job. There are
- * none if the job is new or if its parents were changed, because earlier parent runs must not trigger it.
- */
-export const retainParentEnds = (after: AfterRule | null, stored: JobRecord | undefined): readonly ParentEnd[] => {
-  const before = stored?.after ?? null;
-  if (stored === undefined || after === null || before === null) return [];
-  const isSame = after.when === before.when && after.on === before.on && `${after.jobs}` === `${before.jobs}`;
-  return isSame ? stored.parentEnds : [];
-};
+/** Called when a child has done its work. A rerun may have started it for a cycle whose results had expired. */
+export function childSucceeded(ledger: Ledger, child: JobRecord, work: WorkRef, nowMs: WallMs): void {
+  const cycles = new WaitingCycles(ledger, child);
+  cycles.drop(({ blocked }) => blocked !== undefined && isSameWork(blocked, work));
+  cycles.save(nowMs);
+}

@@ -11,7 +11,17 @@ interface SkipText {
   /** Continues the sentence `Skipped: …` or `Missed: …`. */
   readonly text: string;
   /** What prevented the run. */
-  readonly kind: 'definition' | 'disabled' | 'leader' | 'limit' | 'nodes' | 'overlap' | 'pause' | 'period' | 'run';
+  readonly kind:
+    | 'definition'
+    | 'disabled'
+    | 'leader'
+    | 'limit'
+    | 'nodes'
+    | 'overlap'
+    | 'parent'
+    | 'pause'
+    | 'period'
+    | 'run';
 }
 
 type Sentence = string | ((...values: string[]) => string);
@@ -82,6 +92,9 @@ const wordings: Readonly<Record<ReasonCode, Wording>> = {
   ],
   refused: ['run', (message) => message],
   nothing_to_do: ['run', 'nothing to do'],
+  blocked: ['parent', (...parents) => `blocked by ${parents.join(' and ')}`],
+  results_expired: ['parent', (within) => `its parents ended more than ${within} apart (after.within)`],
+  repeated_meanwhile: ['run', 'another run has done this work in the meantime'],
   skipped_by_user: ['pause', 'a user skipped this run'],
 };
 

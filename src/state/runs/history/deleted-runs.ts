@@ -123,10 +123,10 @@ export function correctDeletedRun(ledger: Ledger, item: FinishItem, out: Change[
   if (createdAt !== null && createdAt > lost.stamp) return;
   const { runStamp } = lost;
   const open = ledger.runs.open({ job, runStamp });
-  if (open !== undefined) ledger.runs.put(countLateSuccess(open));
+  if (open !== undefined) ledger.runs.put(countLateSuccess(open, lost));
   const before = open === undefined ? runs.get(lostRunKey(runStamp)) : undefined;
   if (before === undefined || before.result === null) return;
-  const run = withResult({ ...countLateSuccess(before), job }, before.endedAtMs);
+  const run = withResult({ ...countLateSuccess(before, lost), job }, before.endedAtMs);
   runs.put(lostRunKey(runStamp), run);
   ledger.runs.history.correct(run);
   if (!isRunResult(run.result)) return;

@@ -5,7 +5,7 @@ import { runLimits } from '../limits.ts';
 import type { Run } from '../records.ts';
 import { isRepetition } from '../runs.ts';
 import type { HistoryRecord, OutcomeRange } from './history-records.ts';
-import { addRun, removeResult, replacesResult, withoutMissed } from './outcome-ranges.ts';
+import { addOutcome, addRun, removeResult, replacesResult, withoutMissed } from './outcome-ranges.ts';
 
 const limits = {
   /** Maximum number of ranges in the latest record of a job, which is rewritten whenever retention deletes runs. */
@@ -49,6 +49,11 @@ export class HistoryLedger {
   add(run: Run): void {
     if (replacesResult(run)) this.#removeEarlier(run, run.startedBy?.repeats);
     this.change(run.job, (ranges) => addRun(ranges, run, false));
+  }
+
+  /** Records that the work of a time was done by a run whose own record doesn't show this. */
+  markRepeated(job: JobName, atMs: WallMs): void {
+    this.change(job, (ranges) => addOutcome(ranges, { kind: 'repeated' }, atMs));
   }
 
   /** Replaces the result of a run that was added before. */

@@ -170,7 +170,8 @@ export function addRun(ranges: OutcomeRange[], run: Run, isStored: boolean): voi
   const repeats = run.startedBy?.repeats;
   if (isRepetition(run) && !replacesResult(run)) {
     const repeated: Outcome = repeats === undefined ? { kind: 'repeated' } : { kind: 'repeated', runStamp: repeats };
-    if (kind === 'succeeded' && !isTrialRun(run)) addOutcome(ranges, repeated, scheduledAtMs);
+    if (kind === 'succeeded' && !isTrialRun(run) && run.purpose?.nodes === undefined)
+      addOutcome(ranges, repeated, scheduledAtMs);
     return;
   }
   if (replacesResult(run)) removeResult(ranges, scheduledAtMs, repeats);

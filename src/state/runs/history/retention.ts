@@ -1,12 +1,20 @@
-import { type JobName, type WallMs, type WallNs, wallMs, wallNs, wallNsOf } from '../../../common/units.ts';
+import type { Stamp } from '../../../common/units.ts';
+import { type JobName, type WallNs, wallMs, wallNs, wallNsOf } from '../../../common/units.ts';
 import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release08Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
+import { awaitsAll, childrenOf, startsChild } from '../chains/after.ts';
+import { readCycles } from '../chains/waiting-cycles.ts';
 import type { Prune } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
+import { keyOfRun, startedRuns } from '../records.ts';
+import { visitExecutions } from '../run-ledger.ts';
 
 export const limits = {
   /**
@@ -53,13 +61,8 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
  * Deletes surplus executions and their outputs, oldest first, and returns their number. One command deletes a limited
  * number; `prune` deletes the rest.
  */
-export function dropSurplus(ledger: Ledger, name: JobName, kept: Kept): number {
-  return dropEnded(ledger, name, {
-    surplus: countSurplusExecutions(kept),
-    endedBefore: null,
-    nowNs: wallNs(0n),
-    most: limits.executionsPerPrune,
-  });
+export function dropSurplus(ledger: Ledger, job: JobRecord): number {
+  return drop(ledger, job, { endedBefore: null, nowNs: wallNs(0n), most: limits.executionsPerPrune });
 }
 
 /** Deletes surplus executions, and those that are too old by the clock of the leader. */
@@ -70,15 +73,21 @@ export function applyPrune(ledger: Ledger, { items }: Prune): CommandResult {
     if (job === undefined || most === 0) continue;
     const endedBefore = endedBeforeMs === null ? null : wallNsOf(endedBeforeMs);
     const nowNs = wallNsOf(wallMs((endedBeforeMs ?? 0) + (retentionAgeMs(job) ?? 0)));
-    const dropped = dropEnded(ledger, name, { surplus: countSurplusExecutions(job), endedBefore, nowNs, most });
+    const dropped = drop(ledger, job, { endedBefore, nowNs, most });
     most -= dropped;
     if (dropped > 0) ledger.putJob({ ...job, executionsKept: job.executionsKept - dropped });
   }
   return DONE;
 }
 
+function drop(ledger: Ledger, job: JobRecord, dropping: Dropping): number {
+  const reads = { ...ledger.runs.reads, job: (name: JobName) => ledger.job(name) };
+  const { expired } = findExpired(reads, job, dropping, ledger.hasRules(release08Level));
+  for (const [record, run] of expired) ledger.runs.deleteExecution(record, run);
+  return expired.length;
+}
+
 interface Dropping {
-  readonly surplus: number;
   /** Executions that ended before this time are deleted. Null if age doesn't matter. */
   readonly endedBefore: WallNs | null;
   /** The time by the clock of the leader. */
@@ -93,39 +102,58 @@ interface Dropping {
 const beganSince = ({ stamp, startedAtNs }: ExecutionRecord, before: WallNs, nowNs: WallNs): boolean =>
   stamp >= before && startedAtNs >= before && startedAtNs <= nowNs;
 
-function dropEnded(ledger: Ledger, name: JobName, dropping: Dropping): number {
-  const { surplus, endedBefore, nowNs, most } = dropping;
-  // If age doesn't matter, no execution after the last surplus one has to be read.
-  const limit = endedBefore === null ? Math.min(surplus, most) : most;
-  if (limit === 0) return 0;
-  const going: (readonly [ExecutionRecord, Run | undefined])[] = [];
-  ledger.runs.visitExecutions(name, (record, run) => {
-    const isSurplus = going.length < surplus;
-    if (!isSurplus && (endedBefore === null || beganSince(record, endedBefore, nowNs))) return false;
-    if (record.outcome === 'running') return true;
-    if (isSurplus || (endedBefore !== null && record.finishedAtNs < endedBefore)) going.push([record, run]);
-    return going.length < limit;
-  });
-  for (const [record, run] of going) ledger.runs.deleteExecution(record, run);
-  return going.length;
-}
+export type RetentionReads = Pick<TableReader, 'get' | 'scan'> & Pick<StateReads, 'job'>;
 
 /**
- * Returns when the first of the job's finished executions ended, or null if there is none. Stops at the first execution
- * that started after `beforeMs`.
+ * Returns the executions of a job that have to be deleted, and the end of the next one that expires by its age. Those of
+ * an open run, of the latest run, and of runs that a child needs are never deleted, except by release 0.7.
  */
-export function earliestEnd(
-  visit: (each: (record: ExecutionRecord) => boolean) => void,
-  beforeMs: WallMs,
-  nowMs: WallMs,
-): WallNs | null {
-  const before = wallNsOf(beforeMs);
-  let earliest: WallNs | null = null;
-  visit((record) => {
-    const { outcome, finishedAtNs } = record;
-    if (outcome === 'running') return true;
-    if (earliest === null || finishedAtNs < earliest) earliest = finishedAtNs;
-    return earliest >= before && !beganSince(record, before, wallNsOf(nowMs));
+export function findExpired(
+  reads: RetentionReads,
+  job: JobRecord,
+  { endedBefore, nowNs, most }: Dropping,
+  protectsRuns: boolean,
+) {
+  const expired: (readonly [ExecutionRecord, Run | undefined])[] = [];
+  let nextEndNs: WallNs | null = null;
+  let surplus = countSurplusExecutions(job);
+  if (surplus === 0 && endedBefore === null) return { expired, nextEndNs };
+  const needed = protectsRuns ? runsNeededByChildren(reads, job) : null;
+  const isCurrent = ({ runStamp }: ExecutionRecord, run: Run | undefined): boolean =>
+    runStamp === job.latestRun ||
+    (runStamp === job.latestOtherRun && runStamp > job.latestRun) ||
+    (run ?? reads.get('runs', keyOfRun(job.name, runStamp)))?.result === null;
+  visitExecutions(reads, job.name, (record, run) => {
+    if (record.outcome === 'running' || (protectsRuns && isCurrent(record, run))) return true;
+    const isSurplus = surplus > 0;
+    // Runs that a child needs don't count towards the limit, so that they don't displace newer ones.
+    surplus -= 1;
+    if (needed?.has(record.runStamp)) return surplus > 0 || endedBefore !== null;
+    const isLast = endedBefore === null || beganSince(record, endedBefore, nowNs);
+    if (isSurplus || (!isLast && record.finishedAtNs < endedBefore)) expired.push([record, run]);
+    else if (nextEndNs === null || record.finishedAtNs < nextEndNs) nextEndNs = record.finishedAtNs;
+    // If age doesn't matter, no execution after the last surplus one has to be read.
+    return expired.length < most && (surplus > 0 || (isSurplus ? endedBefore !== null : !isLast));
   });
-  return earliest;
+  return { expired, nextEndNs };
+}
+
+/** Returns the runs of a job whose results a child is waiting with, or gets with its next attempt. */
+function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySet<Stamp> {
+  const needed = new Set<Stamp>();
+  const add = (runs: readonly { readonly runStamp: Stamp }[] = []): void => {
+    for (const { runStamp } of runs) needed.add(runStamp);
+  };
+  for (const child of childrenOf(reads, job)) {
+    for (const { results } of awaitsAll(child) ? readCycles(reads, child.name) : [])
+      add(results.filter(({ outcome }) => startsChild(child, outcome)));
+    let open = child.openRuns;
+    const addOpen = (_: string, { result, startedBy }: Run): boolean => {
+      if (result === null) add(startedBy?.parents);
+      open -= Number(result === null);
+      return open > 0;
+    };
+    if (open > 0) reads.scan('runs', startedRuns(child.name), addOpen, keyOfRun(child.name, child.oldestOpenRun));
+  }
+  return needed;
 }

@@ -1,6 +1,7 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
 import { type JobName, jobName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
+import type { Progress } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
@@ -9,7 +10,10 @@ import { includesTime } from '../history/outcome-ranges.ts';
 import { type OutcomeReads, readOutcomes } from '../history/stored-outcomes.ts';
 import { runLimits } from '../limits.ts';
 import type { Reason } from '../reasons.ts';
+import { isBlocked } from '../reasons.ts';
 import { isFailedResult } from '../run-results.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import {
   countIn,
   firstAfter,
@@ -29,7 +33,7 @@ export interface ReportQuery extends Period {
   readonly isWholeName?: true;
 }
 
-/** `recovered`: the run failed, but a later run of the job has succeeded. */
+/** `recovered`: the run failed, but another run has done its work since. */
 export type RunStatus = Exclude<ReportedOutcome, 'partially_failed' | 'lost'> | 'recovered';
 
 interface OwnedJob {
@@ -71,6 +75,16 @@ export interface TroubledJob {
   readonly recoveredMs: WallMs | null;
 }
 
+/** Whether a job works, and which of its work wasn't done. */
+interface Answers extends Partial<Pick<Progress, 'failure' | 'lastDone'>> {
+  readonly unrepeated: readonly UnrepeatedRun[];
+}
+
+function readAnswers(state: OutcomeReads, job: JobName): Answers {
+  const progress = state.get('progress', job);
+  return { ...progress, unrepeated: progress?.unrepeated == null ? [] : unrepeatedRuns(state, job) };
+}
+
 /** Number of runs of a team, and number of its jobs with each status. */
 export interface TeamTotals {
   runs: number;
@@ -95,6 +109,8 @@ export interface RunReport {
   readonly incompleteJobs: number;
   /** Number of jobs that missed a run in this period, even if they have run since. */
   readonly jobsWithMissedRuns: number;
+  /** The runs of this period whose work wasn't done. `latest`: the latest ones of some jobs. */
+  readonly unrepeated: { readonly total: number; readonly jobs: number; readonly latest: readonly UnrepeatedRun[] };
 }
 
 export interface StepTotals {
@@ -139,7 +155,7 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
     if (!name.startsWith(prefix) || (owner !== '' && job?.owner !== owner)) continue;
     const sinceMs = query.fromMs - WEEK_MS;
     const { ranges, isCut } = outcomes?.read(state, name, sinceMs) ?? readOutcomes(state, name, sinceMs);
-    if (ranges.length > 0) builder.add(name, job, exactRanges(rules, name, ranges, query));
+    if (ranges.length > 0) builder.add(name, job, exactRanges(rules, name, ranges, query), readAnswers(state, name));
     if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
     read += ranges.reduce((sum, { count }) => sum + Math.min(count, runLimits.executionsPerJob), 4);
     // Computing the due times of a long outage can take a few milliseconds.
@@ -164,6 +180,8 @@ function* namesWith(state: State, prefix: string): Generator<JobName, void> {
 }
 
 const NAMES_PER_READ = 250;
+/** Number of jobs whose latest unrepeated run a report names. */
+const NAMED_RUNS = 20;
 
 const noRuns: Readonly<StepTotals> = { succeeded: 0, failed: 0, lost: 0, stopped: 0, missed: 0, skipped: 0 };
 
@@ -176,6 +194,7 @@ class ReportBuilder {
   readonly #before = { succeeded: 0, failed: 0 };
   readonly #teams = new Map<string, TeamTotals>();
   readonly #jobs: TroubledJob[] = [];
+  readonly #unrepeated = { total: 0, jobs: 0, latest: [] as UnrepeatedRun[] };
   readonly #withMissedRuns = new Set<JobName>();
   readonly #runs = new Map<RunStatus, LatestRuns>();
 
@@ -197,20 +216,19 @@ class ReportBuilder {
       runs: new Map([...this.#runs].map(([status, runs]) => [status, runs.finish()])),
       incompleteJobs: this.incompleteJobs,
       jobsWithMissedRuns: this.#withMissedRuns.size,
+      unrepeated: this.#unrepeated,
     };
   }
 
   /** `job` is undefined if the job was deleted. Its runs are listed, but nobody has to solve its problems any more. */
-  add(name: JobName, job: OwnedJob | undefined, ranges: readonly OutcomeRange[]): void {
+  add(name: JobName, job: OwnedJob | undefined, ranges: readonly OutcomeRange[], answers: Answers): void {
     const owner = job?.owner ?? '';
     const successes = ranges.filter((range) => range.kind === 'succeeded' && range.isTrial !== true);
     const repetitions = ranges.filter(({ kind }) => kind === 'repeated');
-    // If a failed run was repeated successfully, the job has recovered from all failures up to then.
-    const successMs = Math.max(
-      0,
-      ...successes.map(({ lastMs }) => lastMs),
-      ...repetitions.map(({ lastMs }) => lastMs + 1),
-    );
+    const unrepeated = answers.unrepeated.filter(({ atMs }) => atMs >= this.#query.fromMs && atMs < this.#query.toMs);
+    this.#unrepeated.total += unrepeated.length;
+    this.#unrepeated.jobs += Number(unrepeated.length > 0);
+    if (this.#unrepeated.latest.length < NAMED_RUNS) this.#unrepeated.latest.push(...unrepeated.slice(-1));
     const team = this.#teams.get(owner) ?? { runs: 0, failed: 0, missed: 0, recovered: 0 };
     const troubles: { failed?: Trouble; missed?: Trouble } = {};
     let isActive = false;
@@ -226,12 +244,21 @@ class ReportBuilder {
       if (result === 'missed') this.#withMissedRuns.add(name);
       this.#countSteps(range, result);
       if (result === 'succeeded' || isFailedResult(result)) team.runs += count;
-      if ((isFailedResult(result) || result === 'missed') && range.isTrial !== true && job !== undefined) {
+      if (
+        (isFailedResult(result) || result === 'missed') &&
+        range.isTrial !== true &&
+        job !== undefined &&
+        !isBlocked(range.reason)
+      ) {
         const kind = result === 'missed' ? 'missed' : 'failed';
         troubles[kind] ??= new Trouble();
         troubles[kind].add(range, result, this.#query);
       }
-      this.#list({ job: name, owner, result, reason: reasonOf(range), runStamp: range.runStamp }, range, successMs);
+      this.#list(
+        { job: name, owner, result, reason: reasonOf(range), runStamp: range.runStamp },
+        range,
+        this.#repeatedTimes(range, repetitions, unrepeated),
+      );
     }
     if (!isActive) return;
     this.#teams.set(owner, team);
@@ -240,8 +267,13 @@ class ReportBuilder {
       if (last === null) continue;
       const later = successes.map((range) => firstAfter(range, found.lastMs)).filter((atMs) => atMs !== null);
       const isRepeated = repetitions.some((range) => includesTime(range, found.lastMs));
-      const recoveries = isRepeated ? [found.lastMs] : later;
-      const hasRecovered = recoveries.length > 0;
+      const recoveries = isRepeated
+        ? [found.lastMs]
+        : later.length > 0
+          ? later
+          : [answers.lastDone?.atMs ?? found.lastMs];
+      const isFailing = answers.failure != null && answers.failure.sinceMs <= Math.max(this.#query.toMs, ...recoveries);
+      const hasRecovered = kind === 'missed' ? isRepeated || later.length > 0 : !isFailing;
       // A job that has succeeded since the missed run doesn't need to be run again.
       if (hasRecovered && kind === 'missed') continue;
       const status = hasRecovered ? 'recovered' : kind === 'missed' ? 'missed' : 'failed';
@@ -251,24 +283,33 @@ class ReportBuilder {
     }
   }
 
-  /**
-   * Adds the latest runs of a range to the lists of runs by status. `successMs`: when the job last succeeded. Failed
-   * runs before that time count as recovered.
-   */
-  #list(run: Omit<ReportedRun, 'atMs' | 'status'>, range: OutcomeRange, successMs: number): void {
-    const { fromMs, toMs } = this.#query;
-    const add = (status: RunStatus, period: Period): void => {
+  /** Returns the times of failed runs whose work another run has done. */
+  #repeatedTimes(
+    range: OutcomeRange,
+    repetitions: readonly OutcomeRange[],
+    unrepeated: readonly UnrepeatedRun[],
+  ): ReadonlySet<WallMs> {
+    if (!isFailedResult(reportedOutcomeOf(range)) || range.isTrial === true) return new Set();
+    const isOwn = ({ runStamp }: { readonly runStamp?: Stamp }): boolean =>
+      range.runStamp === undefined || (runStamp ?? range.runStamp) === range.runStamp;
+    const period = { fromMs: range.firstMs, toMs: wallMs(range.lastMs + 1) };
+    const times = new Set(
+      repetitions.filter(isOwn).flatMap((one) => [...timesIn(one, period)].filter((atMs) => includesTime(range, atMs))),
+    );
+    // The work may have failed again afterwards.
+    for (const run of unrepeated) if (isOwn(run)) times.delete(run.atMs);
+    return times;
+  }
+
+  /** Adds the latest runs of a range to the lists of runs by status. */
+  #list(run: Omit<ReportedRun, 'atMs' | 'status'>, range: OutcomeRange, repeated: ReadonlySet<WallMs>): void {
+    const add = (status: RunStatus, times: OutcomeRange, isLeftOut?: ReadonlySet<WallMs>): void => {
       const runs = this.#runs.get(status) ?? new LatestRuns();
       this.#runs.set(status, runs);
-      runs.add(range, period, (atMs) => ({ ...run, atMs, status }));
+      runs.add(times, this.#query, (atMs) => (isLeftOut?.has(atMs) ? null : { ...run, atMs, status }));
     };
-    if (!isFailedResult(run.result)) {
-      add(run.result, this.#query);
-      return;
-    }
-    const recoveredMs = wallMs(Math.max(fromMs, Math.min(toMs, successMs)));
-    add('recovered', { fromMs, toMs: recoveredMs });
-    add('failed', { fromMs: recoveredMs, toMs });
+    add(isFailedResult(run.result) ? 'failed' : run.result, range, repeated);
+    for (const atMs of repeated) add('recovered', { ...range, firstMs: atMs, lastMs: atMs, count: 1 });
   }
 
   #countSteps(range: OutcomeRange, result: ReportedOutcome): void {
@@ -315,12 +356,14 @@ class LatestRuns {
   /** Runs before this time are ignored, because there are already enough later ones. */
   #sinceMs = 0;
 
-  add(range: OutcomeRange, { fromMs, toMs }: Period, runOf: (atMs: WallMs) => ReportedRun): void {
+  add(range: OutcomeRange, { fromMs, toMs }: Period, runOf: (atMs: WallMs) => ReportedRun | null): void {
     let left: number = runLimits.listedLaunches;
     for (const atMs of timesIn(range, { fromMs: wallMs(Math.max(fromMs, this.#sinceMs)), toMs })) {
       if (left === 0) break;
+      const run = runOf(atMs);
+      if (run === null) continue;
       left -= 1;
-      this.#runs.push(runOf(atMs));
+      this.#runs.push(run);
     }
     // Only sorts when there are twice as many runs as needed, because sorting more often would take longer.
     if (this.#runs.length >= 2 * runLimits.listedLaunches) this.finish();

@@ -39,9 +39,7 @@ class World {
       this.looks += 1;
       const job = state.reader.job(name);
       if (job === undefined) continue;
-      const visit = (each: Parameters<Parameters<typeof keeper.checked>[0]['visit']>[0]): void =>
-        state.reader.visitExecutions(name, each);
-      const item = keeper.checked({ job, visit }, nowMs);
+      const item = keeper.checked(state.reader, job, nowMs, true);
       if (item !== null) items.push(item);
     }
     if (items.length > 0) state.apply({ type: 'prune', items });

@@ -3,7 +3,7 @@ import { definition } from '../../../../actors/state/actor.ts';
 import type { StateCommand } from '../../../../actors/state/protocol.ts';
 import { jobName, wallMs } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
-import { limits } from '../../../../src/state/conversion/convert-state.ts';
+import { limits } from '../../../../src/state/conversion/conversion-step.ts';
 import { previousTables } from '../../../../src/state/conversion/previous-records.ts';
 import { needsConversion, singleKey } from '../../../../src/state/machine/keys.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';

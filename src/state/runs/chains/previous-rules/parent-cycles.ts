@@ -1,8 +1,8 @@
-import { jobName, stamp, type WallMs, wallMs, wallMsOfInstant, wallNsOf } from '../../../common/units.ts';
-import type { JobRecord } from '../../jobs/records.ts';
-import type { Ledger } from '../../machine/ledger.ts';
-import { noteOf, type ParentCycle, type ParentEnd, type Run, type RunRef } from '../records.ts';
-import { parentsOf } from './after.ts';
+import { jobName, stamp, type WallMs, wallMs, wallMsOfInstant, wallNsOf } from '../../../../common/units.ts';
+import type { JobRecord } from '../../../jobs/records.ts';
+import type { Ledger } from '../../../machine/ledger.ts';
+import { noteOf, type ParentCycle, type ParentEnd, type Run, type RunRef } from '../../records.ts';
+import { parentsOf } from '../after.ts';
 
 /** The run of a parent. */
 export type ParentRunRef = Pick<ParentEnd, 'job' | 'origins'>;

@@ -1,0 +1,163 @@
+import { runInSlices } from '../../../src/common/time-slices.ts';
+import type { JobName } from '../../../src/common/units.ts';
+import { jobName } from '../../../src/common/units.ts';
+import type { ValueOf } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  integer,
+  listOf,
+  named,
+  objectOf,
+  oneOf,
+  optional,
+  stringMap,
+  text,
+  time,
+} from '../../../src/encoding/json-schema.ts';
+import { prefixesFor } from '../../../src/state/access/sessions.ts';
+import type { JobSelector } from '../../../src/state/jobs/job-selector.ts';
+import { everyJob, selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { findProblem, partKey } from '../../../src/state/problems/problem-reads.ts';
+import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
+import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
+import { runId } from '../../../src/state/runs/runs.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts';
+import { countUnrepeated, expiryOf, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { local } from '../access/authentication.ts';
+import { timeOf } from '../server/answers.ts';
+import { refuse } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import type { Services } from '../server/services.ts';
+
+/** Which of the runs that weren't repeated a client wants. `prefixes`: those of the jobs that it may see. */
+interface Selection {
+  readonly prefixes: readonly string[];
+  readonly selector: JobSelector;
+  readonly problem: string | undefined;
+  readonly isLatestOnly: boolean;
+}
+
+type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'jobsWith'>;
+
+const NAMES_PER_READ = 250;
+
+function* jobsWithUnrepeated(state: Reads): Generator<JobName> {
+  for (
+    let names = state.jobsWith('unrepeated', '', NAMES_PER_READ);
+    names.length > 0;
+    names = state.jobsWith('unrepeated', names.at(-1) ?? '', NAMES_PER_READ)
+  )
+    yield* names;
+}
+
+/** Returns the selected runs, job by job. They are only read while the result is iterated. */
+export function selectUnrepeated(
+  state: Reads,
+  { prefixes, selector, problem: id, isLatestOnly }: Selection,
+): Iterable<readonly UnrepeatedRun[]> {
+  const problem = id === undefined ? undefined : (findProblem(state, id) ?? refuse('problem_not_found'));
+  function* read(): Generator<readonly UnrepeatedRun[]> {
+    for (const name of jobsWithUnrepeated(state)) {
+      const job = prefixes.some((prefix) => name.startsWith(prefix)) ? state.job(name) : undefined;
+      const affected = problem && state.get('affectedJobs', partKey(problem.id, name));
+      if (job === undefined || !selectsJob(selector, job) || (problem !== undefined && affected === undefined))
+        yield [];
+      else {
+        const runs = problem && affected ? unrepeatedInProblem(state, problem, affected) : unrepeatedRuns(state, name);
+        yield isLatestOnly ? runs.slice(-1) : runs;
+      }
+    }
+  }
+  return read();
+}
+
+export const unrepeatedSchema = named(
+  'NotRepeatedRun',
+  objectOf({
+    job: text,
+    id: { ...text, description: 'Distinguishes runs of a job with the same scheduled time. Empty for due times.' },
+    state: { ...oneOf(unrepeatedStates), description: '`blocked`: the job did not start because of its parents.' },
+    scheduled_at: time,
+    expires_at: { ...time, description: 'When the run is no longer listed.' },
+    run: optional({ ...text, description: 'Id of the latest run that has failed. It may no longer be stored.' }),
+    key: optional({ ...text, description: 'The `Idempotency-Key` of the request, or the id of the planned run.' }),
+    params: optional(stringMap),
+    nodes: optional({
+      ...listOf(text),
+      description: 'The nodes on which the work is missing, if the job ran on several.',
+    }),
+    reason: optional({ ...text, description: 'Why the run did not start.' }),
+  }),
+);
+
+export const unrepeatedJson = (run: UnrepeatedRun): ValueOf<typeof unrepeatedSchema> => ({
+  job: run.job,
+  id: run.purpose.id,
+  state: run.state,
+  scheduled_at: timeOf(run.atMs),
+  expires_at: timeOf(expiryOf(run)),
+  run: run.runStamp === undefined || run.state === 'missed' ? undefined : runId(run.runStamp),
+  key: run.follows === undefined ? run.purpose.key : undefined,
+  params: Object.keys(run.input?.params ?? {}).length > 0 ? run.input?.params : undefined,
+  nodes: run.nodes,
+  reason: run.reason && explainSkip(run.reason).text,
+});
+
+const listUnrepeated = route('GET /v1/not-repeated-runs', {
+  id: 'getNotRepeatedRuns',
+  summary:
+    'List the runs of the last seven days that failed, were missed or were blocked, and that no run has repeated successfully.',
+  access: 'viewer of their jobs',
+  isQueryStrict: true,
+  query: {
+    job: { ...text, description: 'Only runs of this job.' },
+    owner: { ...text, description: 'Only runs of jobs of this owner.' },
+    problem: { ...text, description: 'Only runs of the problem with this ID.' },
+    limit: { ...integer(0, runLimits.listedLaunches), default: 100, description: 'Maximum number of runs.' },
+  },
+  answers: {
+    200: [
+      'The runs, latest first.',
+      objectOf({
+        runs: listOf(unrepeatedSchema),
+        total: { ...count, description: 'Number of listed runs, regardless of `limit`.' },
+        jobs: { ...count, description: 'Number of their jobs.' },
+        older: {
+          ...count,
+          description:
+            'Number of further runs that are only counted, because their jobs have too many. 0 with `problem`.',
+        },
+      }),
+    ],
+  },
+  errors: ['query_invalid', 'problem_not_found'],
+  handle({ query: { job, owner = '', problem, limit }, caller }, { state, after }: Pick<Services, 'state' | 'after'>) {
+    const selector = { ...everyJob, owner, names: job === undefined ? [] : [jobName(job)] };
+    const selected = selectUnrepeated(state, {
+      prefixes: prefixesFor(caller ?? local, 'viewer'),
+      selector,
+      problem,
+      isLatestOnly: false,
+    });
+    function* read() {
+      let latest: UnrepeatedRun[] = [];
+      const counts = { total: 0, jobs: 0, older: 0 };
+      const cut = (): UnrepeatedRun[] => latest.sort((a, b) => b.atMs - a.atMs).slice(0, limit);
+      for (const runs of selected) {
+        const own = runs[0] && problem === undefined ? state.job(runs[0].job) : undefined;
+        counts.total += runs.length;
+        counts.jobs += Number(runs.length > 0);
+        counts.older += own === undefined ? 0 : countUnrepeated(own) - runs.length;
+        if (latest.push(...runs) > 2 * limit) latest = cut();
+        if (runs.length > 0) yield;
+      }
+      return { runs: cut().map(unrepeatedJson), ...counts };
+    }
+    return ({ answer }) => runInSlices(read(), after, answer);
+  },
+});
+
+export const unrepeatedRoutes = [listUnrepeated];

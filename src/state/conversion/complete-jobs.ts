@@ -1,0 +1,57 @@
+import type { JobName, WallMs } from '../../common/units.ts';
+import { wallMsOf } from '../../common/units.ts';
+import type { Store } from '../../store/port.ts';
+import { singleKey } from '../machine/keys.ts';
+import { Ledger } from '../machine/ledger.ts';
+import { STATE_FORMAT } from '../machine/state-meta.ts';
+import { StateReader } from '../machine/state-reader.ts';
+import { stateWrites } from '../machine/state-writes.ts';
+import { recordPastTroubles } from '../problems/past-troubles.ts';
+import { waitsForOfEnds } from '../runs/chains/previous-rules/parent-ends.ts';
+import type { Run } from '../runs/records.ts';
+import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
+import type { ConversionStep } from './conversion-step.ts';
+import { limits } from './conversion-step.ts';
+import { withPurpose } from './convert-runs.ts';
+
+/** Adds to the next jobs what release 0.7 doesn't store. After the last one, marks the state as converted. */
+export function completeJobs(store: Store, origin: number): ConversionStep {
+  const reader = new StateReader(store);
+  const ledger = new Ledger(reader);
+  const nowMs = wallMsOf(ledger.lastStampNs);
+  let [jobs, records] = [0, 0];
+  for (const name of reader.jobNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep)) {
+    if (records >= limits.recordsPerStep) break;
+    records += completeJob(ledger, name, nowMs);
+    const job = ledger.job(name);
+    if (job !== undefined && reader.single('lacksProblems'))
+      recordPastTroubles(
+        ledger,
+        job,
+        nowMs,
+        reader.list('history', `${name}\0`).flatMap(({ ranges }) => ranges),
+      );
+    ledger.overlay.setSingle('convertedJob', name);
+    jobs += 1;
+  }
+  const { tables, singles } = ledger.drain();
+  const counters = { ...(singles.counters ?? reader.meta()), ...(jobs === 0 && { origin, format: STATE_FORMAT }) };
+  // The hash is computed anew after the conversion.
+  const deleted = jobs === 0 ? (['check', 'convertedJob', 'lacksProblems'] as const) : (['check'] as const);
+  const writes = stateWrites({ tables, singles: { ...singles, counters } }, reader.appliedIndex());
+  return { writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...writes], jobs };
+}
+
+/** Returns the number of records that it has read. */
+function completeJob(ledger: Ledger, name: JobName, nowMs: WallMs): number {
+  // Releases before 0.5 don't store the permanent IDs of jobs.
+  ledger.identifyJob(name, nowMs);
+  const runs: Run[] = [];
+  ledger.runs.visit(name, (run) => runs.push(run) > 0);
+  for (const run of runs)
+    if (withPurpose(ledger, run) !== run) ledger.runs.change(run, (stored) => withPurpose(ledger, stored));
+  const job = ledger.job(name);
+  if (job !== undefined) ledger.changeProgress(job, { waitsFor: waitsForOfEnds(job) });
+  deriveFromPastRuns(ledger, name, nowMs);
+  return 1 + runs.length;
+}

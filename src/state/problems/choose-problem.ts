@@ -1,0 +1,139 @@
+import type { JobName, WallMs } from '../../common/units.ts';
+import { wallMs } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import { limits as changeLimits } from '../machine/changes.ts';
+import { matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
+import type { ProblemKind } from './causes.ts';
+import { causeOf, groupOf, kindOf } from './causes.ts';
+import type { ProblemLedger } from './problem-ledger.ts';
+import {
+  jobsOf,
+  listProblems,
+  openProblems,
+  openSince,
+  partKey,
+  problemKeys,
+  resolvedProblems,
+} from './problem-reads.ts';
+import type { Problem, RunEvidence } from './records.ts';
+import type { Trouble } from './run-troubles.ts';
+
+/*
+ * Decides to which problem a run belongs. What the run itself shows is often only a consequence: a lost run or a late
+ * start may be due to an outage of the servers, or to a node that is down.
+ */
+
+/** After an outage, the new leader needs up to this time to find out which runs were interrupted. */
+const AFTERMATH_MS = 2 * 60_000;
+
+/** Returns the problem of a node that is down and has the tags of the job. */
+export function findDownNode(problems: ProblemLedger, job: JobRecord): Problem | undefined {
+  const wanted = parseTags(neededTags(job));
+  const down = wanted.cardinality > 0 ? listProblems(problems.reads, problemKeys.down()) : [];
+  return down.find(({ downTags }) => downTags !== null && matchesTags(wanted, downTags));
+}
+
+/** Whether the node of this problem is down, or wasn't ready yet at this due time. */
+const wasDownAt = ({ downTags, lastMs }: Problem, dueMs: WallMs): boolean =>
+  downTags !== null || dueMs <= lastMs + changeLimits.lateNotificationThresholdMs;
+
+/** Returns the problem of a node that the job has needed, and that has returned too late for this due time. */
+export function findReturnedNode({ reads }: ProblemLedger, job: JobName, dueMs: WallMs): Problem | undefined {
+  const fromMs = wallMs(Math.max(0, dueMs - changeLimits.lateNotificationThresholdMs));
+  return [...openProblems(reads), ...resolvedProblems(reads, fromMs)].find(
+    (problem) =>
+      kindOf(problem.cause) === 'node' &&
+      wasDownAt(problem, dueMs) &&
+      reads.get('affectedJobs', partKey(problem.id, job)) !== undefined,
+  );
+}
+
+/** Returns the problem of the node on which a run has started late, if the node was down while the run waited. */
+function findDelayingNode(problems: ProblemLedger, { node, run }: RunEvidence): Problem | undefined {
+  const problem = problems.latest(causeOf('node_down', [node]));
+  return problem !== undefined && run.atMs >= openSince(problem) && wasDownAt(problem, run.dueMs) ? problem : undefined;
+}
+
+/** Returns the one problem to which a run belongs. `nowMs` is null if the run is from a backup or an earlier release. */
+export function chooseProblem(
+  problems: ProblemLedger,
+  job: JobRecord,
+  trouble: Trouble,
+  nowMs: WallMs | null,
+): Problem {
+  switch (kindOf(trouble.cause)) {
+    case 'failure':
+      return problemOfFailure(problems, job, trouble);
+    case 'outage':
+      return problemOfOutage(problems, trouble, nowMs);
+    case 'node':
+      return problemOfLoss(problems, trouble, nowMs);
+    default:
+      return (
+        findDelayingProblem(problems, job, trouble) ??
+        problems.withCause(trouble.cause, nowMs ?? trouble.evidence.run.atMs)
+      );
+  }
+}
+
+const ownProblem = (problems: ProblemLedger, { name }: JobRecord, kind: ProblemKind): Problem | undefined =>
+  problems.ofJob(name).find(({ problem }) => kindOf(problem.cause) === kind)?.problem;
+
+const latestOutage = (problems: ProblemLedger): Problem | undefined => problems.latest(causeOf('no_server'));
+const withMissedRuns = (outage: Problem): Problem => ({ ...outage, cause: causeOf('no_server', ['missed'], '') });
+
+/** A job that fails for another reason still has the same problem. If no other job has it, the new error is its cause. */
+function problemOfFailure(problems: ProblemLedger, job: JobRecord, { cause, evidence }: Trouble): Problem {
+  const known = ownProblem(problems, job, 'failure');
+  if (known === undefined) return problems.withCause(cause, evidence.run.atMs);
+  const isCause = groupOf(known.cause) === groupOf(cause) || (known.jobs === 1 && cause.code !== 'unknown_error');
+  return isCause ? { ...known, cause } : known;
+}
+
+function problemOfOutage(
+  problems: ProblemLedger,
+  { cause, evidence: { run } }: Trouble,
+  nowMs: WallMs | null,
+): Problem {
+  const outage = latestOutage(problems);
+  const isSame =
+    outage !== undefined && (nowMs === null || run.dueMs <= outage.lastMs + changeLimits.lateNotificationThresholdMs);
+  if (!isSame) return problems.create(cause, run.dueMs);
+  return cause.values.length > 0 ? withMissedRuns(outage) : outage;
+}
+
+/** A run that was lost on a living node belongs to the outage of the servers that has interrupted it. */
+function problemOfLoss(problems: ProblemLedger, { cause, evidence }: Trouble, nowMs: WallMs | null): Problem {
+  const [outage, { atMs }] = [latestOutage(problems), evidence.run];
+  const isInterrupted =
+    outage !== undefined && evidence.startedMs <= outage.lastMs && atMs <= outage.lastMs + AFTERMATH_MS;
+  const isDown = problems.latest(cause)?.downTags != null;
+  return isInterrupted && !isDown && nowMs !== null ? withMissedRuns(outage) : problems.withCause(cause, atMs);
+}
+
+/** Returns the dead node or the outage because of which a run found no node in time. */
+function findDelayingProblem(
+  problems: ProblemLedger,
+  job: JobRecord,
+  { cause, evidence }: Trouble,
+): Problem | undefined {
+  const lacksNode = cause.code === 'no_node' || cause.code === 'awaited_node';
+  const node = lacksNode ? (findDownNode(problems, job) ?? ownProblem(problems, job, 'node')) : undefined;
+  if (node !== undefined || evidence.run.state !== 'late' || !(lacksNode || cause.code === 'busy_node')) return node;
+  const outage = latestOutage(problems);
+  return outage !== undefined && evidence.run.dueMs <= outage.lastMs ? outage : findDelayingNode(problems, evidence);
+}
+
+/** The runs that an outage has interrupted can be recorded before the outage itself. They seemed to be problems of nodes. */
+export function takeOverInterrupted(problems: ProblemLedger, id: string, nowMs: WallMs): void {
+  for (const problem of openProblems(problems.reads)) {
+    if (kindOf(problem.cause) !== 'node' || problem.downTags !== null || problem.lastMs < nowMs - AFTERMATH_MS)
+      continue;
+    for (const affected of jobsOf(problems.reads, problem.id)) {
+      const outage = problems.reads.get('problems', id);
+      if (outage === undefined || affected.end !== null || (affected.latest?.run.atMs ?? 0) < nowMs - AFTERMATH_MS)
+        continue;
+      problems.move({ problem, affected: { ...affected, sinceMs: outage.openedMs } }, withMissedRuns(outage), nowMs);
+    }
+  }
+}

@@ -1,0 +1,111 @@
+import type { JobName, Stamp, WallMs } from '../../common/units.ts';
+import { wallMs } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { Run } from '../runs/records.ts';
+import { formerId, kindOf } from './causes.ts';
+import { chooseProblem, takeOverInterrupted } from './choose-problem.ts';
+import type { Occurrence } from './problem-ledger.ts';
+import { limits, type ProblemLedger } from './problem-ledger.ts';
+import { partKey } from './problem-reads.ts';
+import type { AffectedJob, Problem } from './records.ts';
+import type { Trouble } from './run-troubles.ts';
+
+/** Adds a run that has just gone wrong to its problem, and returns the ID of the problem. */
+export function recordTrouble(problems: ProblemLedger, job: JobRecord, trouble: Trouble, nowMs: WallMs): string {
+  const { run } = trouble.evidence;
+  const problem = chooseProblem(problems, job, trouble, nowMs);
+  const occurrence = occurrenceOf(job, problem, trouble, nowMs);
+  if (run.state === 'late' && isLateStartKnown(problems, problem, job.name, trouble)) return problem.id;
+  if (occurrence.isAftermath && problems.countIfRecovered(problem, job.name, run)) return problem.id;
+  problems.affect(problem, occurrence, (before, revision) => withRun(before, job, problem, trouble, revision));
+  if (kindOf(trouble.cause) === 'outage' && problem.jobs === 0) takeOverInterrupted(problems, problem.id, nowMs);
+  return problem.id;
+}
+
+/** Adds a run from a backup or an earlier release, or from before its job was disabled. Recipients already know it. */
+export function recordPastTrouble(problems: ProblemLedger, job: JobRecord, trouble: Trouble): void {
+  const { run } = trouble.evidence;
+  const chosen = chooseProblem(problems, job, trouble, null);
+  // A problem that an earlier release has shown keeps its ID.
+  const id = formerId(trouble.cause, run.state);
+  const keepsId = chosen.revision === 0 && chosen.downTags === null && problems.reads.get('problems', id) === undefined;
+  const problem = keepsId ? { ...chosen, id } : chosen;
+  problems.affect(problem, { ...occurrenceOf(job, problem, trouble, null), formerState: run.state }, (before) => {
+    // When a job is enabled again, its problem may still have the runs from before it was disabled.
+    const { totals, runs } = before;
+    const last = runs.at(-1);
+    const isCounted = last !== undefined && run.atMs <= last.atMs && run.runStamp <= last.runStamp;
+    return { ...withRun(before, job, problem, trouble, 0), ...(isCounted && { totals, runs }) };
+  });
+}
+
+/** Returns since and until when the run shows that the job has the problem. */
+function occurrenceOf(
+  { name: job }: JobRecord,
+  problem: Problem,
+  { cause, evidence: { run }, sinceMs }: Trouble,
+  nowMs: WallMs | null,
+): Occurrence {
+  const kind = kindOf(problem.cause);
+  const isAftermath = run.state === 'late' && (kind === 'outage' || kind === 'node');
+  // An outage begins with the first due time in it, and lasts until the leader records these due times.
+  if (kindOf(cause) === 'outage') return { job, isAftermath, sinceMs, atMs: wallMs(Math.max(run.atMs, nowMs ?? 0)) };
+  if (kind === 'outage') return { job, isAftermath, sinceMs: problem.openedMs, atMs: problem.lastMs };
+  // A lost run may have worked for hours before its node went down.
+  const beganMs = run.state === 'lost' && nowMs !== null ? run.atMs : sinceMs;
+  return { job, isAftermath, sinceMs: beganMs, atMs: isAftermath ? problem.lastMs : run.atMs };
+}
+
+/** Returns the part of a job in a problem after another run. */
+function withRun(
+  { recovery, ...part }: AffectedJob,
+  job: JobRecord,
+  problem: Problem,
+  trouble: Trouble,
+  revision: number,
+): AffectedJob {
+  const { cause, evidence, sinceMs } = trouble;
+  const { run } = evidence;
+  const total = run.state === 'missed' || run.state === 'late' ? run.state : 'failed';
+  // If the job has succeeded in between, its earlier runs are no longer a reason for the problem.
+  const before = recovery === undefined ? part : { ...part, failures: 0, misses: 0 };
+  const endsWithSuccess = total !== 'late' || ['outage', 'node'].includes(kindOf(problem.cause));
+  const failingSinceMs = before.failingSinceMs ?? job.failure?.sinceMs;
+  const counted: AffectedJob = {
+    ...before,
+    ...(failingSinceMs !== undefined && { failingSinceMs }),
+    // The runs of an outage aren't recorded in the order of their due times.
+    sinceMs: kindOf(cause) === 'outage' ? wallMs(Math.min(before.sinceMs, sinceMs)) : before.sinceMs,
+    awaits: endsWithSuccess ? 'success' : (before.awaits ?? 'punctual_run'),
+    totals: { ...before.totals, [total]: before.totals[total] + run.count },
+    failures: before.failures + Number(total === 'failed'),
+    misses: before.misses + (total === 'missed' ? run.count : 0),
+    runs: [...before.runs, run].slice(-limits.runsPerAffectedJob),
+  };
+  // After a failed or missed run, a late start is only a side effect.
+  if (total === 'late' && before.failures + before.misses > 0) return counted;
+  const hasPaused = total === 'failed' && job.failuresInRow === job.pauseAfterFailures;
+  const isWorthTelling = total !== 'failed' || job.failuresInRow >= (job.notify?.afterFailures ?? 1);
+  const isFirst = hasPaused || (before.firstRevision === null && isWorthTelling);
+  return { ...counted, latest: evidence, revision, firstRevision: isFirst ? revision : before.firstRevision };
+}
+
+/** A run is examined when it starts and when it ends. */
+function isLateStartKnown(
+  { reads }: ProblemLedger,
+  { id }: Problem,
+  job: JobName,
+  { wasExamined, evidence }: Trouble,
+): boolean {
+  const known = reads.get('affectedJobs', partKey(id, job));
+  // After a long outage, a job catches up on more runs than its part lists.
+  const isUnlisted = wasExamined === true && known?.runs.length === limits.runsPerAffectedJob;
+  return isUnlisted || (known !== undefined && listsLateStart(known, evidence.run.runStamp));
+}
+
+const listsLateStart = ({ runs }: AffectedJob, runStamp: Stamp): boolean =>
+  runs.some((run) => run.runStamp === runStamp && run.state === 'late');
+
+/** Whether the late start of this run already belongs to a problem. */
+export const hasLateStart = (problems: ProblemLedger, job: JobName, { runStamp }: Run): boolean =>
+  problems.ofJob(job).some(({ affected }) => listsLateStart(affected, runStamp));

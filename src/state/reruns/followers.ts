@@ -1,0 +1,79 @@
+import { oncePerKey } from '../../common/caches.ts';
+import type { JobName } from '../../common/units.ts';
+import { jobName } from '../../common/units.ts';
+import { currentName } from '../jobs/former-names.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import type { StateReads } from '../machine/state-reader.ts';
+import { awaitsAll, childrenOf, parentsOf } from '../runs/chains/after.ts';
+import { readCycles } from '../runs/chains/waiting-cycles.ts';
+import { isSameWork } from '../runs/purposes.ts';
+import type { RunParent, WorkRef } from '../runs/records.ts';
+import { keyOfRun } from '../runs/records.ts';
+import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
+import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
+
+/* What a rerun means for the jobs that run after the repeated ones. */
+
+type Reads = Pick<StateReads, 'job' | 'get' | 'scan'>;
+
+/** A job that starts when a piece of its parent's work is done. */
+export interface Follower {
+  readonly job: JobRecord;
+  /** The run that is listed as blocked by this work, if there is one. */
+  readonly blocked: UnrepeatedRun | undefined;
+}
+
+const followsSuccess = ({ disabled, after }: JobRecord): boolean => !disabled && after?.on !== 'failure';
+
+/** Returns a function that finds the followers of some work. It reads the records of each job only once. */
+export function followersIn(state: Reads): (parent: JobRecord, work: WorkRef) => readonly Follower[] {
+  const textOf = (job: string, { forMs, id }: WorkRef): string => `${job} ${forMs} ${id}`;
+  const blockedRuns = oncePerKey((child: JobName) => {
+    const runs = unrepeatedRuns(state, child);
+    return new Map(runs.flatMap((run) => (run.blockedBy ?? []).map(({ job, work }) => [textOf(job, work), run])));
+  });
+  return (parent, work) =>
+    childrenOf(state, parent)
+      .filter(followsSuccess)
+      .map((job) => ({ job, blocked: blockedRuns(job.name).get(textOf(parent.name, work)) }));
+}
+
+/** Returns a warning if a job with several parents can't start for a blocked cycle, even if the rerun succeeds. */
+export function findLostCycles(state: Reads, job: JobRecord, blocked: readonly UnrepeatedRun[]): string | null {
+  const cycles = readCycles(state, job.name);
+  const lost = blocked.filter(
+    ({ purpose }) => !cycles.some((cycle) => cycle.blocked !== undefined && isSameWork(cycle.blocked, purpose)),
+  );
+  if (!awaitsAll(job) || lost.length === 0) return null;
+  const cyclesText = lost.length === 1 ? '1 cycle' : `${lost.length} cycles`;
+  return `the job won't start for ${cyclesText}, because the results of its other parents are no longer stored; backfill all of its parents for these times`;
+}
+
+/** Returns a warning if a job would start without the output and the values of a parent. */
+export function findLostResults(
+  state: Reads,
+  runs: readonly { readonly follows?: readonly RunParent[] | undefined }[],
+): string | null {
+  const isGone = ({ job, runStamp }: RunParent): boolean =>
+    state.get('runs', keyOfRun(currentName(state, job), runStamp)) === undefined;
+  const parents = new Set(runs.flatMap(({ follows = [] }) => follows.filter(isGone).map(({ job }) => job)));
+  if (parents.size === 0) return null;
+  return `some results of ${[...parents].join(' and ')} are no longer stored, so the job runs without their output and values`;
+}
+
+/** Returns the jobs that start, directly or through others, if each of these jobs is run now and succeeds. */
+export function followersOfNewRuns(state: Pick<Reads, 'job'>, jobs: readonly JobName[]): ReadonlySet<JobName> {
+  const [succeeded, followers] = [new Set<string>(jobs), new Set<JobName>()];
+  const isComplete = (child: JobRecord): boolean =>
+    parentsOf(child).every((parent, at) => succeeded.has(parent) || child.waitsFor?.parents.includes(at) === false);
+  // The set grows while it is iterated.
+  for (const name of succeeded) {
+    const parent = state.job(jobName(name));
+    for (const child of parent === undefined ? [] : childrenOf(state, parent).filter(followsSuccess))
+      if (!awaitsAll(child) || isComplete(child)) {
+        succeeded.add(child.name);
+        followers.add(child.name);
+      }
+  }
+  return followers;
+}

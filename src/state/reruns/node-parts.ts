@@ -1,0 +1,57 @@
+import { stamp, wallMsOf } from '../../common/units.ts';
+import type { JobRecord } from '../jobs/records.ts';
+import { release08Level } from '../machine/command-levels.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
+import type { NewRun } from '../runs/begin-launch.ts';
+import type { RunRequest } from '../runs/command-fields.ts';
+import { forRequest, purposeOf, repeating } from '../runs/purposes.ts';
+import type { RunInput } from '../runs/records.ts';
+import { isRequestedRun, isTrialRun } from '../runs/runs.ts';
+import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
+
+/**
+ * Returns how a manual run continues the latest run of its job, if it is only for some of the job's nodes. Otherwise, a
+ * success on a healthy node would hide the failure on another one. Empty for other runs.
+ */
+export function continueLatestRun(
+  ledger: Ledger,
+  job: JobRecord,
+  request: RunRequest,
+  input: RunInput | undefined,
+): Partial<NewRun> {
+  const { series, targets, nowNs } = request;
+  const nodes = targets.map(({ node }) => node);
+  const maxNodes = maxNodesOf(neededTags(job), ledger.untagged ?? 'all');
+  if (isTrialRun({ input }) || (series === undefined && (input?.node === undefined || maxNodes === 1))) return {};
+  const latest = ledger.runs.get({ job: job.name, runStamp: job.latestRun });
+  const work = latest && purposeOf(latest);
+  const isOnlyNode =
+    latest !== undefined && latest.series === undefined && latest.pending + latest.succeeded + latest.failed === 1;
+  if (
+    latest === undefined ||
+    work == null ||
+    JSON.stringify(latest.input?.params ?? {}) !== JSON.stringify(input?.params ?? {})
+  )
+    return series === undefined
+      ? { purpose: { ...forRequest(wallMsOf(nowNs), stamp(nowNs), request.key), nodes } }
+      : {};
+  // In a cluster with a single node, the job runs on one node although its tags would allow more.
+  if (series === undefined && isOnlyNode && ledger.runs.executionsOf(latest).every(({ node }) => node === input?.node))
+    return {};
+  const listed = findUnrepeated(ledger.runs.reads, job, work);
+  const missing = listed?.nodes ?? [];
+  // If the job only needs some of the matching nodes, others can take the place of those that are offline.
+  const isAll =
+    series !== undefined &&
+    (maxNodes === UNLIMITED ? missing.every((node) => nodes.includes(node)) : nodes.length >= missing.length);
+  const purpose = { ...repeating(work), ...(!isAll && { nodes }), ...(listed && { isRepair: true as const }) };
+  if (!ledger.hasRules(release08Level)) return { purpose };
+  const { parents, repeats = isRequestedRun(latest) ? latest.runStamp : undefined } = latest.startedBy ?? {};
+  const how = series === undefined ? 'one_node' : 'failed_nodes';
+  return {
+    purpose,
+    scheduledAtMs: latest.scheduledAtMs,
+    startedBy: { how, who: ledger.requester, ...(parents && { parents }), ...(repeats && { repeats }) },
+  };
+}

@@ -1,0 +1,42 @@
+import type { JobName } from '../../../common/units.ts';
+import type { Change } from '../../machine/changes.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { recordAbsence, skippedAt } from '../absences.ts';
+import type { Reason } from '../reasons.ts';
+import type { WorkRef } from '../records.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { addUnrepeated, takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
+import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
+import { parentsOf } from './after.ts';
+
+/** Records that a child can't start for some cycles. `run`: without its state, and with the reason. */
+export function block(
+  ledger: Ledger,
+  run: Omit<UnrepeatedRun, 'state'> & { readonly reason: Reason },
+  out: Change[],
+): void {
+  const { job: name, purpose, reason, laterMs = [] } = run;
+  const job = ledger.job(name);
+  if (job === undefined) return;
+  const isKnown = laterMs.length === 0 && findUnrepeated(ledger.runs.reads, job, purpose)?.state === 'blocked';
+  const forMs = laterMs.at(-1) ?? purpose.forMs;
+  const isLatest = forMs >= Math.max(job.lastDone?.forMs ?? 0, job.failure?.forMs ?? 0, job.blocked?.forMs ?? 0);
+  if (isLatest)
+    ledger.changeProgress(job, {
+      blocked: { forMs, parents: (run.blockedBy ?? []).map((one) => parentsOf(job).indexOf(one.job)) },
+    });
+  addUnrepeated(ledger, { ...run, state: 'blocked' });
+  if (isKnown) return;
+  const gapsMs = laterMs.map((atMs, at) => atMs - (laterMs[at - 1] ?? purpose.forMs));
+  const times = { fromMs: purpose.forMs, toMs: forMs, count: 1 + laterMs.length, gapsMs };
+  const startedBy = { how: 'parents', who: '', parents: run.follows ?? [] } as const;
+  recordAbsence(ledger, { ...skippedAt(name, forMs, reason, 'parent'), ...times, isDue: true, startedBy }, out);
+}
+
+/** Called when the work of a blocked cycle has moved to a later one. */
+export function unblock(ledger: Ledger, name: JobName, work: WorkRef): void {
+  const taken = takeUnrepeated(ledger, name, work);
+  if (taken !== undefined) ledger.runs.history.markRepeated(name, taken.atMs);
+  const job = ledger.job(name);
+  if (job?.blocked?.forMs === work.forMs) ledger.changeProgress(job, { blocked: null });
+}

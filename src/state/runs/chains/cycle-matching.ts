@@ -1,0 +1,74 @@
+import { assert } from '../../../common/assert.ts';
+import type { WallMs } from '../../../common/units.ts';
+import { isSameWork } from '../purposes.ts';
+import type { RunPurpose } from '../records.ts';
+import type { ParentResult } from './records.ts';
+
+/*
+ * Decides which results of a job's parents belong to the same cycle:
+ * - If the parents have a common ancestor, their results must stem from the same work of that ancestor.
+ * - Otherwise, their due times decide.
+ * - A result without a regular due time, such as that of a manual run, belongs to the current cycle.
+ */
+
+/** What is known about the parents of a job, by their positions. */
+export interface Parents {
+  /** When each parent was due in the first complete cycle. Undefined until then, and after a change of its schedule. */
+  readonly firstDueMs: readonly (WallMs | undefined)[];
+  /** The permanent IDs of each parent and of its ancestors. */
+  readonly ancestorIds: readonly ReadonlySet<string>[];
+}
+
+type Timed = Pick<ParentResult, 'parent' | 'purpose'>;
+
+export const hasDueTime = ({ purpose }: Timed): boolean => purpose.gapMs > 0;
+
+/** Whether the first parent is due at least twice as often, so that several of its runs belong to one cycle. */
+export const isMoreFrequent = (one: Timed, other: Timed): boolean =>
+  hasDueTime(one) && 2 * one.purpose.gapMs <= other.purpose.gapMs;
+
+/** Whether both results stem from the same work of their common ancestors. Null if they have none. */
+export function haveSameAncestry({ ancestorIds }: Parents, one: Timed, other: Timed): boolean | null {
+  const isCommon = (jobId: string): boolean => ancestorIds.filter((ids) => ids.has(jobId)).length > 1;
+  const answers = (one.purpose.forks ?? []).flatMap((fork) => {
+    const same = other.purpose.forks?.find(({ jobId }) => jobId === fork.jobId);
+    return same === undefined || !isCommon(fork.jobId) ? [] : isSameWork(fork, same);
+  });
+  return answers.length === 0 ? null : !answers.includes(false);
+}
+
+/**
+ * A cycle lasts from one due time of the parent that is due less often to its next one. It begins with the closest run
+ * of the other parent, after the usual distance between them is subtracted.
+ */
+export function areDueTogether({ firstDueMs }: Parents, one: Timed, other: Timed): boolean {
+  const [rare, frequent] = one.purpose.gapMs >= other.purpose.gapMs ? [one, other] : [other, one];
+  const apartMs = frequent.purpose.forMs - rare.purpose.forMs;
+  const [rareMs, frequentMs] = [firstDueMs[rare.parent], firstDueMs[frequent.parent]];
+  const isKnown = rareMs !== undefined && frequentMs !== undefined;
+  // In the first cycle, the parent that is due later joins the one that hasn't been due again yet.
+  if (!isKnown && !isMoreFrequent(frequent, rare))
+    return -frequent.purpose.gapMs < apartMs && apartMs < rare.purpose.gapMs;
+  const sinceMs = apartMs - (isKnown ? frequentMs - rareMs : 0) + frequent.purpose.gapMs / 2;
+  return sinceMs >= 0 && sinceMs < rare.purpose.gapMs;
+}
+
+/** Whether two results of different parents belong together. Null if one of them fits into any cycle. */
+export const belongTogether = (parents: Parents, one: Timed, other: Timed): boolean | null =>
+  haveSameAncestry(parents, one, other) ??
+  (hasDueTime(one) && hasDueTime(other) ? areDueTogether(parents, one, other) : null);
+
+/** Returns the purpose of the run that these results start. The earliest due time among them is its date. */
+export function purposeOfCycle(results: readonly Timed[]): RunPurpose {
+  const purposes = results.map(({ purpose }) => purpose);
+  const scheduled = purposes.filter(({ id }) => id === '');
+  const [first] = (scheduled.length > 0 ? scheduled : purposes).toSorted((a, b) => a.forMs - b.forMs);
+  assert(first !== undefined, 'a cycle must have a result');
+  const forks = [...new Map(purposes.flatMap((one) => one.forks ?? []).map((fork) => [fork.jobId, fork])).values()];
+  return {
+    ...first,
+    gapMs: Math.max(...purposes.map(({ gapMs }) => gapMs)),
+    ...(forks.length > 0 && { forks }),
+    ...(purposes.some(({ isBelated }) => isBelated) && { isBelated: true }),
+  };
+}

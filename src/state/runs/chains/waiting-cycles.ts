@@ -1,0 +1,307 @@
+import type { JobName, WallMs } from '../../../common/units.ts';
+import { jobName, wallMs } from '../../../common/units.ts';
+import type { JobRecord, Progress } from '../../jobs/records.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import { runLimits } from '../limits.ts';
+import { timeKey } from '../plan-ledger.ts';
+import { currentGapMs, isSameWork } from '../purposes.ts';
+import type { RunPurpose } from '../records.ts';
+import { getParentWaitMs, lineOf, parentsOf, startsChild } from './after.ts';
+import { unblock } from './blocked-runs.ts';
+import type { Parents } from './cycle-matching.ts';
+import { areDueTogether, belongTogether, hasDueTime, haveSameAncestry, isMoreFrequent } from './cycle-matching.ts';
+import type { Cycle, ParentResult } from './records.ts';
+
+export const limits = {
+  /** Maximum number of incomplete cycles of a job. The oldest ones are dropped, beginning with those that aren't blocked. */
+  cyclesPerJob: 1_000,
+} as const;
+
+const cycleKey = (job: JobName, ordinal: number): string => `${job}\0${timeKey(ordinal)}`;
+
+/** Returns the incomplete cycles of a job, oldest first. */
+export function readCycles(reads: Pick<TableReader, 'scan'>, job: JobName): readonly Cycle[] {
+  const cycles: Cycle[] = [];
+  reads.scan('cycles', `${job}\0`, (_, cycle) => cycles.push(cycle) > 0);
+  return cycles;
+}
+
+/** Called when a job is deleted or gets other parents. */
+export function forgetCycles({ overlay, runs }: Ledger, job: JobName): void {
+  for (const { ordinal } of readCycles(runs.reads, job)) overlay.table('cycles').delete(cycleKey(job, ordinal));
+}
+
+const resultOf = ({ results }: Cycle, parent: number): ParentResult | undefined =>
+  results.find((one) => one.parent === parent);
+
+/** Collects the results of a job's parents by cycle, until each parent has the required result. `save` stores the changes. */
+export class WaitingCycles {
+  readonly #ledger: Ledger;
+  readonly #job: JobRecord;
+  readonly #withinMs: number;
+  /** Each parent, followed by its ancestors. */
+  readonly #lines: readonly (readonly JobRecord[])[];
+  readonly #stored: readonly Cycle[];
+  #parents: Parents;
+  #cycles: readonly Cycle[];
+
+  constructor(ledger: Ledger, job: JobRecord) {
+    [this.#ledger, this.#job, this.#withinMs] = [ledger, job, getParentWaitMs(job.after)];
+    this.#lines = parentsOf(job).map((parent) => lineOf(ledger, parent));
+    this.#stored = readCycles(ledger.runs.reads, job.name);
+    this.#cycles = this.#stored;
+    const first = ledger.overlay.table('parentCycles').get(job.name) ?? [];
+    const learnedMs = Math.min(...first.map(({ dueMs }) => dueMs));
+    this.#parents = {
+      firstDueMs: this.#lines.map((line) =>
+        line.some(({ anchorMs }) => anchorMs > learnedMs)
+          ? undefined
+          : first.find((one) => one.job === line[0]?.name)?.dueMs,
+      ),
+      ancestorIds: this.#lines.map((line) => new Set(line.map(({ name }) => ledger.idOf(name)))),
+    };
+  }
+
+  isWanted(result: ParentResult | undefined): boolean {
+    return result !== undefined && startsChild(this.#job, result.outcome);
+  }
+
+  isComplete({ results }: Cycle): boolean {
+    return results.length === this.#lines.length;
+  }
+
+  /** Whether a result has waited for longer than `within`. That limit doesn't apply to repairs. */
+  hasExpired({ results }: Cycle, arrived: ParentResult): boolean {
+    return results.some(
+      (one) => !(one.purpose.isBelated ?? arrived.purpose.isBelated) && !this.#isFresh(one, arrived.endedAtMs),
+    );
+  }
+
+  /** Adds a result to its cycle, and returns that cycle. Undefined if nothing has changed. */
+  add(given: ParentResult): Cycle | undefined {
+    const result = given.outcome === 'idle' ? this.#carryOver(given) : given;
+    if (result === undefined) return undefined;
+    const found = this.#find(result);
+    const former = found && resultOf(found, result.parent);
+    if (former !== undefined && !this.#replaces(result, former)) return undefined;
+    if (found === undefined) this.#dropSuperseded(result);
+    const cycle = found ?? { ordinal: (this.#stored.at(-1)?.ordinal ?? 0) + this.#cycles.length + 1, results: [] };
+    const others = cycle.results.filter((one) => one !== former);
+    const results = [...others, result, ...this.#takeUndated([...others, result], given.endedAtMs)];
+    const changed = this.put({ ...cycle, results: results.sort((a, b) => a.parent - b.parent) });
+    if (this.isComplete(changed)) this.#learnDistances(changed);
+    return changed;
+  }
+
+  /** Called when a parent starts. The job then waits for this run, instead of using a result that it makes obsolete. */
+  parentBegan(parent: number, purpose: RunPurpose): void {
+    const current = purpose.gapMs > 0 ? undefined : this.#cycles.findLast((cycle) => this.#isCurrent(cycle));
+    for (const cycle of this.#cycles) {
+      const own = resultOf(cycle, parent);
+      const isObsolete = own !== undefined && this.isWanted(own) && (cycle === current || !hasDueTime(own));
+      if (
+        isObsolete &&
+        haveSameAncestry(this.#parents, own, { parent, purpose }) !== false &&
+        cycle.blocked === undefined
+      )
+        this.#remove(own);
+    }
+  }
+
+  put(cycle: Cycle): Cycle {
+    const at = this.#cycles.findIndex(({ ordinal }) => ordinal === cycle.ordinal);
+    this.#cycles = at < 0 ? [...this.#cycles, cycle] : this.#cycles.with(at, cycle);
+    return cycle;
+  }
+
+  drop(isDropped: (cycle: Cycle) => boolean): void {
+    this.#cycles = this.#cycles.filter((cycle) => !isDropped(cycle));
+  }
+
+  /** Stores the cycles, and for which parents the job waits now. */
+  save(nowMs: WallMs): void {
+    const { name, after } = this.#job;
+    const sinceMs = nowMs - runLimits.outcomeDays * 86_400_000;
+    const isOld = ({ endedAtMs }: ParentResult): boolean => endedAtMs < Math.min(sinceMs, nowMs - this.#withinMs);
+    // Nobody repairs a cycle in which a job should have failed.
+    this.drop(
+      (cycle) =>
+        cycle.results.every(isOld) || (after?.on === 'failure' && !this.#isCurrent(cycle) && this.isComplete(cycle)),
+    );
+    const surplus = this.#cycles.length - limits.cyclesPerJob;
+    const byValue =
+      surplus > 0
+        ? this.#cycles.toSorted((a, b) => Number(a.blocked !== undefined) - Number(b.blocked !== undefined))
+        : [];
+    const dropped = new Set(byValue.slice(0, surplus));
+    this.drop((cycle) => dropped.has(cycle));
+    const [table, unchanged] = [this.#ledger.overlay.table('cycles'), new Set(this.#stored)];
+    const kept = new Set(this.#cycles.map(({ ordinal }) => ordinal));
+    for (const cycle of this.#stored) if (!kept.has(cycle.ordinal)) table.delete(cycleKey(name, cycle.ordinal), cycle);
+    for (const cycle of this.#cycles) if (!unchanged.has(cycle)) table.put(cycleKey(name, cycle.ordinal), cycle);
+    const job = this.#ledger.job(name) ?? this.#job;
+    const waitsFor = this.#waitsFor();
+    if (JSON.stringify(waitsFor) !== JSON.stringify(job.waitsFor)) this.#ledger.changeProgress(job, { waitsFor });
+  }
+
+  #waitsFor(): Progress['waitsFor'] {
+    const cycle = this.#cycles.findLast(
+      (one) => this.#isCurrent(one) && one.results.some((result) => this.isWanted(result)),
+    );
+    const parents = [...this.#lines.keys()].filter(
+      (parent) => cycle !== undefined && !this.isWanted(resultOf(cycle, parent)),
+    );
+    if (cycle === undefined || parents.length === 0) return null;
+    return {
+      parents,
+      sinceMs: wallMs(Math.max(...cycle.results.flatMap((one) => (this.isWanted(one) ? one.endedAtMs : 0)))),
+    };
+  }
+
+  #find(result: ParentResult): Cycle | undefined {
+    const answers = (cycle: Cycle): readonly (boolean | null)[] =>
+      cycle.results.map((other) =>
+        other.parent === result.parent
+          ? haveSameAncestry(this.#parents, result, other) && null
+          : belongTogether(this.#parents, result, other),
+      );
+    const fitting = this.#cycles.filter((cycle) => !answers(cycle).includes(false));
+    const isSame = (other: ParentResult): boolean =>
+      other.parent === result.parent && isSameWork(other.purpose, result.purpose);
+    const isOpenForAny = (cycle: Cycle): boolean =>
+      !hasDueTime(result) &&
+      this.#isCurrent(cycle) &&
+      cycle.results.every((one) => one.parent === result.parent || this.#isFresh(one, result.endedAtMs));
+    return (
+      this.#cycles.find(({ results }) => results.some(isSame)) ??
+      fitting.findLast((cycle) => answers(cycle).includes(true)) ??
+      (result.purpose.isRepair ? undefined : fitting.findLast(isOpenForAny))
+    );
+  }
+
+  /** A parent that is due several times in a cycle contributes its latest result. A failure doesn't erase a success. */
+  #replaces(result: ParentResult, former: ParentResult): boolean {
+    if (!this.isWanted(former) || isSameWork(result.purpose, former.purpose) || !hasDueTime(former)) return true;
+    return this.isWanted(result) && (!hasDueTime(result) || result.purpose.forMs > former.purpose.forMs);
+  }
+
+  /** Moves results without due times into a cycle that lacks these parents, unless it is an earlier one. */
+  #takeUndated(results: readonly ParentResult[], nowMs: WallMs): readonly ParentResult[] {
+    const isLatest = results.some((one) => !one.purpose.isBelated) || this.#isCurrent({ ordinal: 0, results });
+    const taken: ParentResult[] = [];
+    for (const other of isLatest ? this.#cycles.flatMap((cycle) => cycle.results).reverse() : []) {
+      const fits = (one: ParentResult): boolean =>
+        one.parent !== other.parent && belongTogether(this.#parents, one, other) === null;
+      if (
+        !hasDueTime(other) &&
+        this.isWanted(other) &&
+        this.#isFresh(other, nowMs) &&
+        [...results, ...taken].every(fits)
+      )
+        taken.push(other);
+    }
+    for (const one of taken) this.#remove(one);
+    return taken;
+  }
+
+  /** If a poll had nothing to do, its latest real result takes the place of this one, for as long as `within`. */
+  #carryOver(idle: ParentResult): ParentResult | undefined {
+    const { parent, purpose, endedAtMs } = idle;
+    const own = this.#cycles.flatMap((cycle) => resultOf(cycle, parent) ?? []);
+    // The run may have repeated one that had failed.
+    for (const one of own) if (isSameWork(one.purpose, purpose) && !this.isWanted(one)) this.#remove(one);
+    if (!hasDueTime(idle) || purpose.isBelated) return undefined;
+    const isOver = (one: ParentResult): boolean =>
+      hasDueTime(one) && one.purpose.forMs < purpose.forMs && belongTogether(this.#parents, idle, one) === false;
+    this.drop((cycle) => resultOf(cycle, parent) === undefined && cycle.results.some(isOver));
+    const real = own.findLast((one) => this.isWanted(one) && hasDueTime(one) && this.#isFresh(one, endedAtMs));
+    const cycle = this.#find(idle);
+    const isBound = real !== undefined && haveSameAncestry(this.#parents, real, idle) === false;
+    if (
+      real === undefined ||
+      isBound ||
+      real.purpose.forMs > purpose.forMs ||
+      (cycle !== undefined && this.isWanted(resultOf(cycle, parent)))
+    )
+      return undefined;
+    this.#remove(real);
+    return { ...real, purpose: { ...real.purpose, forMs: purpose.forMs, gapMs: purpose.gapMs } };
+  }
+
+  /** A cycle that loses a result is no longer blocked, because a later cycle does its work. */
+  #remove(result: ParentResult): void {
+    const found = this.#cycles.find(({ results }) => results.includes(result));
+    if (found === undefined) return;
+    const { blocked, ...cycle } = found;
+    if (blocked !== undefined) unblock(this.#ledger, this.#job.name, blocked);
+    this.put({ ...cycle, results: cycle.results.filter((one) => one !== result) });
+    this.drop(({ results }) => results.length === 0);
+  }
+
+  /**
+   * Drops earlier results of a parent that is due more often than another one, while that one isn't there. Only those
+   * remain that the other parent's latest run may still need.
+   */
+  #dropSuperseded(result: ParentResult): void {
+    if (!hasDueTime(result) || result.purpose.isBelated) return;
+    const isUnneeded = (former: ParentResult, parent: number): boolean => {
+      const root = this.#rootOf(parent);
+      const latest = {
+        parent,
+        purpose: { forMs: root?.highWaterMs ?? wallMs(0), id: '', gapMs: root ? currentGapMs(root) : 0 },
+      };
+      if (!hasDueTime(latest)) return true;
+      const fits = (one: ParentResult): boolean => areDueTogether(this.#parents, one, latest);
+      return isMoreFrequent(result, latest) && (fits(result) || !fits(former));
+    };
+    this.drop((cycle) => {
+      const former = resultOf(cycle, result.parent);
+      if (
+        former === undefined ||
+        former.purpose.forMs > result.purpose.forMs ||
+        (this.isWanted(former) && !this.isWanted(result))
+      )
+        return false;
+      if (haveSameAncestry(this.#parents, former, result) !== null || former.purpose.isBelated) return false;
+      return [...this.#lines.keys()].some(
+        (parent) => resultOf(cycle, parent) === undefined && isUnneeded(former, parent),
+      );
+    });
+  }
+
+  /** Stores how far apart the parents are due, unless one is due so often that any of its runs could be meant. */
+  #learnDistances({ results }: Cycle): void {
+    const dated = results.filter((one) => hasDueTime(one) && !results.some((other) => isMoreFrequent(one, other)));
+    const isKnown = dated.every(({ parent }) => this.#parents.firstDueMs[parent] !== undefined);
+    if (isKnown || dated.length < 2 || dated.some(({ purpose }) => purpose.isBelated)) return;
+    const names = parentsOf(this.#job);
+    const first = dated.map(({ parent, purpose }) => ({ job: jobName(names[parent] ?? ''), dueMs: purpose.forMs }));
+    this.#ledger.overlay.table('parentCycles').put(this.#job.name, first);
+    this.#parents = { ...this.#parents, firstDueMs: names.map((name) => first.find(({ job }) => job === name)?.dueMs) };
+  }
+
+  /** Whether one of the parents in this cycle hasn't been due again since. */
+  #isCurrent({ results }: Cycle): boolean {
+    const dated = results.filter(hasDueTime);
+    return (
+      dated.length === 0 ||
+      dated.some(
+        ({ purpose }) =>
+          purpose.forMs >=
+          (this.#ledger.job(this.#ledger.currentName(purpose.origin ?? jobName('')))?.highWaterMs ?? 0),
+      )
+    );
+  }
+
+  #isFresh({ endedAtMs }: ParentResult, nowMs: WallMs): boolean {
+    return nowMs - endedAtMs <= this.#withinMs;
+  }
+
+  /** Returns the job before a parent that is due least often. */
+  #rootOf(parent: number): JobRecord | undefined {
+    return this.#lines[parent]
+      ?.filter(({ parentJob }) => parentJob === '')
+      .sort((a, b) => currentGapMs(b) - currentGapMs(a))[0];
+  }
+}

@@ -1,0 +1,77 @@
+import type { WallMs } from '../../common/units.ts';
+import { stamp, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import type { Progress } from '../jobs/records.ts';
+import { isFailedStatus } from '../machine/changes.ts';
+import type { Run, RunPurpose, RunResult } from './records.ts';
+import { statusOfResult } from './run-results.ts';
+
+/*
+ * Does a job work? Its status, its problems, its alarms and `pause_after_failures` all read the answer from the fields
+ * that this file changes.
+ */
+
+type Health = Pick<Progress, 'status' | 'failure' | 'failuresInRow' | 'lastDone' | 'blocked'>;
+
+const healthOf = ({ status, failure, failuresInRow, lastDone, blocked }: Health, { forMs }: RunPurpose): Health => ({
+  status,
+  failure,
+  failuresInRow,
+  lastDone,
+  blocked: blocked !== null && blocked.forMs > forMs ? blocked : null,
+});
+
+/** A failure always counts, whenever it ends and whatever time it was for. */
+export function afterFailure(
+  before: Health,
+  purpose: RunPurpose,
+  { result, runStamp }: Pick<Run, 'runStamp'> & { readonly result: RunResult },
+  nowMs: WallMs,
+): Health {
+  const { failure } = before;
+  const isLatest = failure === null || purpose.forMs >= failure.forMs;
+  const [node] = purpose.nodes?.length === 1 ? purpose.nodes : [];
+  const isOnOneNode = node !== undefined && (failure === null || failure.node === node);
+  return {
+    ...healthOf(before, purpose),
+    status: isLatest ? statusOfResult(purpose.nodes === undefined ? result : 'partially_failed') : before.status,
+    failure: {
+      forMs: isLatest ? purpose.forMs : failure.forMs,
+      sinceMs: failure?.sinceMs ?? nowMs,
+      runStamp,
+      ...(isOnOneNode && { node }),
+    },
+    failuresInRow: before.failuresInRow + 1,
+  };
+}
+
+/**
+ * A success ends the failures for its own time and for earlier ones. So a backfill of last year doesn't end today's
+ * outage. If `purpose` is only a part of the work, it only ends a failure of the same part.
+ */
+export function afterSuccess(before: Health, purpose: RunPurpose, isIdle: boolean, nowMs: WallMs): Health {
+  const { failure, lastDone } = before;
+  const { forMs, nodes } = purpose;
+  const isEnough = nodes === undefined || (failure?.node !== undefined && nodes.includes(failure.node));
+  const works = failure === null || (isEnough && forMs >= failure.forMs);
+  const isLatest = nodes === undefined && forMs >= (lastDone?.forMs ?? 0);
+  const realForMs =
+    isIdle || nodes !== undefined ? lastDone?.realForMs : wallMs(Math.max(forMs, lastDone?.realForMs ?? 0));
+  const latest = isLatest ? { forMs, atMs: nowMs } : lastDone;
+  return {
+    ...healthOf(before, purpose),
+    ...(works && { status: 'success', failure: null, failuresInRow: 0 }),
+    lastDone: latest && { forMs: latest.forMs, atMs: latest.atMs, realForMs: realForMs ?? wallMs(0) },
+  };
+}
+
+/** Called before `afterSuccess` if a run that was recorded as lost has succeeded. It then was no failure. */
+export function withoutLoss(before: Health, { endedAtMs }: Run): Health {
+  const wasCounted = before.failure !== null && endedAtMs >= before.failure.sinceMs;
+  return wasCounted ? { ...before, failuresInRow: Math.max(0, before.failuresInRow - 1) } : before;
+}
+
+/** Returns the failure of a job of which only the status is known, for example because it comes from Dkron. */
+export const failureOfStatus = ({ status, lastError }: Pick<Progress, 'status' | 'lastError'>): Progress['failure'] =>
+  isFailedStatus(status)
+    ? { forMs: wallMs(0), runStamp: stamp(0n), sinceMs: lastError === null ? wallMs(0) : wallMsOfInstant(lastError) }
+    : null;

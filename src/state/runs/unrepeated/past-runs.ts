@@ -1,0 +1,133 @@
+import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
+import { jobName, wallMs, wallMsOfInstant } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import type { RecordOf, Table } from '../../machine/tables.ts';
+import { parentsOf } from '../chains/after.ts';
+import { unrepeatedOf } from '../conclude-run.ts';
+import { includesTime } from '../history/outcome-ranges.ts';
+import { readOutcomes } from '../history/stored-outcomes.ts';
+import { afterFailure, afterSuccess, failureOfStatus } from '../job-health.ts';
+import { runLimits } from '../limits.ts';
+import { currentGapMs, forDueTime, purposeOf } from '../purposes.ts';
+import { isBlocked } from '../reasons.ts';
+import type { Run } from '../records.ts';
+import { timesIn } from '../report/due-times.ts';
+import { hadNothingToDo, isFailedResult, isRunResult, isStoppedResult } from '../run-results.ts';
+import { isTrialRun } from '../runs.ts';
+import { unrepeatedStates } from './records.ts';
+import { addUnrepeated, limits, takeUnrepeated } from './unrepeated-ledger.ts';
+import { findRecord } from './unrepeated-reads.ts';
+
+/**
+ * Derives from the stored runs and the history of a job whether it works, and which work wasn't done. Called after a
+ * restore and by the conversion. Can be called again when more runs have been restored.
+ */
+export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs): void {
+  const { reads } = ledger.runs;
+  const stored: Run[] = [];
+  ledger.runs.visit(name, (run) => stored.push(run) > 0);
+  const ended = stored.filter(({ result }) => isRunResult(result)).sort((a, b) => a.endedAtMs - b.endedAtMs);
+  deriveHealth(ledger, name, stored, ended);
+  const job = ledger.job(name);
+  if (job === undefined || (job.lastError === null && job.notesKept === 0 && job.errorCount === 0)) return;
+  const list = <Name extends Table>(table: Name, prefix = ''): RecordOf<Name>[] => {
+    const records: RecordOf<Name>[] = [];
+    reads.scan(table, prefix, (_, one) => records.push(one) > 0);
+    return records;
+  };
+  const { ranges } = readOutcomes({ ...reads, list }, name);
+  const isRepeated = (atMs: WallMs, runStamp?: Stamp): boolean =>
+    ranges.some(
+      (range) => range.kind === 'repeated' && includesTime(range, atMs) && (range.runStamp ?? runStamp) === runStamp,
+    );
+  const period = { fromMs: wallMs(nowMs - runLimits.outcomeDays * 86_400_000), toMs: wallMs(nowMs + 1) };
+  const gapMs = currentGapMs(job);
+  const storedTimes = new Set(ended.map(({ scheduledAtMs }) => scheduledAtMs));
+  const deleted = ranges
+    .flatMap((range) => {
+      const { kind, runStamp, isTrial, reason } = range;
+      const state = unrepeatedStates.find((one) => one === kind);
+      // The parameters of deleted requests and the parents of deleted children are unknown.
+      if (state === undefined || (runStamp ?? isTrial ?? reason?.request) !== undefined) return [];
+      const times = [...take(timesIn(range, period), range.isEven ? limits.unrepeatedDueTimes : 1)];
+      return times.map((atMs) => ({
+        job: name,
+        purpose: forDueTime(atMs, atMs + gapMs),
+        state,
+        atMs,
+        recordedMs: atMs,
+        ...(reason && { reason }),
+      }));
+    })
+    .filter(({ atMs, state }) => !isRepeated(atMs) && (state === 'missed' || !storedTimes.has(atMs)));
+  for (const run of deleted.sort((a, b) => a.atMs - b.atMs).slice(-limits.unrepeatedDueTimes))
+    if (findRecord(reads, ledger.job(name) ?? job, run.purpose) === undefined)
+      addUnrepeated(
+        ledger,
+        isBlocked(run.reason)
+          ? {
+              ...run,
+              state: 'blocked',
+              blockedBy: parentsOf(job).map((parent) => ({ job: jobName(parent), work: { forMs: run.atMs, id: '' } })),
+            }
+          : run,
+      );
+  for (const run of ended) {
+    const purpose = purposeOf(run);
+    if (purpose === null || purpose.nodes !== undefined) continue;
+    if (run.result === 'succeeded') takeUnrepeated(ledger, name, purpose);
+    else if (
+      isFailedResult(run.result) &&
+      run.endedAtMs >= period.fromMs &&
+      !isRepeated(run.scheduledAtMs, run.runStamp)
+    )
+      addUnrepeated(ledger, {
+        ...unrepeatedOf(run, purpose, run.endedAtMs),
+        ...(run.failedNodes && { nodes: run.failedNodes }),
+      });
+  }
+}
+
+function* take<Item>(items: Iterable<Item>, limit: number): Generator<Item> {
+  let left = limit;
+  for (const item of items) {
+    yield item;
+    left -= 1;
+    if (left === 0) return;
+  }
+}
+
+/** `ended`: the runs with results, in the order in which they ended. */
+function deriveHealth(ledger: Ledger, name: JobName, stored: readonly Run[], ended: readonly Run[]): void {
+  const job = ledger.job(name);
+  if (job === undefined) return;
+  const counting = ended.filter((run) => !isStoppedResult(run.result) && !isTrialRun(run));
+  const successMs = job.lastSuccess === null ? null : wallMsOfInstant(job.lastSuccess);
+  const known = successMs === null ? null : { forMs: successMs, atMs: successMs, realForMs: successMs };
+  let health: JobRecord =
+    counting.length === 0
+      ? { ...job, failure: failureOfStatus(job) }
+      : { ...job, failure: null, lastDone: null, failuresInRow: 0 };
+  for (const run of counting) {
+    const purpose = purposeOf(run) ?? forDueTime(run.scheduledAtMs);
+    const changed = isFailedResult(run.result)
+      ? afterFailure(health, purpose, { ...run, result: run.result }, run.endedAtMs)
+      : afterSuccess(health, purpose, hadNothingToDo(run), run.endedAtMs);
+    health = { ...health, ...changed };
+  }
+  const { status, failure, lastDone } = health;
+  // The counter of a job with `pause_after_failures` was stored before, and also counts runs that were deleted.
+  const failuresInRow = job.pauseAfterFailures === null ? health.failuresInRow : job.failuresInRow;
+  const latest = stored.findLast(
+    (run) =>
+      !isTrialRun(run) && run.purpose?.nodes === undefined && (run.attempts.length > 0 || run.more !== undefined),
+  );
+  ledger.changeProgress(job, {
+    status,
+    failure,
+    failuresInRow,
+    lastDone: lastDone ?? known,
+    latestRun: latest?.runStamp ?? job.latestRun,
+  });
+}

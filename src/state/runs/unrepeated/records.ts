@@ -1,0 +1,52 @@
+import type { JobName, NodeName, Stamp, WallMs } from '../../../common/units.ts';
+import type { Static } from '../../../encoding/shapes.ts';
+import { amount, constant, count, later, listOf, long, oneOf, record, text } from '../../../encoding/shapes.ts';
+import { reasonShape } from '../reasons.ts';
+import { runInput, runParent, runPurpose, workRef } from '../records.ts';
+
+/** `blocked`: a child didn't start because of its parents. */
+export const unrepeatedStates = ['failed', 'partially_failed', 'lost', 'missed', 'blocked'] as const;
+
+/** Work that wasn't done. The record has all that is needed to repeat it, because retention may delete the run. */
+export const unrepeatedRun = record({
+  job: text<JobName>(),
+  purpose: runPurpose,
+  state: oneOf(...unrepeatedStates),
+  /** The scheduled time of the run. It only differs from the time of the purpose for children. */
+  atMs: amount<WallMs>(),
+  /** When the run ended. The record expires a week later. */
+  recordedMs: amount<WallMs>(),
+  /** The latest run that has failed. */
+  runStamp: later(long<Stamp>()),
+  input: later(runInput),
+  /** The nodes on which the work is missing. Undefined if it is missing as a whole. */
+  nodes: later(listOf(text<NodeName>())),
+  /** Why the run didn't start. */
+  reason: later(reasonShape),
+  /** The results of its parents, which a repetition gets too. */
+  follows: later(listOf(runParent)),
+  /** The work of its parents that has to be repeated first. */
+  blockedBy: later(listOf(record({ job: text<JobName>(), work: workRef }))),
+  /** Further due times that were missed together with this one. */
+  laterMs: later(listOf(amount<WallMs>())),
+  /** Set if all nodes had done the work before it failed on one of them, so that the children have already run. */
+  wasDone: later(constant(true)),
+});
+export type UnrepeatedRun = Static<typeof unrepeatedRun>;
+
+/** What the record of a job says about its unrepeated runs. */
+export const unrepeatedSummary = record({
+  /** Number of records for due times, and for requests. */
+  dueRecords: count(),
+  requestRecords: count(),
+  /** Number of runs in these records. */
+  listed: count(),
+  /** No listed run is for a later time. */
+  latestMs: amount<WallMs>(),
+  /** Nothing expires before this time. */
+  expiresMs: amount<WallMs>(),
+  /** Runs beyond the limits, by the day on which they expire. They were all for times until `countedUntilMs`. */
+  counted: listOf(record({ expiresMs: amount<WallMs>(), runs: count() })),
+  countedUntilMs: amount<WallMs>(),
+});
+export type UnrepeatedSummary = Static<typeof unrepeatedSummary>;

@@ -1,0 +1,130 @@
+import type { JobName, WallMs } from '../../../common/units.ts';
+import { wallMs } from '../../../common/units.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { isSameWork } from '../purposes.ts';
+import type { WorkRef } from '../records.ts';
+import type { UnrepeatedRun, UnrepeatedSummary } from './records.ts';
+import { eachRunOf, expiryOf, findRecord, listOfWork, unrepeatedKey } from './unrepeated-reads.ts';
+
+export const limits = {
+  /** Number of due times of a job that are listed as not repeated. It covers a week of an hourly job. */
+  unrepeatedDueTimes: 200,
+  /** The same for planned and requested runs. */
+  unrepeatedRequests: 1_000,
+} as const;
+
+const DAY_MS = 86_400_000;
+const nothing: UnrepeatedSummary = {
+  dueRecords: 0,
+  requestRecords: 0,
+  listed: 0,
+  latestMs: wallMs(0),
+  expiresMs: wallMs(Number.MAX_SAFE_INTEGER),
+  counted: [],
+  countedUntilMs: wallMs(0),
+};
+
+/*
+ * Which work wasn't done? A run that failed, was lost, was missed or was blocked stays in this list until a run for the
+ * same work succeeds, for at most a week. Only this file changes the list, and the summary in the job's record.
+ */
+
+function changeSummary(ledger: Ledger, name: JobName, change: (before: UnrepeatedSummary) => UnrepeatedSummary): void {
+  const job = ledger.job(name);
+  if (job === undefined) return;
+  const after = change(job.unrepeated ?? nothing);
+  ledger.changeProgress(job, { unrepeated: after.listed + after.counted.length === 0 ? null : after });
+}
+
+/** Stores a record if `by` is 1, and deletes it if `by` is -1. */
+function write(ledger: Ledger, run: UnrepeatedRun, by: 1 | -1): void {
+  const { job, purpose, laterMs = [] } = run;
+  const [table, key] = [ledger.overlay.table('unrepeated'), unrepeatedKey(job, purpose)];
+  if (by > 0) table.put(key, run);
+  else table.delete(key, run);
+  const records = purpose.id === '' ? 'dueRecords' : 'requestRecords';
+  changeSummary(ledger, job, (before) => ({
+    ...before,
+    [records]: before[records] + by,
+    listed: before.listed + by * (1 + laterMs.length),
+    latestMs: wallMs(Math.max(before.latestMs, laterMs.at(-1) ?? purpose.forMs)),
+    expiresMs: wallMs(Math.min(before.expiresMs, expiryOf(run))),
+  }));
+}
+
+/** Lists work as not repeated. An earlier record of the same work is replaced. */
+export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
+  if (run.laterMs === undefined) takeUnrepeated(ledger, run.job, run.purpose);
+  else for (const { purpose } of eachRunOf(run)) takeUnrepeated(ledger, run.job, purpose);
+  write(ledger, run, 1);
+  const { dueRecords = 0, requestRecords = 0 } = ledger.job(run.job)?.unrepeated ?? {};
+  const isFull =
+    run.purpose.id === '' ? dueRecords > limits.unrepeatedDueTimes : requestRecords > limits.unrepeatedRequests;
+  if (isFull)
+    ledger.overlay.table('unrepeated').visit(listOfWork(run.job, run.purpose), (_, oldest) => {
+      const { purpose, laterMs = [] } = oldest;
+      countUnlisted(ledger, oldest, 1 + laterMs.length, laterMs.at(-1) ?? purpose.forMs);
+      write(ledger, oldest, -1);
+      return false;
+    });
+}
+
+/** Counts runs for times until `untilMs` without listing them. A negative number removes runs that were repeated. */
+export function countUnlisted(
+  ledger: Ledger,
+  of: Pick<UnrepeatedRun, 'job' | 'recordedMs'>,
+  runs: number,
+  untilMs: WallMs,
+): void {
+  const expiresMs = wallMs(Math.floor(expiryOf(of) / DAY_MS) * DAY_MS);
+  changeSummary(ledger, of.job, (before) => {
+    // It isn't known on which day a repeated run was counted.
+    const day = runs < 0 ? before.counted[0] : before.counted.find((one) => one.expiresMs === expiresMs);
+    const changed = { expiresMs: day?.expiresMs ?? expiresMs, runs: (day?.runs ?? 0) + runs };
+    const counted = [...before.counted.filter((one) => one !== day), ...(changed.runs > 0 ? [changed] : [])];
+    return {
+      ...before,
+      counted: counted.sort((a, b) => a.expiresMs - b.expiresMs),
+      countedUntilMs: wallMs(Math.max(before.countedUntilMs, untilMs)),
+      expiresMs: wallMs(Math.min(before.expiresMs, expiresMs)),
+    };
+  });
+}
+
+/** Removes work from the list, and returns its run. Undefined if it isn't listed. */
+export function takeUnrepeated(ledger: Ledger, name: JobName, work: WorkRef): UnrepeatedRun | undefined {
+  const job = ledger.job(name);
+  const stored = job && findRecord(ledger.runs.reads, job, work);
+  if (stored === undefined) return undefined;
+  const runs = eachRunOf(stored);
+  const [first, ...others] = runs.filter(({ purpose }) => !isSameWork(purpose, work));
+  write(ledger, stored, -1);
+  if (first !== undefined)
+    write(ledger, others.length === 0 ? first : { ...first, laterMs: others.map(({ atMs }) => atMs) }, 1);
+  return runs.find(({ purpose }) => isSameWork(purpose, work));
+}
+
+/** Removes the runs of a job that `isKept` rejects, and the numbers that have expired. */
+export function dropUnrepeated(
+  ledger: Ledger,
+  name: JobName,
+  isKept: (run: UnrepeatedRun) => boolean,
+  nowMs: number,
+): void {
+  if (ledger.job(name)?.unrepeated == null) return;
+  const stored: UnrepeatedRun[] = [];
+  ledger.overlay.table('unrepeated').visit(`${name}\0`, (_, run) => stored.push(run) > 0);
+  for (const { purpose } of stored.flatMap(eachRunOf).filter((run) => !isKept(run)))
+    takeUnrepeated(ledger, name, purpose);
+  changeSummary(ledger, name, (before) => {
+    const counted = before.counted.filter(({ expiresMs }) => expiresMs > nowMs);
+    const times = [...counted.map(({ expiresMs }) => expiresMs), ...stored.filter(isKept).map(expiryOf)];
+    return { ...before, counted, expiresMs: wallMs(Math.min(nothing.expiresMs, ...times)) };
+  });
+}
+
+export const expireUnrepeated = (ledger: Ledger, job: JobName, nowMs: WallMs): void =>
+  dropUnrepeated(ledger, job, (run) => expiryOf(run) > nowMs, nowMs);
+
+export const forgetUnrepeated = (ledger: Ledger, job: JobName): void =>
+  dropUnrepeated(ledger, job, () => false, Number.POSITIVE_INFINITY);

@@ -1,0 +1,65 @@
+import type { JobName, WallMs } from '../../../common/units.ts';
+import { wallMs } from '../../../common/units.ts';
+import type { JobRecord, Progress } from '../../jobs/records.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import { runLimits } from '../limits.ts';
+import { timeKey } from '../plan-ledger.ts';
+import { eachPurposeOf, isSameWork } from '../purposes.ts';
+import type { WorkRef } from '../records.ts';
+import type { UnrepeatedRun } from './records.ts';
+
+/** The keys of the table `unrepeated` begin with the job, and sort by time within each of its two lists. */
+export const listOfWork = (job: JobName, { id }: Pick<WorkRef, 'id'>): string => `${job}\0${id === '' ? 'd' : 'r'}\0`;
+export const unrepeatedKey = (job: JobName, work: WorkRef): string =>
+  `${listOfWork(job, work)}${timeKey(work.forMs)}${work.id}`;
+
+export const expiryOf = ({ recordedMs }: Pick<UnrepeatedRun, 'recordedMs'>): WallMs =>
+  wallMs(recordedMs + runLimits.outcomeDays * 86_400_000);
+
+/** Returns a separate record for each due time of a record. */
+export function eachRunOf({ laterMs = [], ...first }: UnrepeatedRun): readonly UnrepeatedRun[] {
+  if (laterMs.length === 0) return [first];
+  return eachPurposeOf(first.purpose, laterMs).map((purpose) => ({
+    ...first,
+    purpose,
+    atMs: purpose.forMs,
+    ...(first.blockedBy && {
+      blockedBy: first.blockedBy.map(({ job, work }) => ({ job, work: { ...work, forMs: purpose.forMs } })),
+    }),
+  }));
+}
+
+type Reads = Pick<TableReader, 'get' | 'scan'>;
+
+/** Returns the stored record that contains this work. */
+export function findRecord(reads: Reads, job: JobRecord, work: WorkRef): UnrepeatedRun | undefined {
+  if (job.unrepeated === null || work.forMs > job.unrepeated.latestMs) return undefined;
+  let found = reads.get('unrepeated', unrepeatedKey(job.name, work));
+  const search = (_: string, one: UnrepeatedRun): boolean => {
+    if (one.purpose.id === work.id && one.laterMs?.includes(work.forMs)) found = one;
+    return found === undefined && one.purpose.forMs < work.forMs;
+  };
+  if (found === undefined && work.id === '') reads.scan('unrepeated', listOfWork(job.name, work), search);
+  return found;
+}
+
+/** Returns the run for this work, if it is listed as not repeated. */
+export function findUnrepeated(reads: Reads, job: JobRecord, work: WorkRef): UnrepeatedRun | undefined {
+  const found = findRecord(reads, job, work);
+  return found && eachRunOf(found).find(({ purpose }) => isSameWork(purpose, work));
+}
+
+/** Returns the runs of a job that weren't repeated, oldest first. */
+export function unrepeatedRuns(reads: Reads, job: JobName): readonly UnrepeatedRun[] {
+  const runs: UnrepeatedRun[] = [];
+  reads.scan('unrepeated', `${job}\0`, (_, one) => runs.push(...eachRunOf(one)) > 0);
+  return runs.sort((a, b) => a.atMs - b.atMs);
+}
+
+/** Whether runs for this time may be among those that are only counted. */
+export const mayBeCounted = ({ unrepeated }: Pick<Progress, 'unrepeated'>, forMs: WallMs): boolean =>
+  unrepeated !== null && unrepeated.counted.length > 0 && forMs <= unrepeated.countedUntilMs;
+
+/** Returns the number of a job's runs that weren't repeated, including those that are only counted. */
+export const countUnrepeated = ({ unrepeated }: Pick<Progress, 'unrepeated'>): number =>
+  unrepeated?.counted.reduce((sum, { runs }) => sum + runs, unrepeated.listed) ?? 0;
