@@ -493,8 +493,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       variable: (name) => (isJobName(name) ? this.#reader.get('variables', name)?.value : undefined),
       fillDates: (texts) => {
         if (this.#rules === null || !hasRunDates(texts)) return texts;
-        const { job, dueMs } = dateOfRun(this.#reader, given, this.#reader.job(given.job));
-        return fillRunDates(texts, this.#rules, job, dueMs);
+        return fillRunDates(texts, this.#rules, dateOfRun(this.#reader, given, this.#reader.job(given.job)));
       },
     });
     const named = withFirstName(start);

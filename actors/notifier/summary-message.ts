@@ -21,7 +21,7 @@ export interface OpenProblem {
 export interface SummaryFacts extends Period {
   readonly owner: string;
   readonly problems: readonly OpenProblem[];
-  readonly report: Pick<RunReport, 'jobs' | 'steps'> & { readonly groups: readonly JobGroup[] };
+  readonly report: Pick<RunReport, 'jobs' | 'steps' | 'unrepeated'> & { readonly groups: readonly JobGroup[] };
   /** The runs that are running now, longest first. */
   readonly running: readonly ExecutionRecord[];
   /** The runs that are due but have not started. */
@@ -60,14 +60,16 @@ function problemLine({ id, title, sinceMs, jobs, paused, acknowledgedBy }: OpenP
 /** Writes the message. What needs attention comes first, because chats only show the beginning. */
 export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
   const { fromMs, toMs, owner, problems: open, report, running, held, nowMs, times } = facts;
+  const { unrepeated } = report;
   const sum = (kind: keyof StepTotals): number => report.steps.reduce((total, step) => total + step[kind], 0);
   const countJobs = (status: JobGroup['status']): number => report.jobs.filter((job) => job.status === status).length;
   const [failed, missed, succeeded] = [countJobs('failed'), countJobs('missed'), sum('succeeded')];
-  const hasProblems = open.length + failed + missed + held.length > 0;
+  const hasProblems = open.length + failed + missed + held.length + unrepeated.total > 0;
   const problems = [
     ...(open.length === 0 ? [] : [counted(open.length, 'open problem')]),
     ...(failed === 0 ? [] : [`${counted(failed, 'job')} failed`]),
     ...(missed === 0 ? [] : [`${counted(missed, 'job')} did not run`]),
+    ...(unrepeated.total === 0 ? [] : [`${counted(unrepeated.total, 'run')} not repeated`]),
     ...(held.length === 0 ? [] : [`${counted(held.length, 'run')} late`]),
     ...(running.length === 0 ? [] : [`${counted(running.length, 'run')} still running`]),
   ];
@@ -99,6 +101,14 @@ export function writeSummary(facts: SummaryFacts): RunSummaryMessage {
     ),
     part('Failed', jobsWith('failed'), failed),
     part('Did not run', jobsWith('missed'), missed),
+    part(
+      'Not repeated',
+      unrepeated.named.map(({ job, runs, latestMs }) => ({
+        text: `- ${job} (${runs === 1 ? '' : `${counted(runs, 'run')}, last `}due at ${times.at(latestMs)})`,
+        page: pageOf(job, null),
+      })),
+      unrepeated.jobs,
+    ),
     part(
       'Late',
       held.map(({ job, dueAtMs, reason }) => ({

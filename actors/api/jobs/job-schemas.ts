@@ -53,6 +53,10 @@ const stateProperties = {
     description: 'Number of runs of the last seven days whose work was not done. Omitted if there are none.',
   }),
   skips_next: optional(skipsNext),
+  first_due: optional({
+    ...time,
+    description: 'The first due time, while `next` contains `starts_at`, as in Dkron. Only in responses to `GET`.',
+  }),
 };
 
 export const jobSchema = named(

@@ -1,5 +1,12 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
-import { executionId, type JobName, jobName } from '../../../src/common/units.ts';
+import {
+  compareInstants,
+  executionId,
+  type JobName,
+  jobName,
+  wallMs,
+  wallMsOfInstant,
+} from '../../../src/common/units.ts';
 import { InputError, utf8Of } from '../../../src/encoding/input-text.ts';
 import {
   count,
@@ -12,6 +19,7 @@ import {
   text,
   unchecked,
 } from '../../../src/encoding/json-schema.ts';
+import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { withProperties } from '../../../src/encoding/json-writer.ts';
 import { refuseParent } from '../../../src/state/jobs/apply-job.ts';
 import {
@@ -41,6 +49,7 @@ import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import type { Caller } from '../access/authentication.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
+import { warnOfInvalidPlans, warnOfOrphanedPlans } from '../runs/plan-warnings.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { codeOf, headerText } from '../server/errors.ts';
 import type { Header, HttpRequest } from '../server/http.ts';
@@ -118,8 +127,10 @@ const listJobs = route('GET /v1/jobs', {
       },
       status: {
         ...oneOf(['success', 'failed', 'partially_failed', 'untriggered']),
-        description: 'Only jobs whose last run had this status.',
+        description: 'Only jobs with this status.',
       },
+      not_repeated: { ...flag, description: '`true` lists only jobs with runs whose work was not done.' },
+      blocked: { ...flag, description: '`true` lists only jobs that their parents have blocked in the latest cycle.' },
       disabled: { ...flag, description: '`true` lists only disabled jobs, and `false` only enabled ones.' },
       owner: { ...text, description: 'Only jobs with exactly this owner.' },
     }),
@@ -164,6 +175,8 @@ const listJobs = route('GET /v1/jobs', {
       owner: owner === '' ? null : owner,
       status: status === '' ? null : status === 'untriggered' ? '' : status,
       disabled: disabled === '' ? null : disabled === 'true',
+      hasUnrepeated: String(query.not_repeated) === 'true',
+      isBlocked: String(query.blocked) === 'true',
       ...slice(query._start, query._end),
     };
     const texts = new JobTexts(services, query);
@@ -201,7 +214,15 @@ const listOwners = route('GET /v1/owners', {
       }),
 });
 
-type Listed = Pick<Services, 'state' | 'secrets' | 'jobJsonCache'>;
+/** Returns the first due time of a job whose `starts_at` is in the future. Null for other jobs. */
+function firstDueOf({ rules }: Pick<Services, 'rules'>, job: JobRecord): string | null {
+  const { startsAt, next, anchorMs, parentJob, schedule } = job;
+  if (startsAt === null || compareInstants(startsAt, next) !== 0 || parentJob !== '' || schedule === '') return null;
+  const due = rules.next({ ...job, startsAt: null }, anchorMs, wallMs(wallMsOfInstant(startsAt) - 1));
+  return due && formatInstant(due);
+}
+
+type Listed = Pick<Services, 'state' | 'rules' | 'secrets' | 'jobJsonCache'>;
 
 /** Writes jobs as JSON for one request. */
 class JobTexts {
@@ -242,9 +263,10 @@ class JobTexts {
     if (text === undefined) {
       const job = state.job(name);
       if (job === undefined) return undefined;
-      text = { json: jobJson(wantsSecrets ? job : secrets.hide(job)), id: state.get('jobIds', name) };
-      // A job of an earlier release gets its ID later, without another change.
-      if (!wantsSecrets && text.id !== undefined) store(text);
+      const [json, firstDue] = [jobJson(wantsSecrets ? job : secrets.hide(job)), firstDueOf(this.#services, job)];
+      text = { json: firstDue ? withProperties(json, { first_due: firstDue }) : json, id: state.get('jobIds', name) };
+      // Without a change of the job, a job of an earlier release gets its ID, and a calendar can move the first due time.
+      if (!wantsSecrets && text.id !== undefined && firstDue === null) store(text);
     }
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
     return this.#runs > 0
@@ -514,7 +536,11 @@ export function findWarnings(
     hasWebhook,
     hasMailServer,
   };
-  return [...unknownKeyWarnings(unknownKeys, job.executor), ...jobWarnings(job, context)];
+  return [
+    ...unknownKeyWarnings(unknownKeys, job.executor),
+    ...jobWarnings(job, context),
+    ...warnOfInvalidPlans(state, job),
+  ];
 }
 
 /** Runs a job after its creation (`runoncreate`). The client already has its response, so a failure is only logged. */
@@ -536,13 +562,14 @@ const deleteJob = route('DELETE /v1/jobs/:job', {
   handle({ path, query, caller, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
     const { name } = findJob(services, path.job);
     const stops = query.stop === true;
+    const planned = headersOf(warnOfOrphanedPlans(services.state, name));
     return ({ whenDone }) =>
       services.writes.deleteJob(
         name,
         stops,
         whenDone((job) => {
           const running = stops ? [] : stillRunning(services.state, name);
-          const headers = [...running, ...changeHeader(services, caller, name)];
+          const headers = [...running, ...planned, ...changeHeader(services, caller, name)];
           return () => call.json(200, shownJob(services, job), headers);
         }),
       );

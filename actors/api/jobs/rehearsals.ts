@@ -16,6 +16,7 @@ import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { LocalTimes, startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
+import { warnOfInvalidPlans } from '../runs/plan-warnings.ts';
 import { jsonOf } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -118,7 +119,11 @@ function* rehearseBoth(
     after: runsJson(after),
     known_durations: durationsMs.length,
     needs_confirmation: needsConfirmation(before, after),
-    effects: [...describeRehearsal({ before, after, job, poolSize }), ...transitionOf(services, stored, job, anchorMs)],
+    effects: [
+      ...describeRehearsal({ before, after, job, poolSize }),
+      ...transitionOf(services, stored, job, anchorMs),
+      ...warnOfInvalidPlans(state, job),
+    ],
   };
 }
 

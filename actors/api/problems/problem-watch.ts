@@ -13,6 +13,8 @@ export const limits = {
   problemSearchMs: 2_000,
   /** Maximum number of jobs in one log entry with findings. */
   findingsPerEntry: 500,
+  /** Maximum number of jobs whose expired runs one log entry deletes. Each can have more than a thousand. */
+  expiringJobsPerEntry: 50,
 } as const;
 
 /** After a search, the next one waits for this multiple of its duration, so that it uses at most 2 % of a processor. */
@@ -26,6 +28,7 @@ interface Findings {
   readonly reports: readonly ReportFinding[];
   readonly jobs: readonly JobFinding[];
   readonly expired: readonly string[];
+  readonly expiredRuns: readonly JobName[];
 }
 
 type Sources = ConditionSources & ProblemSources & { readonly writes: Pick<Writes, 'propose'> };
@@ -69,23 +72,29 @@ export class ProblemWatch {
             jobs.some(({ awaits, failures }) => awaits !== null && failures === 0),
         );
         const ids = expired.slice(0, limits.findingsPerEntry).map(({ problem }) => problem.id);
-        this.#propose({
-          nodes: changedNodes(stored, members),
-          reports: changedReports(stored, members),
-          jobs: changedJobs(stored, conditions),
-          expired: ids,
-        });
+        sources.jobIndex((index) =>
+          this.#propose({
+            nodes: changedNodes(stored, members),
+            reports: changedReports(stored, members),
+            jobs: changedJobs(stored, conditions),
+            expired: ids,
+            expiredRuns: index.withExpiredRuns(sources.nowMs()).slice(0, limits.expiringJobsPerEntry),
+          }),
+        );
       }),
     );
   }
 
-  #propose({ nodes, reports, jobs, expired }: Findings): void {
+  #propose({ nodes, reports, jobs, expired, expiredRuns }: Findings): void {
     const { writes, cluster, nowMs } = this.#sources;
     const end = (): void => {
       this.#isSearching = false;
       this.#endedMs = nowMs();
     };
-    if (nodes.length + reports.length + jobs.length + expired.length === 0 || !cluster.isLeader()) {
+    if (
+      nodes.length + reports.length + jobs.length + expired.length + expiredRuns.length === 0 ||
+      !cluster.isLeader()
+    ) {
       end();
       return;
     }
@@ -94,11 +103,12 @@ export class ProblemWatch {
       jobs: jobs.slice(0, limits.findingsPerEntry),
       reports,
       expired,
+      expiredRuns,
     };
     const rest = { nodes: nodes.slice(limits.findingsPerEntry), jobs: jobs.slice(limits.findingsPerEntry) };
     // If the command is refused, for example during an upgrade, the next search finds the same again.
     writes.propose({ type: 'recordFindings', nowMs: wallMs(Math.trunc(nowMs())), ...part }, ({ ok }) =>
-      ok ? this.#propose({ ...rest, reports: [], expired: [] }) : end(),
+      ok ? this.#propose({ ...rest, reports: [], expired: [], expiredRuns: [] }) : end(),
     );
   }
 }

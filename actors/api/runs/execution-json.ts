@@ -54,7 +54,7 @@ export function datesFrom({
     const job = state.job(name);
     const definition = job && definitionAt(job, changesOf(name), wallMsOf(execution.startedAtNs));
     const date = dateOfRun(state, execution, definition);
-    return { ...execution, input: { ...input, params: fillRunDates(input.params, rules, date.job, date.dueMs) } };
+    return { ...execution, input: { ...input, params: fillRunDates(input.params, rules, date) } };
   };
 }
 

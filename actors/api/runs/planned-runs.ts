@@ -1,4 +1,6 @@
-import { instantOfMs, type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
+import { runInSlices } from '../../../src/common/time-slices.ts';
+import { instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import {
   constant,
   listOf,
@@ -12,16 +14,18 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { isSamePlan } from '../../../src/state/runs/apply-planned-run.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/apply-planned-run.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import {
   findPlan,
   hasFailedToStart,
   hasJob,
   type PlannedRecord,
+  readPlan,
   recordOfPlan,
 } from '../../../src/state/runs/plan-ledger.ts';
-import { failedPlans, upcomingPlans } from '../../../src/state/runs/planned-runs.ts';
+import { failedPlans, upcomingRefs } from '../../../src/state/runs/planned-runs.ts';
 import { because } from '../../../src/state/runs/reasons.ts';
 import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
 import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/run-keys.ts';
@@ -29,17 +33,20 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
+import { page } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
+import type { QueryValues, Reply } from '../server/route.ts';
 import { propose, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
 import { givenParams, inputOf, readRunKey } from './run-input.ts';
 
 const limits = {
-  /** Maximum number of runs that are still planned in one response. */
+  /** Maximum number of runs that are still planned on one page. */
   listedPlans: 1_000,
 } as const;
 
 type Reads = Pick<Services, 'state' | 'rules'>;
+type Listing = Reads & Pick<Services, 'after'>;
 
 const plannedRun = objectOf({
   id: { ...text, description: 'The `Idempotency-Key` of the request or, if it had none, a random text.' },
@@ -61,6 +68,35 @@ const plannedRun = objectOf({
   },
 });
 
+const wish = objectOf({
+  at: {
+    ...text,
+    description:
+      "A time in RFC 3339, or in the job's time zone: `22:00` for the next 10 p.m., or `2026-12-24 22:00`. Also a duration, such as `90m`.",
+    example: '"22:00"',
+  },
+  params: optional(givenParams),
+});
+
+function futureTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at: string): WallMs {
+  const nowMs = services.nowMs();
+  const atMs =
+    readLocalTime(at, zoneOfJob(services.rules, job), nowMs, 'next') ??
+    reject(
+      'at',
+      'at must be a time such as "22:00" or "2026-12-24 22:00" in the time zone of the job, "2026-12-24T22:00:00Z", or a duration such as "90m"',
+    );
+  return atMs > nowMs ? atMs : reject('at', 'at must be in the future');
+}
+
+/** Whether a repeated request means the time of the stored run. That time may have passed by now. */
+function isSameTime({ rules }: Reads, job: JobRecord, { plan, scheduledAtMs }: PlannedRecord, at: string): boolean {
+  // Release 0.7 hasn't stored the text, and without it, a duration can't be compared.
+  if (plan.timeText === undefined ? goDurationMs(at) !== null : plan.timeText === at) return true;
+  const statedMs = readLocalTime(at, zoneOfJob(rules, job), wallMs(scheduledAtMs - 1_000), 'next');
+  return statedMs !== null && goDurationMs(at) === null && Math.abs(statedMs - scheduledAtMs) < 1_000;
+}
+
 const planRun = route('POST /v1/jobs/:job/planned-runs', {
   id: 'planRun',
   summary: 'Run a job once at a later time.',
@@ -73,15 +109,7 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
       schema: text,
     },
   ],
-  body: objectOf({
-    at: {
-      ...text,
-      description:
-        "A time in RFC 3339, or in the job's time zone: `22:00` for the next 10 p.m., or `2026-12-24 22:00`. Also a duration, such as `90m`.",
-      example: '"22:00"',
-    },
-    params: optional(givenParams),
-  }),
+  body: wish,
   invalid: 'run_invalid',
   answers: { 201: ['The planned run.', plannedRun] },
   errors: ['job_not_found', 'job_disabled', 'limit_reached', 'servers_too_old', ...writeCodes],
@@ -93,37 +121,54 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
     const input = inputOf(params) ?? null;
     // The time of a repeated request may have passed, and its job may be disabled by now.
     const known = key === '' ? undefined : findPlan(services.state, job.name, key);
-    // Only an absolute time means the same in each request.
-    const statedMs = /^\d{4}-.*(?:Z|[+-]\d\d:\d\d)$/i.test(at) ? Date.parse(at) : Number.NaN;
-    if (known !== undefined && Math.abs(statedMs - known.scheduledAtMs) >= 1_000)
-      refuse(
-        'run_invalid',
-        'this Idempotency-Key belongs to a run at another time: to move a run, cancel it, and use a new key',
-      );
+    if (known !== undefined && !isSameTime(services, job, known, at)) refuse('run_invalid', otherTimeMessage);
     if (known !== undefined)
       return isSamePlan(known, input) ? plannedRunJson(services, known) : refuse('run_invalid', reusedKeyMessage);
-    const nowMs = services.nowMs();
-    const atMs =
-      readLocalTime(at, zoneOfJob(services.rules, job), nowMs, 'next') ??
-      reject(
-        'at',
-        'at must be a time such as "22:00" or "2026-12-24 22:00" in the time zone of the job, "2026-12-24T22:00:00Z", or a duration such as "90m"',
-      );
-    if (atMs <= nowMs) reject('at', 'at must be in the future');
+    const atMs = futureTime(services, job, at);
     const id = key || services.uuid().replaceAll('-', '').slice(-16);
     const run: PlannedRun = { id, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
-    return propose(services.writes, { type: 'planRun', run, ...(key === '' ? {} : { hasKey: true }) }, () =>
-      plannedRunJson(services, findPlan(services.state, job.name, id) ?? recordOfPlan(run, '')),
+    return propose(
+      services.writes,
+      { type: 'planRun', run, ...(key === '' ? {} : { hasKey: true, timeText: at }) },
+      () => plannedRunJson(services, findPlan(services.state, job.name, id) ?? recordOfPlan(run, '')),
+    );
+  },
+});
+
+const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
+  id: 'setPlannedRun',
+  summary: "Move a run that hasn't started, or plan it again after it was cancelled or missed. It keeps its id.",
+  access: 'runner of the job',
+  body: wish,
+  invalid: 'run_invalid',
+  answers: { 200: ['The planned run. Without `params`, it keeps its parameters.', plannedRun] },
+  errors: [
+    'job_not_found',
+    'job_disabled',
+    'planned_run_not_found',
+    'planned_run_started',
+    'servers_too_old',
+    ...writeCodes,
+  ],
+  handle({ path, body: { at, params }, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
+    const job = findJob(services, path.job);
+    const known = planIn(services, path);
+    const input = params === undefined ? (known.input ?? null) : (inputOf(params) ?? null);
+    const atMs = futureTime(services, job, at);
+    const run: PlannedRun = { id: known.plan.id, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
+    return propose(services.writes, { type: 'setPlannedRun', run, timeText: at }, () =>
+      plannedRunJson(services, planIn(services, path)),
     );
   },
 });
 
 const listQuery = {
+  ...page,
   from: { ...text, description: 'Only runs that are still planned, for this time in RFC 3339 or later.' },
 };
 const listAnswers = {
   200: [
-    `The latest runs that could not start, and the next ${limits.listedPlans} runs, sorted by time.`,
+    `The latest runs that could not start, and the next runs, sorted by time. A page has at most ${limits.listedPlans} of these.`,
     listOf(plannedRun),
   ],
 } as const;
@@ -135,9 +180,9 @@ const listPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-runs', {
   query: listQuery,
   answers: listAnswers,
   errors: ['job_not_found', 'query_invalid'],
-  handle({ path, query }, services: Reads) {
+  handle({ path, query }, services: Listing) {
     const { name } = findJob(services, path.job);
-    return listRuns(services, name, query.from, ({ job }) => job === name);
+    return listRuns(services, name, query, ({ job }) => job === name);
   },
 });
 
@@ -148,28 +193,50 @@ const listPlannedRuns = route('GET /v1/planned-runs', {
   query: listQuery,
   answers: listAnswers,
   errors: ['query_invalid'],
-  handle: ({ caller, query }, services: Reads) =>
-    listRuns(services, null, query.from, ({ job }) => isListed(caller, job)),
+  handle: ({ caller, query }, services: Listing) => listRuns(services, null, query, ({ job }) => isListed(caller, job)),
 });
 
+/** Counting this many runs takes a few milliseconds. */
+const RUNS_PER_SLICE = 2_000;
+
 function listRuns(
-  services: Reads,
+  services: Listing,
   job: JobName | null,
-  from: string | undefined,
+  { from, _start: start = 0, _end: end = Number.POSITIVE_INFINITY }: QueryValues<typeof listQuery>,
   isWanted: (run: PlannedRecord) => boolean,
-) {
-  const { state } = services;
+): Reply<readonly ValueOf<typeof plannedRun>[]> {
+  const { state, after } = services;
   const fromMs = from === undefined ? 0 : Date.parse(from);
   if (!(fromMs >= 0)) reject('from', '`from` must be a time such as 2026-12-24T22:00:00Z');
   const failed = from === undefined ? failedPlans(state).filter(isWanted) : [];
-  return [...failed, ...upcomingPlans(state, { job, fromMs, limit: limits.listedPlans, isWanted })].map((run) =>
-    plannedRunJson(services, run),
-  );
+  function* read() {
+    const runs = failed.slice(start, end);
+    const lastEnd = Math.min(end, Math.max(start, failed.length) + limits.listedPlans);
+    const wantedJobs = new Map<string, boolean>();
+    let [total, seen] = [failed.length, 0];
+    for (const ref of upcomingRefs(state, job, fromMs)) {
+      const isOnPage = total >= start && total < lastEnd;
+      const run = isOnPage || !wantedJobs.has(ref.jobId) ? readPlan(state, ref) : undefined;
+      if (run !== undefined) wantedJobs.set(ref.jobId, isWanted(run));
+      if (wantedJobs.get(ref.jobId) === true) total += 1;
+      if (run !== undefined && isOnPage && isWanted(run)) runs.push(run);
+      seen += 1;
+      if (seen % RUNS_PER_SLICE === 0) yield;
+    }
+    return { shown: runs.map((run) => plannedRunJson(services, run)), total };
+  }
+  return ({ answer }) => runInSlices(read(), after, ({ shown, total }) => answer(shown, { total }));
 }
 
+/** Also finds the runs of a deleted job, so that their callers learn why they don't start. */
 function planIn({ state }: Reads, path: { readonly job: string; readonly run: string }): PlannedRecord {
-  const isPossible = isJobName(path.job) && isRunKey(path.run);
-  return (isPossible ? findPlan(state, jobName(path.job), path.run) : undefined) ?? refuse('planned_run_not_found');
+  if (!isJobName(path.job) || !isRunKey(path.run)) refuse('planned_run_not_found');
+  const job = jobName(path.job);
+  const ofDeleted = (): PlannedRecord | undefined => {
+    const jobId = state.deletedJob(job)?.id;
+    return jobId ? readPlan(state, { jobId, id: path.run }) : undefined;
+  };
+  return findPlan(state, job, path.run) ?? ofDeleted() ?? refuse('planned_run_not_found');
 }
 
 const getPlannedRun = route('GET /v1/jobs/:job/planned-runs/:run', {
@@ -222,4 +289,11 @@ function plannedRunJson({ state, rules }: Reads, run: PlannedRecord): ValueOf<ty
   };
 }
 
-export const plannedRunRoutes = [planRun, listPlannedRunsOfJob, listPlannedRuns, getPlannedRun, cancelPlannedRun];
+export const plannedRunRoutes = [
+  planRun,
+  setPlannedRun,
+  listPlannedRunsOfJob,
+  listPlannedRuns,
+  getPlannedRun,
+  cancelPlannedRun,
+];

@@ -295,6 +295,24 @@ export function planDue(
 }
 
 /**
+ * The same for a job that is due some time after its last run. It stays due until it runs, however long an outage was.
+ * Otherwise, it would wait for another whole interval.
+ */
+export function planDueAfterEnd(
+  of: AnchoredSchedule,
+  bounds: DueBounds,
+  catchup: CatchupPolicy | null,
+  nowMs: WallMs,
+): DuePlan {
+  if (catchup?.policy === 'skip') return planDue(of, bounds, catchup, nowMs);
+  const [firstMs] = firstDueTimes(of, afterOf(bounds), wallMs(Math.min(nowMs, untilOf(bounds))), 1);
+  // Further due times only exist in case the first one starts no run, for example because of a pause.
+  const isFirst = firstMs !== undefined && bounds.floorMs <= of.anchorMs && firstMs > (bounds.unknownUntilMs ?? 0);
+  if (isFirst && bounds.isSkipped?.(firstMs) !== true) return { missed: null, launches: [firstMs] };
+  return planDue(of, bounds, { policy: 'once', window: `${nowMs}ms`, cap: 1 }, nowMs);
+}
+
+/**
  * Returns the last due time in the range (afterMs, untilMs] that isn't skipped because of a pause. Otherwise, a job that
  * only catches up its latest run would not run at all if that run is skipped. Returns `untilMs` if there is none.
  */

@@ -1,5 +1,6 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { instantOfMs, type JobName, type MonoMs, monoMs, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { intervalAfterEndSeconds } from '../../../src/schedule/after-end.ts';
 import { nextInstant, type Schedule, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import type { JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
@@ -10,7 +11,7 @@ import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
-import { type AnchoredSchedule, type DueBounds, firstDueMs, planDue } from './due-times.ts';
+import { type AnchoredSchedule, type DueBounds, firstDueMs, planDue, planDueAfterEnd } from './due-times.ts';
 import { schedulerLimits } from './limits.ts';
 import { TimingWheel } from './timing-wheel.ts';
 
@@ -377,7 +378,8 @@ export class Planner {
       pauseLimitsMs: this.#pauseLimitsMs,
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     };
-    const { missed, launches } = planDue({ schedule, anchorMs }, bounds, catchup, nowMs);
+    const plan = intervalAfterEndSeconds(job.schedule) === null ? planDue : planDueAfterEnd;
+    const { missed, launches } = plan({ schedule, anchorMs }, bounds, catchup, nowMs);
     const upToMs = missed?.toMs ?? launches.at(-1);
     if (missed !== null) {
       const reason = reasonText(missed.fromMs <= this.#unknownUntilMs ? because('rolled_back') : missedReason(catchup));

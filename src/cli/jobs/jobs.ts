@@ -21,14 +21,15 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { addBackfillCommand } from '../reruns/backfill.ts';
 import { addRerunCommand } from '../reruns/rerun.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
-import { addPlannedCommand, addSkipCommand } from '../runs/planned-runs.ts';
+import { addPlannedCommand, addSkipCommand, plannedRunWarnings } from '../runs/planned-runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
+import { healthText } from '../runs/unrepeated.ts';
 import { addMoveCommand } from '../schedules/move.ts';
 import { addNextCommand, afterText, isPaused, markedNext, pausedText } from '../schedules/next.ts';
 import { lineDifferences } from '../show/line-differences.ts';
 import { type Cell, type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import { statusWord } from '../show/words.ts';
+import { quantity } from '../show/words.ts';
 import { addApplyCommand, addCheckCommand, addDiffCommand } from './apply/command.ts';
 import { jobYaml } from './apply/job-yaml.ts';
 import { addBulkCommands, undoBulkChange } from './bulk-changes.ts';
@@ -44,10 +45,10 @@ import { addSchemaCommand } from './schema.ts';
  * has computed.
  */
 export function jobDocument(job: AnyJob, time: TimeFormat): string {
-  const status = textOf(job, 'status');
   const children = listOf(job, 'dependent_jobs');
   const facts = [
-    ['status', status === '' ? 'not run yet' : statusWord(status)],
+    ['status', healthText(job) || 'not run yet'],
+    ['not repeated', job.not_repeated === undefined ? '' : quantity(numberOf(job, 'not_repeated'), 'run')],
     ['runs', `${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`],
     ['last success', time(textOf(job, 'last_success'))],
     ['last error', time(textOf(job, 'last_error'))],
@@ -66,6 +67,7 @@ interface ListOptions extends ApiOptions {
   readonly tag?: ReadonlyMap<string, string>;
   readonly selector?: ReadonlyMap<string, string>;
   readonly status?: string;
+  readonly notRepeated?: true;
   readonly sort: string;
   readonly desc?: true;
   readonly secrets?: true;
@@ -137,6 +139,7 @@ function addListCommand(jobs: Command, host: CliHost): void {
     .option('--tag <key=value>', 'Only jobs with this tag; can be repeated', addTag)
     .option(...selectorTexts, addSelector)
     .addOption(new Option('--status <status>', 'Only jobs with this status').choices(statuses))
+    .option('--not-repeated', 'Only jobs with runs whose work was not done')
     .addOption(new Option('--sort <field>', 'Sort by this field').choices(jobSortFields).default('name'))
     .option('--desc', 'Sort in descending order')
     .option(...secretsTexts);
@@ -149,6 +152,7 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
   if (options.secrets) query.set('secrets', 'shown');
   if (options.search !== undefined) query.set('q', options.search);
   if (options.status !== undefined) query.set('status', options.status === 'succeeded' ? 'success' : options.status);
+  if (options.notRepeated) query.set('not_repeated', 'true');
   if (options.owner !== undefined) query.set('owner', options.owner);
   for (const [key, value] of options.tag ?? []) query.set(`tags[${key}]`, value);
   if (options.host !== undefined) query.set(`tags[${nodeTag}]`, options.host);
@@ -192,7 +196,7 @@ function jobRow(job: AnyJob, nowMs: number, time: TimeFormat, pauseEnds: PauseEn
     pauseCell(job, time(pauseEnds(job))) ??
       (job.disabled === true ? '' : waitText(job, nowMs) || markedNext(job, time)),
     time(lastEnd(job)),
-    job.disabled === true ? { text: 'disabled', style: 'dim' } : statusCell(textOf(job, 'status')),
+    job.disabled === true ? { text: 'disabled', style: 'dim' } : statusCell(job),
     String(numberOf(job, 'success_count')),
     String(numberOf(job, 'error_count')),
   ];
@@ -217,16 +221,14 @@ function lastEnd(job: AnyJob): string {
   return ends.sort().at(-1) ?? '';
 }
 
-function statusCell(status: string): Cell {
-  switch (status) {
-    case 'success':
-      return { text: statusWord(status), style: 'green' };
-    case 'failed':
-    case 'partially_failed':
-      return { text: status, style: 'red' };
-    default:
-      return status;
-  }
+/** A job is only green if it works, and if all of its work was done. */
+function statusCell(job: AnyJob): Cell {
+  const missing = numberOf(job, 'not_repeated');
+  const parts = [healthText(job), missing === 0 ? '' : `${missing} not repeated`];
+  const text = parts.filter((part) => part !== '').join(', ');
+  if (text === '') return '';
+  if (textOf(job, 'status').endsWith('failed')) return { text, style: 'red' };
+  return { text, style: missing > 0 || job.blocked_by !== undefined ? 'yellow' : 'green' };
 }
 
 async function getJob(name: string, { api, json, secrets }: GetOptions, host: CliHost): Promise<void> {
@@ -248,6 +250,7 @@ interface DeleteOptions extends ApiOptions {
 
 async function deleteJobs(names: readonly string[], { api, json, stop }: DeleteOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
+    const warnings = await plannedRunWarnings(client, names);
     await forEachJob(names, {
       waitsAt: 'has_dependents',
       send: (name) =>
@@ -258,6 +261,7 @@ async function deleteJobs(names: readonly string[], { api, json, stop }: DeleteO
         }),
       done: async (name, { text }) => {
         host.output.out(json ? `${text}\n` : `Deleted ${visible(name)}\n`);
+        host.output.error(warnings.get(name) ?? '');
         if (stop !== true) host.output.error(await stillRunning(client, name));
       },
     });

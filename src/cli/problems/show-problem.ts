@@ -3,6 +3,7 @@ import type { Answer } from '../client/answer-types.ts';
 import { objectIn } from '../client/api-client.ts';
 import { type ApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
+import { unrepeatedText } from '../runs/unrepeated.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { acknowledgementText } from './incident.ts';
@@ -54,6 +55,7 @@ function accountText(problem: Account, host: CliHost): string {
     paragraph(
       [...new Set(blocked.flatMap(({ run }) => run ?? []))].map((run) => `To see the chain: carillon chain ${run}`),
     ),
+    unrepeatedText(problem.not_repeated ?? { total: 0, runs: [] }, `--problem ${id}`, time, host).trimStart(),
     table(
       ['TIME', 'BY', 'JOB', 'WHAT HAPPENED'],
       actions.map(({ at, by, job = '', text }) => [time(at), by, job, text]),

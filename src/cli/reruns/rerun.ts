@@ -19,8 +19,12 @@ import { type Column, Progress, painter, renderTable, shownTime } from '../show/
 interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly from?: string;
   readonly to?: string;
-  readonly state: string;
+  readonly state?: string;
+  readonly job?: readonly string[];
   readonly skipRecovered?: true;
+  readonly notRepeated?: true;
+  readonly problem?: string;
+  readonly latest?: true;
   /** Value of `--run [plan]`: the ID of a plan, or true if the option has no value. */
   readonly run?: string | true;
   readonly atOnce: string;
@@ -32,7 +36,7 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
   const rerun = jobs
     .command('rerun [id]')
     .description(
-      'List the failed, lost and missed runs of a period, and repeat them. Without --from, lists existing reruns and backfills',
+      'List the failed, lost and missed runs of a period, and repeat them. Without --from, --not-repeated or --problem, lists existing reruns and backfills',
     )
     .summary('Repeat the failed, lost and missed runs of a period')
     .usage('[id] [options]')
@@ -41,7 +45,14 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
       'Earliest scheduled time of the runs: a time such as 2026-12-24T01:00:00Z, or only 01:00 for the latest 01:00 in the time zone of the cluster',
     )
     .option('--to <time>', 'Latest scheduled time of the runs (default: now)')
-    .option('--state <states>', 'Results of the runs to repeat: failed, lost, missed, skipped', 'failed,lost,missed')
+    .option('--not-repeated', 'Instead of a period: all runs of the last seven days whose work was not done')
+    .option('--problem <id>', 'Instead of a period: the runs of this problem whose work was not done')
+    .option('--latest', 'With --not-repeated or --problem: only the latest run of each job')
+    .option('--job <name>', 'Only this job; can be repeated', (name, names: readonly string[] = []) => [...names, name])
+    .option(
+      '--state <states>',
+      'Results of the runs to repeat: failed, lost, missed, skipped (default: failed,lost,missed)',
+    )
     .option(
       '--skip-recovered',
       'Skip runs whose job has succeeded since then, even if that run had a different scheduled time',
@@ -61,7 +72,8 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
 async function runRerun(id: string | undefined, options: RerunOptions, host: CliHost): Promise<void> {
   await withApi(options.api, host, async (client) => {
     if (options.stop) await stopRerun(client, id, options, host);
-    else if (options.from !== undefined) await planOrRun(client, options, host);
+    else if ((options.from ?? options.notRepeated ?? options.problem ?? options.latest) !== undefined)
+      await planOrRun(client, options, host);
     else if (id === undefined) await listReruns(client, options, host);
     else if (options.wait) await awaitRerun(client, id, options.json, host);
     else await showRerun(client, id, options, host);
@@ -102,9 +114,12 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   const wish = {
     from,
     to,
-    states: state.split(','),
-    selector: selectorOf(options),
-    skip_recovered: skipRecovered === true,
+    states: state?.split(','),
+    selector: { ...selectorOf(options), names: options.job },
+    skip_recovered: skipRecovered,
+    not_repeated: options.notRepeated,
+    problem: options.problem,
+    latest: options.latest,
     at_once: Number(atOnce),
   };
   const answer = await client.ask({ method: 'POST', path: 'v1/reruns/plan', about, body: JSON.stringify(wish) });
@@ -123,7 +138,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   } else {
     // The request contains the exact times from the plan. A relative time such as `01:00` could meanwhile refer to
     // another day.
-    const times = { from: textOf(plan, 'from'), to: textOf(plan, 'to') };
+    const times = from === undefined ? {} : { from: textOf(plan, 'from'), to: textOf(plan, 'to') };
     const body = JSON.stringify({ ...wish, ...times, plan: id });
     const started = await client.ask({ method: 'POST', path: 'v1/reruns', about, body });
     const number = numberOf(objectIn(started), 'id');
@@ -185,7 +200,7 @@ async function listReruns(client: ApiClient, { json }: RerunOptions, host: CliHo
   const reruns = objectsIn(answer);
   if (json) host.output.out(`${answer.text}\n`);
   else if (reruns.length > 0) host.output.out(renderTable(rerunColumns, reruns.map(rerunRow), painter(host)));
-  else host.output.error('There are no reruns. To plan one, use --from\n');
+  else host.output.error('There are no reruns. To plan one, use --not-repeated or --from\n');
 }
 
 const pollMs = 1_000;

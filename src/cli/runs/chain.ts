@@ -14,6 +14,7 @@ import {
   shownDuration,
   shownTime,
 } from '../show/table.ts';
+import { unrepeatedText } from './unrepeated.ts';
 
 export function addChainCommand(program: Command, host: CliHost): void {
   const chain = program
@@ -38,6 +39,11 @@ async function showChain(run: string, { api, json }: ApiOptions, host: CliHost):
     const axis = { fromMs: Date.parse(textOf(chain, 'from')), toMs: Date.parse(textOf(chain, 'to')) };
     const rows = runs.map((one) => rowOf(one, runs, axis));
     host.output.out(`${visible(textOf(chain, 'answer'))}\n\n${renderTable(columns, rows, painter(host))}`);
+    const missing = objectsOf(chain, 'not_repeated');
+    const jobs = missing.map(({ job }) => `--job ${job}`).join(' ');
+    const times = missing.map(({ scheduled_at: at }) => at).sort();
+    const selection = `--from ${times[0]} --to ${times.at(-1)} ${jobs}`;
+    host.output.out(unrepeatedText({ total: missing.length, runs: missing }, selection, shownTime, host));
     if (chain.complete === false) host.output.error(`The chain has more runs. Only ${runs.length} are shown\n`);
   });
 }

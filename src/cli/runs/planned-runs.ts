@@ -8,6 +8,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
+import { quantity } from '../show/words.ts';
 import { jobPath } from './execution-requests.ts';
 import { shownParams } from './params.ts';
 
@@ -29,6 +30,29 @@ export async function planRun(
       : `${visible(name)} will run at ${shownTime(textOf(planned, 'at'))}, with the definition that it has at that time.\n` +
           `To cancel the run: carillon jobs planned ${visible(name)} --cancel ${visible(textOf(planned, 'id'))}\n`,
   );
+}
+
+/** Returns a warning for each of these jobs that has planned runs, which its deletion prevents. */
+export async function plannedRunWarnings(
+  client: ApiClient,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, string>> {
+  const count = async (path: 'v1/planned-runs' | ReturnType<typeof jobPath<'/planned-runs'>>): Promise<number> => {
+    const query = new URLSearchParams({ from: new Date(0).toISOString(), _end: '0' });
+    const answer = await client.send({ method: 'GET', path: `${path}?${query}`, about: 'planned runs' });
+    return answer.status === 200 ? answer.total : 0;
+  };
+  const warnings = new Map<string, string>();
+  for (const name of names.length > 0 && (await count('v1/planned-runs')) > 0 ? names : []) {
+    const runs = await count(jobPath(name, '/planned-runs'));
+    const undo = `To restore the job with them: carillon jobs undo ${visible(name)}`;
+    if (runs > 0)
+      warnings.set(
+        name,
+        `Warning: without ${visible(name)}, its ${quantity(runs, 'planned run')} won't start. ${undo}\n`,
+      );
+  }
+  return warnings;
 }
 
 interface PlannedOptions extends ApiOptions {
@@ -54,10 +78,19 @@ async function listOrCancel(name: string | undefined, options: PlannedOptions, h
   const path = name === undefined ? 'v1/planned-runs' : jobPath(name, '/planned-runs');
   await withApi(api, host, async (client) => {
     if (cancel === undefined) {
-      const answer = await client.ask({ method: 'GET', path, about: 'planned runs' });
+      const runs: Listed<'GET /v1/planned-runs'>[] = [];
+      for (let isComplete = false; !isComplete; ) {
+        const answer = await client.ask({
+          method: 'GET',
+          path: `${path}?_start=${runs.length}`,
+          about: 'planned runs',
+        });
+        const page = objectsIn(answer);
+        isComplete = runs.push(...page) >= answer.total || page.length === 0;
+      }
       const time = await timeFormatFor(client, name);
-      const rows = objectsIn(answer).map((run) => rowOf(run, time));
-      host.output.out(json ? `${answer.text}\n` : renderTable(columns, rows, painter(host)));
+      const rows = runs.map((run) => rowOf(run, time));
+      host.output.out(json ? `${JSON.stringify(runs)}\n` : renderTable(columns, rows, painter(host)));
       return;
     }
     const about = `planned run ${visible(cancel)}`;

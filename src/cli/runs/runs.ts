@@ -10,6 +10,7 @@ import type { CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { nestedText } from './execution-requests.ts';
+import { readUnrepeatedText } from './unrepeated.ts';
 
 interface RunsOptions extends ApiOptions {
   readonly since: string;
@@ -84,6 +85,7 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
     const time = await timeFormatFor(client, job);
     const rows = runs.map((run) => rowOf(run, time));
     if (rows.length > 0) host.output.out(`\n${renderTable(columns, rows, painter(host))}`);
+    host.output.out(await readUnrepeatedText(client, { job, owner }, time, host));
     if (total > runs.length) host.output.error(`${total - runs.length} more; use --count to show them\n`);
   });
 }

@@ -1,17 +1,18 @@
 import type { Command } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { objectIn } from '../client/api-client.ts';
+import { objectIn, withApi } from '../client/api-client.ts';
+import { timeFormatFor } from '../client/time-zones.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { nextText } from '../schedules/next.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { timesIn } from '../show/time-zone.ts';
-import { statusWord } from '../show/words.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { showTop } from './top.ts';
+import { healthText, readUnrepeatedText } from './unrepeated.ts';
 
 export function addStatusCommand(program: Command, host: CliHost): void {
   const status = program
@@ -19,7 +20,15 @@ export function addStatusCommand(program: Command, host: CliHost): void {
     .description("Show how a job is doing. Without a job, show the cluster's running, waiting and failed jobs")
     .usage('[job] [options]');
   addApiOptions(status).action((job: string | undefined, options: ApiOptions) =>
-    job === undefined ? showTop({ ...options, once: true }, host) : showJob(job, options, host),
+    job === undefined ? showCluster(options, host) : showJob(job, options, host),
+  );
+}
+
+async function showCluster(options: ApiOptions, host: CliHost): Promise<void> {
+  await showTop({ ...options, once: true }, host);
+  if (options.json) return;
+  await withApi(options.api, host, async (client) =>
+    host.output.out(await readUnrepeatedText(client, {}, await timeFormatFor(client), host)),
   );
 }
 
@@ -34,8 +43,8 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const timezone = textOf(latest, 'timezone');
     const time = timesIn(timezone);
     const isActive = executions.some(isRunning);
-    const state =
-      textOf(latest, 'outcome') === 'waiting' ? 'waiting' : statusWord(textOf(job, 'status')) || 'not run yet';
+    const isWaiting = textOf(latest, 'outcome') === 'waiting' && job.blocked_by === undefined;
+    const state = isWaiting ? 'waiting' : healthText(job) || 'not run yet';
     const lines = [
       `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,
       `Latest run: ${textOf(latest, 'answer')}`,
@@ -44,6 +53,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
     host.output.out(await incidentText(client, job, timezone, host));
+    host.output.out(await readUnrepeatedText(client, { job: name }, time, host));
     if (executions.length === 0) return;
     const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs(), time));
     host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);

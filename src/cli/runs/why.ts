@@ -7,7 +7,9 @@ import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
+import { timesIn } from '../show/time-zone.ts';
 import { jobPath } from './execution-requests.ts';
+import { readUnrepeatedText } from './unrepeated.ts';
 
 const columns: readonly Column[] = ['WHEN', 'WHAT', 'DETAILS'];
 
@@ -34,6 +36,8 @@ async function explain(job: string, time: string | undefined, options: ApiOption
     const sentences = [textOf(explanation, 'answer'), textOf(explanation, 'detail')].filter((text) => text !== '');
     host.output.out(`${asked}\n${sentences.map((text) => `${visible(text)}.`).join('\n')}\n\n`);
     host.output.out(renderTable(columns, objectsOf(explanation, 'facts').map(factRow), painter(host)));
+    if (time === undefined || explanation.not_repeated !== undefined)
+      host.output.out(await readUnrepeatedText(client, { job }, timesIn(textOf(explanation, 'timezone')), host));
     if (time !== undefined) return;
     const current = await client.send({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
     if (current.status === 200)

@@ -19,6 +19,8 @@ interface NextOptions extends ApiOptions {
 /** The maximum number of due times that the server returns in a preview. */
 const maxTimes = jobLimits.previewedDueTimes;
 
+const nextDue = (job: AnyJob): string => textOf(job, 'first_due') || textOf(job, 'next');
+
 const skippedMark = ' (skipped)';
 
 /** Like `shownNext`, but marks a run that a user has skipped. */
@@ -61,7 +63,7 @@ export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat)
   const name = textOf(job, 'name');
   const idle = reasonWithoutTimes(job, time);
   if (idle !== null) return `${name} ${idle}`;
-  const query = new URLSearchParams({ at: textOf(job, 'next') });
+  const query = new URLSearchParams({ at: nextDue(job) });
   const answer = await client.ask({
     method: 'GET',
     path: jobPath(name, `/why?${query}`),
@@ -139,7 +141,7 @@ export function pausedText(job: AnyJob): string {
  */
 export function shownNext(job: AnyJob): string {
   if (isPaused(job)) return '';
-  const next = textOf(job, 'next');
+  const next = nextDue(job);
   return parentsIn(job).length === 0 && isBefore(next, textOf(job, 'expires_at')) ? shownTime(next) : '';
 }
 

@@ -277,6 +277,8 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
     metadataPairs,
     timing,
     isPaused: isPausedByFailures({ pauseAfterFailures, failuresInRow }),
+    isBlocked: progress.blocked !== null,
+    unrepeatedUntilMs: progress.unrepeated?.expiresMs ?? 0,
     command,
     successCount,
     errorCount,

@@ -26,6 +26,9 @@ export interface ListedJob extends Pick<JobRecord, ListedField> {
   readonly timing: string;
   /** The result of `isPausedByFailures`. */
   readonly isPaused: boolean;
+  readonly isBlocked: boolean;
+  /** When the first of its unrepeated runs may expire. 0 if it has none. */
+  readonly unrepeatedUntilMs: number;
 }
 
 type DayRules = Pick<JobRecord, 'clockChange' | 'calendars'>;

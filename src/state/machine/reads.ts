@@ -134,6 +134,9 @@ export interface JobQuery {
   /** The stored status, which must match exactly; '' for jobs that never finished. Null for no filter. */
   readonly status: string | null;
   readonly disabled: boolean | null;
+  /** If set, only jobs with runs that weren't repeated, and only blocked jobs. */
+  readonly hasUnrepeated?: boolean;
+  readonly isBlocked?: boolean;
   /**
    * Position of the first job on the page, starting at 0. If the range is empty or reversed, no jobs are returned, but
    * the total is correct.

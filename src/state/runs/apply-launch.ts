@@ -108,7 +108,11 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     if (stored.skipsNext) putAndNotify(ledger, ledger.job(name) ?? job, 'updated', out);
     return;
   }
-  const purpose = forDueTime(scheduledAtMs, nextDueMsOf(job, item));
+  const isAfterEnd = stored.highWaterMs > 0 && intervalAfterEndSeconds(job.schedule) !== null;
+  const purpose = {
+    ...forDueTime(scheduledAtMs, nextDueMsOf(job, item)),
+    ...(isAfterEnd && { previousMs: stored.highWaterMs }),
+  };
   if (skipIfPaused(ledger, job, { ...due, purpose }, out, wallMsOf(nowNs))) return;
   const skip = (reason: Reason): void => {
     recordSkippedRun(ledger, name, scheduledAtMs, reason, out);

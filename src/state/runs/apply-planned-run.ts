@@ -15,6 +15,7 @@ import type { Begun, PlannedRun, PlannedRunRef, Run, RunInput } from './records.
 import { checkRequestedRun, startRequestedRun } from './requested-runs.ts';
 import { reusedKeyMessage } from './run-keys.ts';
 import { isTrialRun } from './runs.ts';
+import { takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
 
 const limits = {
   /** How long release 0.7 puts off a planned run if its job has as many unfinished runs as may wait. */
@@ -30,15 +31,47 @@ const EXPIRED_PER_PLAN = 4;
  * Plans a run for a later time. The job and the parameters are checked now, and again when the run is due. If the job
  * already has a run with this key, the request is a repetition, and has no effect.
  */
-export function applyPlanRun(ledger: Ledger, { run: given }: { readonly run: PlannedRun }): CommandResult {
-  const { plans } = ledger.runs;
+export function applyPlanRun(ledger: Ledger, { run: given, timeText }: PlanRequest): CommandResult {
   const checked = checkRequestedRun(ledger, given.job, given.input ?? undefined);
   if (!checked.ok) return checked.refusal;
-  const known = findPlan(plans.reads, given.job, given.id);
-  if (known !== undefined) return isSamePlan(known, given.input) ? DONE : refused('run_invalid', reusedKeyMessage);
-  plans.add(recordOfPlan(given, ledger.overlay.table('jobIds').get(given.job) ?? ''));
+  const known = findPlan(ledger.runs.plans.reads, given.job, given.id);
+  if (known === undefined) return addPlan(ledger, { run: given, timeText });
+  if (!isSamePlan(known, given.input)) return refused('run_invalid', reusedKeyMessage);
+  const isOtherText = known.plan.timeText !== undefined && timeText !== undefined && known.plan.timeText !== timeText;
+  return isOtherText && known.scheduledAtMs !== given.atMs ? refused('run_invalid', otherTimeMessage) : DONE;
+}
+
+interface PlanRequest {
+  readonly run: PlannedRun;
+  readonly timeText?: string | undefined;
+}
+
+export const otherTimeMessage = 'this Idempotency-Key belongs to a run at another time: to move it, use PUT on its URL';
+
+function addPlan(ledger: Ledger, { run: given, timeText }: PlanRequest): CommandResult {
+  const { plans } = ledger.runs;
+  const run = recordOfPlan(given, ledger.overlay.table('jobIds').get(given.job) ?? '');
+  plans.add(
+    timeText !== undefined && ledger.hasRules(release08Level) ? { ...run, plan: { ...run.plan, timeText } } : run,
+  );
   plans.removeExpired(wallMsOf(ledger.lastStampNs), EXPIRED_PER_PLAN);
   return DONE;
+}
+
+/** The run keeps its key. It may also have been cancelled, or have missed its time. */
+export function applySetPlannedRun(ledger: Ledger, request: PlanRequest): CommandResult {
+  const { plans } = ledger.runs;
+  const { job, id, input } = request.run;
+  const checked = checkRequestedRun(ledger, job, input ?? undefined);
+  if (!checked.ok) return checked.refusal;
+  const known = findPlan(plans.reads, job, id);
+  if (known !== undefined && known.runStamp !== 0n) return refused('planned_run_started', '');
+  if (known !== undefined) {
+    plans.take(known);
+    if (takeUnrepeated(ledger, job, forPlan(known.scheduledAtMs, known.plan)) !== undefined)
+      ledger.runs.history.markRepeated(job, known.scheduledAtMs);
+  }
+  return addPlan(ledger, request);
 }
 
 /** Whether a repeated request has the same parameters. When a run begins, it gets the defaults of the others. */

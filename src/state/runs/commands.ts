@@ -1,13 +1,13 @@
 import type { WallNs } from '../../common/units.ts';
-import { constant, later, listOf, long, record } from '../../encoding/shapes.ts';
+import { constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release08Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyFinish } from './apply-finish.ts';
 import { applyAssign, applyLaunch, applyMissed, applyReassign, applyRun } from './apply-launch.ts';
-import { applyCancelPlannedRun, applyPlanRun, applyStartPlannedRuns } from './apply-planned-run.ts';
+import { applyCancelPlannedRun, applyPlanRun, applySetPlannedRun, applyStartPlannedRuns } from './apply-planned-run.ts';
 import { applyProgress } from './apply-progress.ts';
 import { applyStop, applyStopRun } from './apply-stop.ts';
 import {
@@ -120,10 +120,19 @@ export const runCommands = {
   planRun: command({
     code: 39,
     /** `hasKey`: whether the ID is the client's `Idempotency-Key`. */
-    fields: record({ run: plannedRun, hasKey: later(constant(true)) }),
+    fields: record({ run: plannedRun, hasKey: later(constant(true)), timeText: later(text()) }),
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
     apply: applyPlanRun,
+  }),
+  /** Plans a run, or changes the time and the parameters of one that hasn't started. */
+  setPlannedRun: command({
+    code: 93,
+    level: release08Level,
+    fields: record({ run: plannedRun, timeText: text() }),
+    purpose: 'change',
+    audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
+    apply: applySetPlannedRun,
   }),
   cancelPlannedRun: command({
     code: 40,

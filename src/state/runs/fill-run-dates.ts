@@ -63,16 +63,19 @@ function previousDueMs(rules: Rules, job: TimedDefinition, dueMs: WallMs): WallM
   return null;
 }
 
+export interface RunDate {
+  /** The definition with which the run has started. */
+  readonly job: TimedDefinition | undefined;
+  /** When the run was due, or when it was requested. */
+  readonly dueMs: WallMs;
+  /** The previous due time, if the run has stored it. */
+  readonly previousMs?: WallMs | undefined;
+}
+
 /**
  * Replaces the dates in the values of a run's parameters. Without an earlier due time, `${run.previous}` is empty.
- * `job`: the definition with which the run has started. `dueMs`: when the run was due, or when it was requested.
  */
-export function fillRunDates(
-  values: StringMap,
-  rules: Rules,
-  job: TimedDefinition | undefined,
-  dueMs: WallMs,
-): StringMap {
+export function fillRunDates(values: StringMap, rules: Rules, { job, dueMs, previousMs }: RunDate): StringMap {
   if (!hasRunDates(values)) return values;
   // In the time zone of the job, a run of `@monthly` could be due on the last day of the previous month.
   const usesDefaultZone = hasStrictPlaceholders(job?.executorConfig) && isDueInDefaultZone(job?.schedule ?? '');
@@ -81,7 +84,7 @@ export function fillRunDates(
     const [, base, offsets = '', layout = '%Y-%m-%d'] = valid.exec(inner) ?? [];
     if (runDateError(all) !== null) return all;
     const isPrevious = (base as Base) === 'previous';
-    const fromMs = isPrevious ? (job === undefined ? null : previousDueMs(rules, job, dueMs)) : dueMs;
+    const fromMs = isPrevious ? (previousMs ?? (job === undefined ? null : previousDueMs(rules, job, dueMs))) : dueMs;
     if (fromMs === null) return '';
     if (base !== 'month') return format(shifted(fromMs, offsets, zone), layout);
     // The offset is counted from the first day of the month.
@@ -101,10 +104,14 @@ export function dateOfRun(
   state: Pick<StateReads, 'get' | 'job'>,
   { job: name, runStamp, scheduledAtMs }: Pick<Run, 'job' | 'runStamp' | 'scheduledAtMs'>,
   job: TimedDefinition | undefined,
-): { readonly job: TimedDefinition | undefined; readonly dueMs: WallMs } {
-  const { origin, forMs: dueMs = scheduledAtMs } = state.get('runs', keyOfRun(name, runStamp))?.purpose ?? {};
+): RunDate {
+  const {
+    origin,
+    forMs: dueMs = scheduledAtMs,
+    previousMs,
+  } = state.get('runs', keyOfRun(name, runStamp))?.purpose ?? {};
   const first = origin === undefined ? undefined : state.job(currentName(state, origin));
-  if (first === undefined || job === undefined) return { job, dueMs };
+  if (first === undefined || job === undefined) return { job, dueMs, previousMs };
   const { schedule, anchorMs, startsAt, clockChange, calendars } = first;
   const timing = {
     name: first.name,
@@ -115,5 +122,5 @@ export function dateOfRun(
     calendars,
     timezone: job.timezone || first.timezone,
   };
-  return { job: { ...job, ...timing }, dueMs };
+  return { job: { ...job, ...timing }, dueMs, previousMs };
 }

@@ -103,6 +103,7 @@ export class PlanLedger {
   take(run: PlannedRecord): void {
     this.#runs.delete(planKey(run.plan));
     for (const key of [...dueKeys(run), waitingKey(run)]) this.#index.delete(key);
+    if (run.result !== null) this.#index.delete(endedKey(run));
   }
 
   /** Stores a run that is due, but has to wait. That costs nothing until a run of its job ends. */
@@ -158,10 +159,7 @@ export class PlanLedger {
 
   /** Called when a planned run has got its result. */
   ended(run: PlannedRecord): void {
-    const [list, keptMs] = hasFailedToStart(run)
-      ? [planLists.failed, limits.failedPlanMs]
-      : [planLists.ended, limits.endedPlanMs];
-    this.#index.put(listKey(list, run.endedAtMs + keptMs, run.plan), '');
+    this.#index.put(endedKey(run), '');
   }
 
   /** Stores a run that has ended without becoming one of the runs of its job. */
@@ -210,6 +208,13 @@ const dueKeys = ({ plan, scheduledAtMs }: PlannedRecord): readonly [string, stri
 
 const waitingKey = ({ plan, scheduledAtMs }: PlannedRecord): string =>
   listKey(planLists.waiting(plan.jobId), scheduledAtMs, plan);
+
+function endedKey(run: PlannedRecord): string {
+  const [list, keptMs] = hasFailedToStart(run)
+    ? [planLists.failed, limits.failedPlanMs]
+    : [planLists.ended, limits.endedPlanMs];
+  return listKey(list, run.endedAtMs + keptMs, run.plan);
+}
 
 /** Returns the record of a run that was requested for a later time. */
 export const recordOfPlan = ({ job, atMs, id, by, input }: PlannedRun, jobId: string): PlannedRecord => ({

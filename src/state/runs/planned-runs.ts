@@ -19,30 +19,42 @@ export interface PlanQuery {
   readonly isWanted?: (run: PlannedRecord) => boolean;
 }
 
-function readList(
+/** Number of keys that are read at once. */
+const KEYS_PER_READ = 1_000;
+
+/** Yields the runs that haven't begun, in the order in which they start, including those of deleted jobs. */
+export function* upcomingRefs(
   state: Reads,
-  list: string,
-  { fromMs = 0, limit, isWanted }: Omit<PlanQuery, 'job'>,
-): PlannedRecord[] {
-  const runs: PlannedRecord[] = [];
-  let left: number = runLimits.listedLaunches;
-  const add = (key: string): boolean => {
-    const run = readPlan(state, parseListKey(key));
-    if (run !== undefined && (isWanted?.(run) ?? true)) runs.push(run);
-    left -= 1;
-    return runs.length < limit && left > 0;
-  };
-  state.scan('planIndex', list, add, list + timeKey(fromMs));
-  return runs;
+  job: JobName | null,
+  fromMs = 0,
+): Generator<ReturnType<typeof parseListKey>> {
+  const lists =
+    job === null ? [planLists.allWaiting, planLists.due] : [planLists.dueOf(state.get('jobIds', job) ?? '')];
+  for (const list of lists) {
+    // Waiting runs are sorted by job first.
+    for (let from: string | null = list === planLists.allWaiting ? list : list + timeKey(fromMs); from !== null; ) {
+      const keys: string[] = [];
+      state.scan('planIndex', list, (key) => keys.push(key) <= KEYS_PER_READ, from);
+      yield* keys
+        .slice(0, KEYS_PER_READ)
+        .map(parseListKey)
+        .filter(({ atMs }) => atMs >= fromMs);
+      from = keys[KEYS_PER_READ] ?? null;
+    }
+  }
 }
 
-/**
- * Returns the runs that haven't begun, in the order in which they start, including those of deleted jobs. Reads at most
- * `runLimits.listedLaunches` of them.
- */
-export function upcomingPlans(state: Reads, query: PlanQuery): readonly PlannedRecord[] {
-  const list = query.job === null ? planLists.due : planLists.dueOf(state.get('jobIds', query.job) ?? '');
-  return readList(state, list, query);
+/** Returns the first of these runs. Reads at most `runLimits.listedLaunches` of them. */
+export function upcomingPlans(state: Reads, { job, fromMs, limit, isWanted }: PlanQuery): readonly PlannedRecord[] {
+  const runs: PlannedRecord[] = [];
+  let left: number = runLimits.listedLaunches;
+  for (const ref of upcomingRefs(state, job, fromMs)) {
+    const run = readPlan(state, ref);
+    if (run !== undefined && (isWanted?.(run) ?? true)) runs.push(run);
+    left -= 1;
+    if (runs.length >= limit || left === 0) break;
+  }
+  return runs;
 }
 
 /** Returns the latest planned runs that could not start, oldest first. */

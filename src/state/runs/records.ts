@@ -55,6 +55,8 @@ export const runPlan = record({
   jobId: text(),
   /** When the leader starts the run. It is later than the due time while the job has too many unfinished runs. */
   startsAtMs: amount<WallMs>(),
+  /** The time as the client has written it. A text such as `90m` means another time when the request is repeated. */
+  timeText: later(text()),
 });
 export type RunPlan = Static<typeof runPlan>;
 
@@ -85,6 +87,8 @@ export const runPurpose = record({
   nodes: later(listOf(text<NodeName>())),
   /** The client's `Idempotency-Key`, or the ID of the planned run. */
   key: later(text()),
+  /** The previous due time, if it can't be computed from the schedule. */
+  previousMs: later(amount<WallMs>()),
 });
 export type RunPurpose = Static<typeof runPurpose>;
 

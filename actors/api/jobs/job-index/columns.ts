@@ -301,6 +301,9 @@ export class JobColumns {
   readonly disabled = new FlagColumn();
   /** Whether the schedule is paused after failures. */
   readonly paused = new FlagColumn();
+  readonly blocked = new FlagColumn();
+  readonly unrepeated = new FlagColumn();
+  readonly unrepeatedUntilMs = new NumberColumn();
   /** Whether the slot contains a job. */
   readonly alive = new FlagColumn();
   #capacity = 0;
@@ -319,6 +322,9 @@ export class JobColumns {
     this.timings.set(slot, job.timing);
     this.disabled.set(slot, job.disabled);
     this.paused.set(slot, job.isPaused);
+    this.blocked.set(slot, job.isBlocked);
+    this.unrepeated.set(slot, job.unrepeatedUntilMs > 0);
+    this.unrepeatedUntilMs.set(slot, job.unrepeatedUntilMs);
     this.alive.set(slot, true);
     return {
       displayname: this.displayKeys.set(slot, sortKey(job.displayname)),
@@ -333,10 +339,10 @@ export class JobColumns {
 
   #grow(capacity: number): void {
     this.#capacity = capacity;
-    for (const column of [this.disabled, this.paused, this.alive]) column.grow(capacity);
+    for (const column of [this.disabled, this.paused, this.blocked, this.unrepeated, this.alive]) column.grow(capacity);
     for (const column of [this.statuses, this.metadata, this.tags, this.owners, this.timings, this.commands])
       column.grow(capacity);
-    for (const column of [this.successCounts, this.errorCounts]) column.grow(capacity);
+    for (const column of [this.successCounts, this.errorCounts, this.unrepeatedUntilMs]) column.grow(capacity);
     for (const column of [this.lastSuccesses, this.lastErrors, this.nexts]) column.grow(capacity);
   }
 }

@@ -189,7 +189,7 @@ function keepCommon(marks: Uint8Array, others: Uint8Array): number {
   return count;
 }
 
-type Filter = Pick<JobQuery, 'disabled' | 'status' | 'owner' | 'tags' | 'metadata' | 'search' | 'words' | 'prefix'>;
+type Filter = Omit<JobQuery, 'sort' | 'descending' | 'start' | 'end'>;
 
 /**
  * Returns when an execution of the job last ended, successfully or not. For jobs that never ran, returns the Unix
@@ -448,6 +448,15 @@ export class JobIndex {
     return jobs;
   }
 
+  /** The jobs with unrepeated runs that may have expired. */
+  withExpiredRuns(nowMs: number): readonly JobName[] {
+    const { unrepeatedUntilMs: untilMs, alive } = this.#columns;
+    const slots: Slot[] = [];
+    for (let slot = 0; slot < this.#slotCount; slot += 1)
+      if (untilMs.get(slot) > 0 && untilMs.get(slot) <= nowMs && alive.get(slot)) slots.push(slot);
+    return this.#names(slots);
+  }
+
   /** Passes each job that was imported from a crontab to `visit`, with its metadata about the crontab. */
   visitCrontabJobs(visit: (name: JobName, metadata: ReadonlyMap<string, string>, isDisabled: boolean) => void): void {
     const { metadata, names, disabled, alive } = this.#columns;
@@ -499,8 +508,8 @@ export class JobIndex {
   #selection(query: JobQuery): Selection | null {
     const conditions = this.#conditions(query);
     if (conditions.length === 0) return null;
-    const { disabled, status, owner, tags, metadata, search, words, prefix } = query;
-    const key = JSON.stringify([disabled, status, owner, tags, metadata, search, words, prefix]);
+    const { sort: _sort, descending: _descending, start: _start, end: _end, ...filter } = query;
+    const key = JSON.stringify(filter);
     const known = this.#selections.get(key);
     const selection = known ?? new Selection([equal(this.#columns.alive, true), ...conditions], this.#slotCount);
     keepRecent(this.#selections, key, selection, limits.keptSelections);
@@ -508,10 +517,13 @@ export class JobIndex {
   }
 
   /** The cheapest conditions come first. */
-  #conditions({ disabled, status, owner, tags, metadata, search, words = [], prefix }: Filter): readonly Condition[] {
+  #conditions(filter: Filter): readonly Condition[] {
+    const { disabled, status, owner, tags, metadata, search, words = [], prefix, hasUnrepeated, isBlocked } = filter;
     const columns = this.#columns;
     const conditions: Condition[] = [];
     if (disabled !== null) conditions.push(equal(columns.disabled, disabled));
+    if (hasUnrepeated) conditions.push(equal(columns.unrepeated, true));
+    if (isBlocked) conditions.push(equal(columns.blocked, true));
     if (status !== null) conditions.push(equal(columns.statuses, status));
     if (owner !== null) conditions.push(equal(columns.owners, owner));
     for (const [key, value] of tags) conditions.push(tagged(columns.tags, key, value));

@@ -94,6 +94,7 @@ function summaryJson(
     before,
     jobs: { failing: countJobs('failed'), missed: countJobs('missed'), recovered: countJobs('recovered') },
     jobs_with_missed_runs: report.jobsWithMissedRuns,
+    not_repeated: { total: report.unrepeated.total, jobs: report.unrepeated.jobs },
     stored_since: fromMs < storedSinceMs ? timeOf(storedSinceMs) : null,
     is_current: report.begunMs >= askedMs,
     incomplete_jobs: incompleteJobs,

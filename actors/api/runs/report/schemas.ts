@@ -77,6 +77,10 @@ export const reportSummary = objectOf({
       '`failing`: number of jobs that still fail. `missed`: number of jobs that have not run again since a missed run. `recovered`: number of jobs that have succeeded again after a failure.',
   },
   jobs_with_missed_runs: { ...count, description: 'Number of jobs that missed a run, even if they have run since.' },
+  not_repeated: {
+    ...objectOf({ total: count, jobs: count }),
+    description: 'Number of runs of the period whose work is still missing, and number of their jobs.',
+  },
   stored_since: {
     ...nullable(time),
     description: 'Runs before this time are no longer stored. Null if the whole period is stored.',
@@ -105,7 +109,7 @@ export const reportedRun = objectOf({
   result: oneOf(runResults),
   status: {
     ...oneOf(runStatuses),
-    description: '`recovered`: the run failed, but a later run of the job has succeeded.',
+    description: '`recovered`: the run failed, but another run has done its work since.',
   },
   execution: optional({ ...text, description: 'Omitted if it is no longer stored.' }),
   run: optional({ ...text, description: 'Id of the run. Omitted if its executions are no longer stored.' }),

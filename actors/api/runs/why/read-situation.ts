@@ -29,6 +29,8 @@ import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/histor
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import { isEarlier } from '../../../../src/state/runs/run-ledger.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
+import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
+import { unrepeatedRuns } from '../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
@@ -80,6 +82,7 @@ export class JobTimes {
   readonly #executions: readonly ExecutionRecord[];
   readonly #runs: readonly StoredRun[];
   readonly #notes: readonly RunNote[];
+  readonly #unrepeated: readonly UnrepeatedRun[];
   readonly #nowMs: WallMs;
   readonly #jobZone: Zone;
   /** The time zone in which times are shown. */
@@ -98,6 +101,7 @@ export class JobTimes {
     this.#runs = state.runs(name);
     this.#executions = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
     this.#notes = state.notes(name);
+    this.#unrepeated = unrepeatedRuns(state, name);
     this.#jobZone = zoneOfJob(rules, this.#versions[0]?.job);
     this.zone = zoneOfTexts(rules, timezone, this.#versions[0]?.job);
   }
@@ -111,6 +115,7 @@ export class JobTimes {
     const { state } = this.#sources;
     const job = state.job(this.#name);
     const parents = job === undefined ? [] : parentsOf(job).map((parent) => findLastRun(state, parent, this.#nowMs));
+    if (job?.blocked != null && job.waitsFor === null) return job.blocked.forMs;
     // If a parent has run after that time without starting this job, users want to know why the job isn't running now.
     if (parents.some(({ atMs }) => atMs !== null && atMs > Math.max(0, ...past))) return this.#nowMs;
     // The same applies if one of their own parents prevented them from running.
@@ -196,6 +201,7 @@ export class JobTimes {
       record,
       runs,
       repetition: findRepetition(this.#runs, atMs, null),
+      unrepeated: this.#unrepeated.find((run) => run.atMs === atMs) ?? null,
       waiting: state
         .waitingWork(this.#name)
         .filter(
@@ -238,6 +244,7 @@ export class JobTimes {
       // Only scheduled runs have a record of what they waited for.
       waitedFor: record.cause === 'schedule' ? situation.waitedFor : null,
       repetition: findRepetition(this.#runs, dueMs, runStamp),
+      unrepeated: this.#unrepeated.find((run) => run.runStamp === runStamp) ?? null,
       others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),
     };
   }

@@ -16,6 +16,7 @@ import { isJobName } from '../../../../src/state/jobs/definition/job-rules.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { readLocalTime } from '../../../../src/state/schedules/local-time.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
+import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
 import { localTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { route } from '../../server/route.ts';
@@ -46,6 +47,7 @@ const explanation = objectOf({
       'What happened at this time. `not_due`: the job was not supposed to run. `not_stored`: there is no longer a record of what happened.',
   },
   decided_by: { ...oneOf(factKinds), description: 'The kind of the facts that led to the answer.' },
+  not_repeated: optional({ ...unrepeatedSchema, description: 'Set if the work of this time is still missing.' }),
   facts: listOf(
     objectOf({
       kind: oneOf(factKinds),
@@ -113,6 +115,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       detail,
       outcome,
       decided_by: decidedBy,
+      not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(situation.unrepeated),
       facts: facts.map((fact) => ({
         kind: fact.kind,
         text: fact.text,

@@ -6,6 +6,7 @@ import type { LastRun } from '../../../../src/state/runs/explanations/delay-reas
 import type { DueRange } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import type { ExecutionRecord, LateStartCause, Run, UnplacedWork } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
+import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { runStates } from '../run-schemas.ts';
 
@@ -65,6 +66,8 @@ export interface Situation {
   readonly runs: readonly ExecutionRecord[];
   /** The latest run that has repeated this one, in a rerun or backfill. Null if there is none. */
   readonly repetition: StoredRun | null;
+  /** Set if the work of that time is still missing. */
+  readonly unrepeated: UnrepeatedRun | null;
   /** The attempts of the run that haven't started. */
   readonly waiting: readonly UnplacedWork[];
   /** Executions of other runs of the job that were active at the requested time. */

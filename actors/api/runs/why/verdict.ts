@@ -5,7 +5,7 @@ import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/e
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { leavesOutNodes } from '../../../../src/state/runs/reasons.ts';
+import { isBlocked, leavesOutNodes } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunResult } from '../../../../src/state/runs/records.ts';
 import { hasSucceeded, isRunResult } from '../../../../src/state/runs/run-results.ts';
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
@@ -134,7 +134,8 @@ function verdictOnNote(situation: Situation): Verdict | null {
   if (runs[0]?.cause === 'schedule') return null;
   const { text, kind } = describeSkip(outcome.reason, situation);
   const result = outcome.kind;
-  return { outcome: result, answer: `${result === 'missed' ? 'Missed' : 'Skipped'}: ${text}`, decidedBy: kind };
+  const verb = isBlocked(outcome.reason) ? "Didn't run" : result === 'missed' ? 'Missed' : 'Skipped';
+  return { outcome: result, answer: `${verb}: ${text}`, decidedBy: kind };
 }
 
 const notDue = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'not_due', answer, decidedBy });
@@ -204,6 +205,13 @@ function verdictOnChild(situation: Situation): Verdict {
   const on = definition?.job.after?.on ?? 'success';
   const names = parents.map(({ job }) => job).join(' and ');
   if (atMs > nowMs) return no(`The job has no schedule: it runs after ${names}`);
+  // The chain's page says the same.
+  if (
+    awaitedParents.length > 0 &&
+    parents.every(({ result }) => result === null || startsAfter(on, result)) &&
+    nowMs - atMs < LATE_MS
+  )
+    return { outcome: 'waiting', answer: `Waiting for ${awaitedParents.join(' and ')}`, decidedBy: 'parent' };
   const running = parents.find(
     ({ result, atMs: sinceMs, retry }) => result === null && sinceMs !== null && retry === null,
   );

@@ -19,6 +19,7 @@ import {
 import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
 import { type ApiOptions, addApiOptions, addSelector, answersYes } from '../../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
+import { plannedRunWarnings } from '../../runs/planned-runs.ts';
 import { Progress, painter } from '../../show/table.ts';
 import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
@@ -189,6 +190,7 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);
+    host.output.error([...(await plannedRunWarnings(client, plan.prunes.flat())).values()].join(''));
     const unsupported = new UnsupportedJobs();
     for (const job of jobs) unsupported.addJson(job);
     const warnings = await warningsOf(client, jobs, host, read.settings);

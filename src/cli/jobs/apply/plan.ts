@@ -2,7 +2,7 @@ import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-ob
 import { formatInstant } from '../../../encoding/json-time.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { unusedName } from '../../../importers/crontab/crontab-jobs.ts';
-import { decodeJob, explain, type JobDraft, submittedJob } from '../../../state/jobs/definition/job-json.ts';
+import { decodeJob, explain, type JobDraft, shownKeys, submittedJob } from '../../../state/jobs/definition/job-json.ts';
 import { type JobRules, validateJob } from '../../../state/jobs/definition/job-rules.ts';
 import { withPlaceholderMode } from '../../../state/jobs/definition/placeholder-modes.ts';
 import { findAwsSchedule } from '../../../state/jobs/definition/schedule-warnings.ts';
@@ -565,9 +565,7 @@ export function planJson(
 
 const computedKeys: ReadonlySet<string> = new Set([
   ...namedFields.filter((field) => field.isComputed).map(({ key }) => key),
-  'waits_for',
-  'paused_after_failures',
-  'skips_next',
+  ...shownKeys,
 ]);
 
 /** Whether the key is computed by the server. Such keys are never compared or sent. */

@@ -404,12 +404,15 @@ const foldCase = (key: string): string =>
 const fieldsByKey: ReadonlyMap<string, NamedField> = new Map(namedFields.map((field) => [field.key, field]));
 
 /** Read-only keys in responses. Clients may send them back, so they aren't reported as unknown. */
-const shownKeys: ReadonlySet<string> = new Set([
+export const shownKeys: ReadonlySet<string> = new Set([
   'waits_for',
   'runs',
   'usual_ms',
   'paused_after_failures',
+  'blocked_by',
+  'not_repeated',
   'skips_next',
+  'first_due',
 ]);
 const MAX_UNKNOWN_KEYS = 10;
 

@@ -109,8 +109,14 @@ export interface RunReport {
   readonly incompleteJobs: number;
   /** Number of jobs that missed a run in this period, even if they have run since. */
   readonly jobsWithMissedRuns: number;
-  /** The runs of this period whose work wasn't done. `latest`: the latest ones of some jobs. */
-  readonly unrepeated: { readonly total: number; readonly jobs: number; readonly latest: readonly UnrepeatedRun[] };
+  /** The runs of this period whose work wasn't done. `named`: some of their jobs. */
+  readonly unrepeated: { readonly total: number; readonly jobs: number; readonly named: readonly UnrepeatedOfJob[] };
+}
+
+interface UnrepeatedOfJob {
+  readonly job: JobName;
+  readonly runs: number;
+  readonly latestMs: WallMs;
 }
 
 export interface StepTotals {
@@ -180,8 +186,8 @@ function* namesWith(state: State, prefix: string): Generator<JobName, void> {
 }
 
 const NAMES_PER_READ = 250;
-/** Number of jobs whose latest unrepeated run a report names. */
-const NAMED_RUNS = 20;
+/** Number of jobs with unrepeated runs that a report names. */
+const NAMED_JOBS = 50;
 
 const noRuns: Readonly<StepTotals> = { succeeded: 0, failed: 0, lost: 0, stopped: 0, missed: 0, skipped: 0 };
 
@@ -194,7 +200,7 @@ class ReportBuilder {
   readonly #before = { succeeded: 0, failed: 0 };
   readonly #teams = new Map<string, TeamTotals>();
   readonly #jobs: TroubledJob[] = [];
-  readonly #unrepeated = { total: 0, jobs: 0, latest: [] as UnrepeatedRun[] };
+  readonly #unrepeated = { total: 0, jobs: 0, named: [] as UnrepeatedOfJob[] };
   readonly #withMissedRuns = new Set<JobName>();
   readonly #runs = new Map<RunStatus, LatestRuns>();
 
@@ -228,7 +234,9 @@ class ReportBuilder {
     const unrepeated = answers.unrepeated.filter(({ atMs }) => atMs >= this.#query.fromMs && atMs < this.#query.toMs);
     this.#unrepeated.total += unrepeated.length;
     this.#unrepeated.jobs += Number(unrepeated.length > 0);
-    if (this.#unrepeated.latest.length < NAMED_RUNS) this.#unrepeated.latest.push(...unrepeated.slice(-1));
+    const latestMs = unrepeated.at(-1)?.atMs;
+    if (latestMs !== undefined && this.#unrepeated.named.length < NAMED_JOBS)
+      this.#unrepeated.named.push({ job: name, runs: unrepeated.length, latestMs });
     const team = this.#teams.get(owner) ?? { runs: 0, failed: 0, missed: 0, recovered: 0 };
     const troubles: { failed?: Trouble; missed?: Trouble } = {};
     let isActive = false;

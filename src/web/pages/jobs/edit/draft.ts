@@ -18,7 +18,10 @@ const computed = [
   'usual_ms',
   'waits_for',
   'paused_after_failures',
+  'blocked_by',
+  'not_repeated',
   'skips_next',
+  'first_due',
 ];
 const defaults: Draft = { concurrency: 'allow', retries: 0, disabled: false, ephemeral: false };
 

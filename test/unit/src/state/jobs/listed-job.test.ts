@@ -65,6 +65,8 @@ const listed = (job: JobRecord): ListedJob => ({
   command: searchedCommand(job.executorConfig?.command ?? ''),
   timing: timingText(job),
   isPaused: isPausedByFailures(job),
+  isBlocked: job.blocked !== null,
+  unrepeatedUntilMs: job.unrepeated?.expiresMs ?? 0,
   successCount: job.successCount,
   errorCount: job.errorCount,
   lastSuccess: job.lastSuccess,

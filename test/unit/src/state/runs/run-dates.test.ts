@@ -13,7 +13,7 @@ function jobWith(schedule: string, timezone = 'Europe/Berlin'): JobRecord {
 }
 const filled = (value: string, at: string, schedule = '0 0 2 * * *'): string => {
   const dueMs: WallMs = wallMs(Date.parse(at));
-  return fillRunDates({ day: value }, testRules, jobWith(schedule), dueMs).day ?? '';
+  return fillRunDates({ day: value }, testRules, { job: jobWith(schedule), dueMs }).day ?? '';
 };
 
 it.each([
@@ -76,11 +76,11 @@ it.each([
   (schedule, day, expected) => {
     const dueMs = wallMs(Date.parse('2026-12-01T00:00:00Z'));
     const job = { ...jobWith(schedule, 'America/New_York'), executorConfig: { placeholders: 'strict' } };
-    expect(fillRunDates({ day }, testRules, job, dueMs)).toEqual({ day: expected });
+    expect(fillRunDates({ day }, testRules, { job, dueMs })).toEqual({ day: expected });
   },
 );
 
 it('the dates of a job from release 0.6 stay in its own time zone', () => {
   const [job, dueMs] = [jobWith('@monthly', 'America/New_York'), wallMs(Date.parse('2026-12-01T00:00:00Z'))];
-  expect(fillRunDates({ day: '${run.month-1mo:%Y-%m}' }, testRules, job, dueMs)).toEqual({ day: '2026-10' });
+  expect(fillRunDates({ day: '${run.month-1mo:%Y-%m}' }, testRules, { job, dueMs })).toEqual({ day: '2026-10' });
 });

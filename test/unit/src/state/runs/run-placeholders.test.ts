@@ -17,7 +17,7 @@ const resolved = (executor: string, config: StringMap, fields: Partial<Execution
     executionStart(1n, { executor, executorConfig: { placeholders: 'strict', ...config }, scheduledAtMs, ...fields }),
     {
       variable: (name) => variables[name],
-      fillDates: (texts) => fillRunDates(texts, testRules, undefined, scheduledAtMs),
+      fillDates: (texts) => fillRunDates(texts, testRules, { job: undefined, dueMs: scheduledAtMs }),
     },
   );
 
