@@ -27,10 +27,11 @@ export class YamlFault extends Error {
 
 /**
  * How to interpret a value. `typed`: according to YAML's rules, which convert `3.10` to a number. `text`: exactly as
- * written. `time`: as a time, which may be in YAML's own format. For a map, `member` returns how to interpret the value
- * of each key, which is passed in lower case.
+ * written. `json`: like `typed`, but numbers in forms that JSON lacks, such as `01234` or `+4930123`, remain texts.
+ * In the last form, a single value is a text. For a map, `member` returns how to interpret the value of each key, which
+ * is passed in lower case. `item` applies to the items of a list, which are otherwise read like the list itself.
  */
-export type ReadAs = 'typed' | 'text' | 'time' | { readonly member: (key: string) => ReadAs };
+export type ReadAs = 'typed' | 'text' | 'json' | { readonly member: (key: string) => ReadAs; readonly item?: ReadAs };
 
 interface Read {
   readonly value: unknown;
@@ -110,7 +111,8 @@ export class YamlText {
         throw new YamlFault(this.#lineOf(node), `its aliases expand to more than ${mostValues} values`);
       return value;
     };
-    if (isSeq(node)) return { value: node.items.map((item) => sized(this.#read(item, as))), size };
+    const itemAs = typeof as === 'object' ? (as.item ?? as) : as;
+    if (isSeq(node)) return { value: node.items.map((item) => sized(this.#read(item, itemAs))), size };
     const value: Record<string, unknown> = Object.create(null);
     const merged: unknown[] = [];
     for (const pair of isMap(node) ? node.items : []) {
@@ -141,26 +143,12 @@ export class YamlText {
 
 const isMergeKey = (key: unknown): boolean => isScalar(key) && key.source === '<<' && key.type === 'PLAIN';
 
-function scalarOf(value: unknown, source: string | undefined, as: ReadAs): unknown {
-  if (typeof value === 'string') return as === 'time' ? rfc3339(value) : value;
-  return as === 'typed' || value === null || value === undefined ? value : (source ?? String(value));
-}
+const decimalNumber = /^-?(?:(?:0|[1-9]\d*)(?:\.\d+)?|\.\d+)(?:e[-+]?\d+)?$/i;
 
-/**
- * Converts YAML's time formats, such as `2027-05-04 12:30:00 +2` or just a date, to the format of the API. Other text
- * is returned unchanged.
- */
-function rfc3339(text: string): string {
-  const match =
-    /^(\d{4})-(\d\d?)-(\d\d?)(?:(?:[Tt]|[ \t]+)(\d\d?):(\d\d):(\d\d(?:\.\d+)?)[ \t]*(Z|[-+]\d\d?(?::?\d\d)?)?)?$/.exec(
-      text,
-    );
-  if (match === null) return text;
-  const [, year = '', month = '', day = '', hour = '00', minute = '00', second = '00', zone = 'Z'] = match;
-  const two = (digits: string): string => digits.padStart(2, '0');
-  const [, sign = '', hours = '', minutes = '00'] = /^([-+])(\d\d?):?(\d\d)?$/.exec(zone) ?? [];
-  const offset = sign === '' ? 'Z' : `${sign}${two(hours)}:${minutes}`;
-  return `${year}-${two(month)}-${two(day)}T${two(hour)}:${minute}:${second}${offset}`;
+function scalarOf(value: unknown, source: string | undefined, as: ReadAs): unknown {
+  if (typeof value === 'string' || value === null || value === undefined || as === 'typed') return value;
+  const text = source ?? String(value);
+  return as === 'json' && (typeof value === 'boolean' || decimalNumber.test(text)) ? value : text;
 }
 
 const quoteStar =

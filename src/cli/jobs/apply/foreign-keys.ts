@@ -6,6 +6,7 @@ import { placeholderModeKey } from '../../../state/jobs/definition/placeholder-m
 import { withUsualForms } from '../../../state/jobs/definition/usual-forms.ts';
 import { configKeys, resolveConfigKey } from '../../../state/jobs/executors.ts';
 import { namedFields } from '../../../state/jobs/job-fields.ts';
+import { withJsonContentType } from './json-body.ts';
 import { withShortKeyDefaults } from './short-keys.ts';
 
 /** Names that keys of Carillon have in other tools. They are compared in lower case, without `-` and `_`. */
@@ -59,7 +60,7 @@ const inUnit =
   (value: unknown): unknown =>
     typeof value === 'number' || (typeof value === 'string' && /^\d+$/.test(value)) ? `${value}${unit}` : value;
 const seconds = inUnit('s');
-const negated = (value: unknown): unknown => ({ true: false, false: true })[String(value)] ?? null;
+const negated = (value: unknown): unknown => ({ true: false, false: true })[String(value).toLowerCase()] ?? null;
 const lower = (value: unknown): unknown => (typeof value === 'string' ? value.toLowerCase() : value);
 const every = (value: unknown): unknown => `@every ${seconds(value)}`;
 
@@ -193,11 +194,16 @@ export function withOwnKeys(given: JsonObject): OwnKeys {
     else problems.push(describeUnknownKey(key, executor));
   }
   const isShort = (name: string): boolean => !isJsonObject(long) || !Object.hasOwn(long, name);
-  const completed = withShortKeyDefaults(withUsualForms(Object.fromEntries(job)), isShort, isInferred);
+  const described = withJsonContentType(withUsualForms(Object.fromEntries(job)), job.get('executor_config'));
+  const completed = withShortKeyDefaults(described.job, isShort, isInferred);
   const warnings = ignored.map(
     (key) => `${JSON.stringify(key)} is ignored, because the job uses the executor ${executor}: remove this key`,
   );
-  return { job: completed.job, warnings: [...warnings, ...completed.warnings], problems };
+  return {
+    job: completed.job,
+    warnings: [...warnings, ...described.warnings, ...completed.warnings],
+    problems: [...problems, ...described.problems],
+  };
 }
 
 const keysOf = (value: unknown): readonly string[] => (isJsonObject(value) ? Object.keys(value) : []);

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isMap, isNode, isScalar, isSeq, visit } from 'yaml';
 import { textOf } from '../../../encoding/input-text.ts';
-import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
+import { isJsonObject, type JsonObject, textOf as textIn } from '../../../encoding/json-object.ts';
 import { describeJsonError } from '../../../encoding/json-reader.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { type ReadAs, YamlFault, YamlText } from '../../../encoding/yaml.ts';
@@ -128,14 +128,24 @@ function jsonDocuments(text: string): readonly FileDocument[] {
   const fault = describeJsonError(text);
   if (fault !== null) throw new JobFileError(fault);
   const value: unknown = JSON.parse(text);
+  // The schema for editors may be stored among the files that it describes.
+  if (isJsonObject(value) && textIn(value, '$schema').includes('//json-schema.org/')) return [];
+  // Each JSON text is also YAML. Its parser is much slower, but keeps the digits of `1.10` where a text is required.
+  if (hasLongOrDecimalNumber(text)) return yamlDocuments(text);
   if (Array.isArray(value)) return [{ jobs: value, outer: [] }];
   if (!isJsonObject(value)) return [{ jobs: [value], outer: [] }];
-  // The schema for editors may be stored among the files that it describes.
-  if (typeof value.$schema === 'string' && value.$schema.includes('//json-schema.org/')) return [];
   if (!isOuterMap(Object.keys(value), Array.isArray(value.jobs))) return [{ jobs: [value], outer: [] }];
   const { jobs = [], ...others } = value;
   if (!Array.isArray(jobs)) throw new JobFileError(notAList);
   return [{ jobs, outer: Object.entries(others).map(([key, one]) => ({ key, read: () => one, hasAnchor: false })) }];
+}
+
+/** Whether valid JSON contains a number whose spelling may be lost when it is parsed. */
+function hasLongOrDecimalNumber(json: string): boolean {
+  for (const [token] of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|\d[.eE]|\d{16}|-0/g)) {
+    if (!token.startsWith('"')) return true;
+  }
+  return false;
 }
 
 function yamlDocuments(text: string): readonly FileDocument[] {
@@ -209,13 +219,12 @@ function readAs(type: FieldType): ReadAs {
     case 'choice':
     case 'duration':
     case 'texts':
+    case 'time':
       return 'text';
     case 'textMap':
       return texts;
     case 'textMaps':
       return textMaps;
-    case 'time':
-      return 'time';
     case 'parts':
     case 'partsList':
       return membersOf(Object.entries(type.parts).map(([name, part]) => [keyOf(name), part.type]));
@@ -225,14 +234,25 @@ function readAs(type: FieldType): ReadAs {
 }
 function membersOf(types: readonly (readonly [key: string, type: FieldType])[]): ReadAs {
   const members = new Map(types.map(([key, type]) => [key, readAs(type)]));
-  return { member: (key) => members.get(key) ?? 'typed' };
+  // Other keys are the names of parameters, as in `params: {version: 1.10}`.
+  const parts: ReadAs = { member: (key) => members.get(key) ?? parts };
+  return parts;
 }
 /**
  * In YAML, `timeout: 30` is a number and `shell: true` a boolean. They are converted to strings where a string is
  * required.
  */
 const fields = new Map(namedFields.map(({ key, type }) => [key, readAs(type)]));
-const job: ReadAs = { member: (key) => fields.get(ownName(key) ?? '') ?? 'text' };
+/** A body that is written as a map or a list is sent as JSON, so its values keep their types. */
+const body: ReadAs = { member: () => 'json', item: 'json' };
+const executorSettings = { member: (key: string): ReadAs => (key === 'body' ? body : 'text') };
+const job: ReadAs = {
+  member(key) {
+    const name = ownName(key);
+    if (name === undefined) return executorSettings.member(key);
+    return name === 'executor_config' ? executorSettings : (fields.get(name) ?? 'text');
+  },
+};
 
 /** Unknown keys, which the API ignores, are added to `problems`. */
 function withKnownKeys({ $schema: _, ...given }: JsonObject, problems: string[], warnings: string[]): JsonObject {

@@ -12,7 +12,14 @@ import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
-import { configKeys, hasTimeoutInSeconds, neededKeys, resolveConfigKey, runsOutsideNodes } from '../executors.ts';
+import {
+  configKeys,
+  executorsWithEnvironment,
+  hasTimeoutInSeconds,
+  neededKeys,
+  resolveConfigKey,
+  runsOutsideNodes,
+} from '../executors.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules } from './job-rules.ts';
@@ -241,8 +248,9 @@ function executorWarnings(job: CheckedJob): readonly string[] {
       ? ['executor_config has neither image nor template, so every run will fail']
       : []),
     ...(executor === 'shell' || executor === 'container' ? commandWarnings(config, isForWindows(job)) : []),
+    ...(executorsWithEnvironment.includes(executor) ? environmentWarnings(config) : []),
     ...(executor === 'http' ? requestWarnings(config) : []),
-    ...(hasTimeoutInSeconds(executor) ? timeoutWarnings(executor, config) : []),
+    ...(hasTimeoutInSeconds(executor) ? [...timeoutWarnings(executor, config), ...flagWarnings(config)] : []),
   ];
 }
 
@@ -301,6 +309,9 @@ function* commandWarnings(config: StringMap, isWindows: boolean): Generator<stri
   if (hasHiddenPassword(command) || env.split(',').some(hasHiddenPassword)) {
     yield `executor_config contains ${HIDDEN} in place of a password. If this is a copy of another job, enter the password, or use env_secrets`;
   }
+}
+
+function* environmentWarnings({ env = '' }: StringMap): Generator<string> {
   const cut = env.split(',').filter((entry) => entry.trim() !== '' && !entry.includes('='));
   if (cut.length > 0) {
     yield `executor_config.env is split at commas, so ${JSON.stringify(cut[0])} is ignored. If it is part of a value, set the variable in the command instead`;
@@ -347,6 +358,16 @@ function* requestWarnings(config: StringMap): Generator<string> {
   }
   if (tlsNoVerifyPeer !== '' && !parseGoBool(tlsNoVerifyPeer).ok) {
     yield 'executor_config.tlsNoVerifyPeer is ignored, because it must be true or false';
+  }
+}
+
+/** Warns about settings that look like booleans, but that Dkron compares as texts. */
+function* flagWarnings({ debug = '', tlsEnable = '', tlsInsecureSkipVerify = '' }: StringMap): Generator<string> {
+  if (/^(?:false|no|off|0)$/i.test(debug))
+    yield `executor_config.debug is ${JSON.stringify(debug)}, but any value turns it on: remove this key`;
+  for (const [key, value] of Object.entries({ tlsEnable, tlsInsecureSkipVerify })) {
+    if (value !== 'true' && /^(?:true|yes|on|1)$/i.test(value))
+      yield `executor_config.${key} is ${JSON.stringify(value)}, which counts as false: set "${key}": "true"`;
   }
 }
 

@@ -125,5 +125,9 @@ function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob):
       const works = isRead && !(key === 'env' && meant.kind === 'secret');
       yield `${text} is not replaced: ${works ? `did you mean ${meant.text}?` : adviceFor(meant, executor)}`;
     }
+    // Commands and bodies may contain templates for other programs, but a URL or a header has no use for them.
+    const other = key === 'url' || key === 'headers' ? /\$?\{\{[^{}]{1,60}\}\}/.exec(value)?.[0] : undefined;
+    if (other !== undefined && date === null && findForeignForms(key, other).length === 0)
+      yield `${other} is not replaced: write the value itself, or a placeholder such as \${var.NAME} or \${param.NAME}`;
   }
 }

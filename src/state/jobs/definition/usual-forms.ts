@@ -3,6 +3,7 @@ import { withSecondsField } from '../../../schedule/foreign-schedules.ts';
 import { goDurationOf } from '../../../schedule/spelled-durations.ts';
 import { exitCodeKeys } from '../executors.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
+import { renamedFromKey } from './file-format.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -24,6 +25,7 @@ export const mainParts: Readonly<Record<string, string>> = {
 export function withUsualForms(job: Values): Values {
   const entries = Object.entries(job).map(([key, value]): [string, unknown] => {
     const type = fieldsByKey.get(key)?.type;
+    if (key === renamedFromKey) return [key, textOf(value)];
     if (type === undefined || value === null) return [key, value];
     if (key === 'schedule' && typeof value === 'string') return [key, withSecondsField(withGoInterval(value))];
     if (key === 'executor_config' && isJsonObject(value)) return [key, configOf(value)];
@@ -45,6 +47,8 @@ function usualForm(type: FieldType, value: unknown, key: string): unknown {
     case 'choice':
     case 'duration':
       return textOf(value);
+    case 'time':
+      return typeof value === 'string' ? rfc3339(value) : value;
     case 'flag':
       return value === 'true' || value === 'false' ? value === 'true' : value;
     case 'integer':
@@ -62,6 +66,23 @@ function usualForm(type: FieldType, value: unknown, key: string): unknown {
     default:
       return value;
   }
+}
+
+/**
+ * Converts YAML's time formats, such as `2027-05-04 12:30:00 +2` or just a date, to the format of the API. Other text
+ * is returned unchanged.
+ */
+function rfc3339(text: string): string {
+  const match =
+    /^(\d{4})-(\d\d?)-(\d\d?)(?:(?:[Tt]|[ \t]+)(\d\d?):(\d\d):(\d\d(?:\.\d+)?)[ \t]*(Z|[-+]\d\d?(?::?\d\d)?)?)?$/.exec(
+      text,
+    );
+  if (match === null) return text;
+  const [, year = '', month = '', day = '', hour = '00', minute = '00', second = '00', zone = 'Z'] = match;
+  const two = (digits: string): string => digits.padStart(2, '0');
+  const [, sign = '', hours = '', minutes = '00'] = /^([-+])(\d\d?):?(\d\d)?$/.exec(zone) ?? [];
+  const offset = sign === '' ? 'Z' : `${sign}${two(hours)}:${minutes}`;
+  return `${year}-${two(month)}-${two(day)}T${two(hour)}:${minute}:${second}${offset}`;
 }
 
 const mapValues = (values: Values, convert: (value: unknown, key: string) => unknown): Values =>
@@ -103,8 +124,8 @@ function partsOf(parts: Readonly<Record<string, Part>>, value: unknown, key: str
 
 /** Converts the short forms of `params`: `day`, `[day, month]`, and `{day: monday}` with default values. */
 function entriesOf(value: unknown): readonly unknown[] {
-  if (Array.isArray(value)) return value.map((entry) => (typeof entry === 'string' ? { name: entry } : entry));
-  if (!isJsonObject(value)) return typeof value === 'string' ? [{ name: value }] : [value];
+  if (!isJsonObject(value))
+    return [value].flat().map((entry) => (typeof textOf(entry) === 'string' ? { name: entry } : entry));
   if ('name' in value) return [value];
   return Object.entries(value).map(([name, settings]) => {
     if (settings === null) return { name };
@@ -127,25 +148,35 @@ const writers: Readonly<Record<string, (value: readonly unknown[] | Values) => s
   env: (value) => listed(pairsOf(value, '=') ?? [null]),
   // A comma in the options of a mount, as in `/srv:/data:ro,z`, doesn't begin a new mount.
   mounts: (value) =>
-    Array.isArray(value) && value.every((mount) => typeof mount === 'string') ? value.join(',') : null,
+    Array.isArray(value) && value.every((mount) => typeof textOf(mount) === 'string') ? value.join(',') : null,
   ...Object.fromEntries(
     exitCodeKeys.map((key) => [key, (value: unknown) => (Array.isArray(value) ? listed(value) : null)]),
   ),
   expectCode: (value) => (Array.isArray(value) ? listed(value) : null),
   command: (value) => (Array.isArray(value) ? commandOf(value) : null),
   entrypoint: (value) => (Array.isArray(value) ? commandOf(value) : null),
-  attributes: (value) => (isJsonObject(value) ? JSON.stringify(mapValues(value, textOf)) : null),
-  body: (value) => JSON.stringify(value),
+  attributes: (value) => {
+    const texts = isJsonObject(value) ? mapValues(value, textOf) : null;
+    return texts !== null && Object.values(texts).every((one) => typeof one === 'string')
+      ? JSON.stringify(texts)
+      : null;
+  },
+  body: (value) => (findInexactNumber(value) === undefined ? JSON.stringify(value) : null),
 };
+
+/** Returns a number that has lost digits when it was parsed, such as an ID with 19 digits. */
+export function findInexactNumber(value: unknown): number | undefined {
+  if (typeof value === 'number') return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value : undefined;
+  const items = typeof value === 'object' && value !== null ? Object.values(value) : [];
+  return items.map(findInexactNumber).find((found) => found !== undefined);
+}
 
 /** Converts a map, a list of texts, or a list of `{name, value}` to lines such as `NAME=value`. */
 function pairsOf(value: readonly unknown[] | Values, separator: string): readonly string[] | null {
   const items = isJsonObject(value) ? Object.entries(value).map(([name, text]) => ({ name, value: text })) : value;
   const lines = (items as readonly unknown[]).map((item) => {
-    const text = isJsonObject(item) ? textOf(item.value) : null;
-    if (isJsonObject(item))
-      return typeof item.name === 'string' && typeof text === 'string' ? item.name + separator + text : null;
-    return typeof item === 'string' ? item : null;
+    const parts = (isJsonObject(item) ? [item.name, item.value] : [item]).map(textOf);
+    return parts.every((part) => typeof part === 'string') ? parts.join(separator) : null;
   });
   return lines.every((line) => line !== null) ? lines : null;
 }

@@ -45,6 +45,37 @@ describe('short keys', () => {
   });
 });
 
+describe('types of YAML values', () => {
+  const json = '["Content-Type: application/json"]';
+  const post = 'url: u\nmethod: POST\n';
+
+  it.each([
+    [`${post}body: {limit: 100, dry_run: false}`, { body: '{"limit":100,"dry_run":false}', headers: json }],
+    [`${post}body: [1.5, "2", ~, {a: [True]}]`, { body: '[1.5,"2",null,{"a":[true]}]', headers: json }],
+    [`${post}body: {zip: 01234, phone: +4930, a: no}`, { body: '{"zip":"01234","phone":"+4930","a":"no"}' }],
+    [`${post}body: {}\nheaders: {A: 1.0}`, { headers: '["A: 1.0","Content-Type: application/json"]' }],
+    [`${post}body: {}\nheaders: {content-type: a/b+json}`, { headers: '["content-type: a/b+json"]' }],
+    [`${post}env: &shared {a: 1}\nbody: {<<: *shared}`, { body: '{"a":1}' }],
+    ['executor: http\nexecutor_config: {body: {a: 1}}', { body: '{"a":1}', headers: json }],
+  ])('%j has the settings %j', (keys, settings) => expect(read(keys)?.executor_config).toMatchObject(settings));
+
+  it.each([
+    ['executor: grpc\nbody: {a: true}', '{"a":true}'],
+    ['executor: http\nexecutor_config: {body: 1.10}', '1.10'],
+  ])('%j gets no header', (keys, body) => expect(read(keys)?.executor_config).toEqual({ body }));
+
+  it('refuses a number in a body that would lose digits', () => {
+    expect(() => read(`${post}body: {id: 1234567890123456789}`)).toThrow('put quotes around the number');
+  });
+
+  it('keeps the digits of the default values of parameters', () => {
+    expect(read('params: {version: 1.0, zip: {default: 01234, required: true}}')?.params).toEqual([
+      { name: 'version', default: '1.0' },
+      { name: 'zip', default: '01234', required: true },
+    ]);
+  });
+});
+
 it.each([
   ['0 2 * * *', '0 0 2 * * *'],
   ['0 2 * * 7', '0 0 2 * * 0'],
@@ -148,6 +179,18 @@ describe('with a server', () => {
     expect((await apply('{name: a, schedule: "@manually", command: rm *.tmp}')).out).toContain(
       'executor_config.shell: not set → "true"',
     );
+  });
+
+  it('shows the difference to a body whose values were stored as texts, and keeps it in an export', async () => {
+    const settings = { url: 'http://a/', method: 'POST', expectCode: '2xx', body: '{"dry_run":"false"}' };
+    api.create({ name: 'a', executor: 'http', executor_config: settings });
+    await run('jobs export out');
+    expect((await run('jobs diff out')).out).toContain('1 unchanged');
+    const { out } = await apply(
+      '{name: a, schedule: "@manually", url: "http://a/", method: POST, body: {dry_run: false}}',
+    );
+    expect(out).toContain(String.raw`executor_config.body: "{\"dry_run\":\"false\"}" → "{\"dry_run\":false}"`);
+    expect(out).toContain(String.raw`executor_config.headers: not set → "[\"Content-Type: application/json\"]"`);
   });
 
   const withDate = { name: 'a', schedule: '@manually', executor: 'shell' };
