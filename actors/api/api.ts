@@ -183,7 +183,8 @@ export class Api implements HttpHandler {
       return;
     }
     const match = this.#router.match(request.method, path);
-    if (match.type === 'none') {
+    // No name contains a slash. Otherwise, a request to delete the job `a/executions` would delete those of `a`.
+    if (match.type === 'none' || (path.startsWith('/v1/') && /%2f/i.test(rawPath))) {
       exchange.answer(pageNotFound());
     } else if (match.type === 'redirect') {
       exchange.answer(

@@ -194,13 +194,21 @@ export async function openPorts(config: ApiPortsConfig, world: PortsContext): Pr
   return { ...portsOf(config, world), loginProvider };
 }
 
+/** uWebSockets.js cuts non-ASCII characters off the ends of headers, so a proxy's user `José` would become `Jos`. */
+const serverChoice = ({ httpServer, login }: ApiPortsConfig): HttpServerChoice =>
+  login.trustedProxies.length > 0 ? 'node' : httpServer;
+
 const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'loginProvider'> => ({
   certificate: certificateLook(config),
   state: () => new ApiStateReader(lmdbStores(config.dataDirectory).open('state', 'read'), () => wallMs(Date.now())),
-  server: httpServerFactory(config.httpServer, (message, reason) => process.emitWarning(message, { detail: reason }), {
-    tls: config.tls,
-    proxyHeaders: config.login.proxyHeaders,
-  }),
+  server: httpServerFactory(
+    serverChoice(config),
+    (message, reason) => process.emitWarning(message, { detail: reason }),
+    {
+      tls: config.tls,
+      proxyHeaders: config.login.proxyHeaders,
+    },
+  ),
   rules: localRules(config.localZone),
   secrets: new JobSecrets(config.declaredSecrets),
   secretKeys: new SecretKeys(config.secretKeys),

@@ -4,6 +4,7 @@ import { isNodeName, limits, NODE_NAME_FILE } from '../common/servers.ts';
 import type { StringMap } from '../common/string-map.ts';
 import { nodeName } from '../common/units.ts';
 import type { LogLevel } from '../runtime/types.ts';
+import { isDotSegment } from '../state/jobs/params.ts';
 import { nodeLimits } from '../state/nodes/limits.ts';
 import { isReservedTag } from '../state/nodes/targets.ts';
 import { outputLimits } from '../state/outputs/limits.ts';
@@ -228,6 +229,8 @@ class ConfigReader {
     if (!isNodeName(name)) {
       this.#refuse('node-name', `a node name must have 1 to ${limits.nodeNameBytes} bytes, without spaces and slashes`);
     }
+    if (isDotSegment(name) && name !== this.#keptName())
+      this.#refuse('node-name', `a node name can't be "." or "..", because it becomes part of paths in the API`);
     return name;
   }
 

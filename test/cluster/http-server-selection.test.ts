@@ -39,6 +39,14 @@ describe('the HTTP server of a node', () => {
     await expectLog([], '"package":"node:http"', 'no binary for this system');
   });
 
+  it('is that of Node.js with --trusted-proxy, so that names of people arrive completely', async () => {
+    await withNode({ flags: ['--trusted-proxy=127.0.0.1'] }, async (node) => {
+      const headers = { 'X-Forwarded-User': Buffer.from('José').toString('latin1') };
+      const { body } = await node.request({ method: 'GET', path: '/v1/whoami', headers });
+      expect(String(body)).toContain('logged in as José');
+    });
+  });
+
   it('is that of Node.js with --http-server=node, which loads no uWebSockets.js', async () => {
     modules.write('uWebSockets.js/index.js', 'process.kill(process.pid, "SIGKILL");');
     await expectLog(['--http-server=node'], '"package":"node:http"');

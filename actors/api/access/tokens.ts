@@ -13,6 +13,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { type AccessToken, roles } from '../../../src/state/access/records.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
+import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -103,6 +104,7 @@ const createToken = route('POST /v1/tokens', {
     { state, access, nowMs, writes }: Pick<Services, 'state' | 'access' | 'nowMs' | 'writes'>,
   ) {
     if (!/^[\w.@-]{1,64}$/.test(name)) reject('name', 'name must have 1 to 64 characters from a-z A-Z 0-9 . _ @ -');
+    if (isDotSegment(name)) reject('name', `name can't be "." or "..", because it becomes part of a path`);
     if (Buffer.byteLength(jobs) > jobLimits.jobNameBytes)
       reject('jobs', 'jobs must be the beginning of job names, such as billing-');
     if (caller !== null && !mayAccessJob(caller, jobs))

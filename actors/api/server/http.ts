@@ -36,6 +36,9 @@ export interface RequestHeaders {
   readonly forwardedGroups: string;
 }
 
+/** Stands for an `Idempotency-Key` that was sent without a readable value, so that it doesn't count as missing. */
+export const unreadableKey = '\ufffd';
+
 export type Header = readonly [name: string, value: string];
 
 export interface AnswerHead {

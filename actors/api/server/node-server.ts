@@ -18,6 +18,7 @@ import type {
   WebSocketListener,
   WebSocketPort,
 } from './http.ts';
+import { unreadableKey } from './http.ts';
 import { requestLimits } from './limits.ts';
 import { type BodySink, type PendingResponse, RequestIntake, type ResponseTransport } from './request-intake.ts';
 
@@ -326,7 +327,7 @@ function headOf(request: IncomingMessage, proxyHeaders: ProxyHeaders) {
       fetchSite: header('sec-fetch-site'),
       fetchMode: header('sec-fetch-mode'),
       acceptEncoding: header('accept-encoding'),
-      idempotencyKey: header('idempotency-key'),
+      idempotencyKey: headers['idempotency-key'] === '' ? unreadableKey : header('idempotency-key'),
       authorization: header('authorization'),
       cookie: header('cookie'),
       dkronToken: header('x-dkron-token'),

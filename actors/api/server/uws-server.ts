@@ -14,6 +14,7 @@ import type {
   WebSocketListener,
   WebSocketPort,
 } from './http.ts';
+import { unreadableKey } from './http.ts';
 import { requestLimits } from './limits.ts';
 import { type BodySink, type PendingResponse, RequestIntake, type ResponseTransport } from './request-intake.ts';
 
@@ -389,6 +390,8 @@ const headOf = ({ method, target, headers }: Head) => ({ method, target, headers
 /**
  * Copies everything that is needed, because the request is no longer valid when its handler has returned. Reading all
  * headers in one pass is faster than requesting each one.
+ *
+ * The library removes non-ASCII characters from both ends of each value, and there is no way to read them.
  */
 function readHead(request: UwsRequest, proxyHeaders: ProxyHeaders): Head {
   const query = request.getQuery();
@@ -402,14 +405,15 @@ function readHead(request: UwsRequest, proxyHeaders: ProxyHeaders): Head {
     'sec-fetch-site': '',
     'sec-fetch-mode': '',
     'accept-encoding': '',
-    'idempotency-key': '',
     authorization: '',
     cookie: '',
     'x-dkron-token': '',
   };
   let [lengths, users, groupLists] = [0, 0, 0];
   let [user, groups] = ['', ''];
+  let idempotencyKey = '';
   request.forEach((name, value) => {
+    if (name === 'idempotency-key') idempotencyKey ||= value || unreadableKey;
     if (name === 'content-length') lengths += 1;
     if (name === proxyHeaders.user) {
       users += 1;
@@ -432,7 +436,7 @@ function readHead(request: UwsRequest, proxyHeaders: ProxyHeaders): Head {
       fetchSite: lines['sec-fetch-site'],
       fetchMode: lines['sec-fetch-mode'],
       acceptEncoding: lines['accept-encoding'],
-      idempotencyKey: lines['idempotency-key'],
+      idempotencyKey,
       authorization: lines.authorization,
       cookie: lines.cookie,
       dkronToken: lines['x-dkron-token'],

@@ -404,6 +404,13 @@ function withoutPassword(api: URL): URL {
   return url;
 }
 
+/** Throws if a name in the path could lead to another object, because proxies resolve `..` and decode slashes. */
+function refuseChangedPath({ path, about }: ApiRequest): void {
+  const [segments = ''] = path.split('?');
+  if (segments !== 'v1/' && /\/\.{0,2}(?:\/|$)|%2f/i.test(segments))
+    throw new CliError(`${visible(about)}: a name can't be empty, "." or "..", or contain a slash`, exitCodes.notFound);
+}
+
 /** A client for the REST API of a server. Errors are `CliError`s that tell the user what to do. */
 export class ApiClient {
   /** The API's URL without user and password, so that it can be displayed. */
@@ -453,6 +460,7 @@ export class ApiClient {
   async send<Used extends Method, Path extends string>(
     request: ApiRequest<Used, Path>,
   ): Promise<ApiAnswer<AnswerTo<Used, Path>>> {
+    refuseChangedPath(request);
     try {
       const answer = await readWhole<AnswerTo<Used, Path>>(await this.#request(request));
       this.leaderlessSince = answer.leaderlessSince;
@@ -468,6 +476,7 @@ export class ApiClient {
    * signal is aborted, ends without an error.
    */
   async *follow(request: ApiRequest, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    refuseChangedPath(request);
     try {
       const answer = await this.#request({ ...request, timeoutMs: 0 }, signal);
       if (answer.statusCode >= 300) throw refusalOf(await readWhole(answer), request.about);

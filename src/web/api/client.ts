@@ -117,11 +117,21 @@ export async function send<Name extends Operation>(operation: Name, asked: Asked
   return response;
 }
 
+/**
+ * Encodes a name for a path. Browsers resolve `.` and `..` even if they are encoded, and proxies decode slashes, so
+ * the request would reach another object.
+ */
+function segmentOf(name: string): string {
+  if (/^\.{0,2}$|\//.test(name))
+    throw new ApiError('name_invalid', 400, `"${name}" can't be used as a name, because it would change the URL.`);
+  return encodeURIComponent(name);
+}
+
 /** Returns the URL of an operation, for links and downloads. */
 export function addressOf<Name extends Operation>(operation: Name, { path, query }: Asked<Name> = {}): string {
   const [, template = ''] = operation.split(' ');
   const values = new Map(Object.entries(path ?? {}));
-  const filled = template.replace(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(String(values.get(name))));
+  const filled = template.replace(/\{(\w+)\}/g, (_, name: string) => segmentOf(String(values.get(name))));
   const url = new URL(filled.slice(1), apiBase);
   for (const [name, value] of Object.entries(query ?? {})) {
     if (value === undefined) continue;

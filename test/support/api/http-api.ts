@@ -1,4 +1,4 @@
-import type { Exchange, HttpHandler } from '../../../actors/api/server/http.ts';
+import type { Exchange, HttpHandler, HttpServer, HttpServerFactory } from '../../../actors/api/server/http.ts';
 import { NodeServer } from '../../../actors/api/server/node-server.ts';
 import { type CliResult, cli, noTerminal } from '../cli/cli.ts';
 import { ApiHarness } from './api-harness.ts';
@@ -13,11 +13,13 @@ export class HttpApi {
    * all of its connections.
    */
   intercept: (exchange: Exchange) => boolean = () => false;
-  #server: NodeServer | null = null;
+  #makeServer: HttpServerFactory = (handler) => new NodeServer(handler);
+  #server: HttpServer | null = null;
   url = '';
 
-  static async start(): Promise<HttpApi> {
+  static async start(makeServer?: HttpServerFactory): Promise<HttpApi> {
     const api = new HttpApi();
+    if (makeServer !== undefined) api.#makeServer = makeServer;
     await api.#listen();
     return api;
   }
@@ -34,7 +36,7 @@ export class HttpApi {
   }
 
   async #listen(): Promise<void> {
-    const server = new NodeServer(this.#handler());
+    const server = this.#makeServer(this.#handler());
     this.#server = server;
     await new Promise<void>((resolve, reject) => {
       server.listen('127.0.0.1', 0, (outcome) => {

@@ -32,6 +32,11 @@ describe('the name of a node', () => {
     expect(await nameWith({ 'node-name': 'n1' }, { [file]: 'of-before\n' })).toBe('n1');
   });
 
+  it('a new node can not be called "..", which would change paths in the API', async () => {
+    await expect(nameWith({ 'node-name': '..' }, {})).rejects.toThrow('becomes part of paths');
+    expect(await nameWith({ 'node-name': '..' }, { [file]: '..\n' })).toBe('..');
+  });
+
   it('the node name is the host name if the stored name is missing or invalid', async () => {
     for (const broken of ['', '\0\0\0\0', 'two words\n']) expect(await nameWith({}, { [file]: broken })).toBe('belfry');
   });
