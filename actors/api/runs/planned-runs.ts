@@ -16,6 +16,7 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/apply-planned-run.ts';
+import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import {
   findPlan,
@@ -116,8 +117,11 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   handle({ path, body: { at, params }, caller, call }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
     const job = findJob(services, path.job);
     const key = readRunKey(call);
-    if (key.includes('/'))
-      refuse('run_invalid', "the Idempotency-Key of a planned run becomes part of a path, so it can't contain /");
+    if (key.includes('/') || isDotSegment(key))
+      refuse(
+        'run_invalid',
+        `the Idempotency-Key of a planned run becomes part of a path, so it can't contain /, or be "." or ".."`,
+      );
     const input = inputOf(params) ?? null;
     // The time of a repeated request may have passed, and its job may be disabled by now.
     const known = key === '' ? undefined : findPlan(services.state, job.name, key);

@@ -68,10 +68,23 @@ export const inputJson = ({ params, command, env, node }: RunInput): ValueOf<typ
   node,
 });
 
+/**
+ * Matches keys such as `remind-` or `-order-17`. They are what remains if a variable is empty, or if uWebSockets.js has
+ * removed non-ASCII characters from one end. Random keys may also end with `-`, but don't consist of words and numbers.
+ */
+function lacksPart(key: string): boolean {
+  const parts = key.split(/[-_:.]/);
+  const isWord = (part: string): boolean => /^(?:[A-Z]?[a-z]*|\d+|[\da-f]{4,})$/.test(part);
+  return (parts[0] === '' || parts.at(-1) === '') && parts.every(isWord) && /[a-z\d]/i.test(key);
+}
+
 /** Returns the header `Idempotency-Key`. Empty if there is none. */
 export function readRunKey({ request }: Call): string {
   const key = request.headers.idempotencyKey;
-  if (key !== '' && !isRunKey(key))
-    refuse('run_invalid', 'an Idempotency-Key must consist of 1 to 255 printable ASCII characters');
+  if (key !== '' && (!isRunKey(key) || lacksPart(key)))
+    refuse(
+      'run_invalid',
+      'an Idempotency-Key must consist of 1 to 255 printable ASCII characters, and be complete, unlike "order-": percent-encode other characters',
+    );
   return key;
 }
