@@ -26,7 +26,7 @@ import type { Setting } from './apply/file-settings.ts';
 import { contentOfText } from './apply/job-files.ts';
 import { jobYaml, yamlOf } from './apply/job-yaml.ts';
 import { withoutSecrets } from './apply/settings-plan.ts';
-import { prefixOfCaller, storedSettings } from './apply/stored-settings.ts';
+import { permissionsOfCaller, storedSettings } from './apply/stored-settings.ts';
 
 /** No job can have these names, because they contain dots. `apply` ignores files whose names begin with a dot. */
 const settingsFile = 'cluster.settings.yaml';
@@ -68,7 +68,7 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
       (job) => textOf(job, 'name').startsWith(prefix) && (owner === undefined || textOf(job, 'owner') === owner),
     );
     // A token for some jobs doesn't get all settings, so the file would lose the others.
-    const isWhole = owner === undefined && prefix === '' && (await prefixOfCaller(client)) === '';
+    const isWhole = owner === undefined && prefix === '' && (await permissionsOfCaller(client)).jobs === '';
     writing(folder, () => mkdirSync(directory, { recursive: true }));
     const exported = isWhole ? sectionsToExport(join(directory, settingsFile)) : [];
     const settings = await storedSettings(client, exported);

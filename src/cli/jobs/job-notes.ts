@@ -128,10 +128,12 @@ export async function warningsOf(
       : undefined,
   };
   const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
-  return aboutMail + (await webhookWarnings(client, planned)) + warningLines(read, submitted, context);
+  const aboutWebhooks = (await missingSecretLines(client, planned)).map((line) => `Warning: ${line}\n`).join('');
+  return aboutMail + aboutWebhooks + warningLines(read, submitted, context);
 }
 
-async function webhookWarnings(client: ApiClient, planned: readonly Setting[]): Promise<string> {
+/** Returns a sentence for each secret that one of these webhooks needs, but that doesn't exist. */
+export async function missingSecretLines(client: ApiClient, planned: readonly Setting[]): Promise<readonly string[]> {
   const needed = planned.flatMap(({ section, name, values }) => {
     const templates = { url: textOf(values, 'url'), headers: listOf(values, 'headers'), body: textOf(values, 'body') };
     return section === 'webhooks' ? secretsIn({ ...templates, accepted: '' }).map((secret) => ({ name, secret })) : [];
@@ -141,9 +143,8 @@ async function webhookWarnings(client: ApiClient, planned: readonly Setting[]): 
     .filter(({ secret }) => hasSecret?.(secret) === false)
     .map(
       ({ name, secret }) =>
-        `Warning: webhook ${name}: the secret ${visible(secret)} does not exist. To create it: carillon secrets set ${visible(secret)}\n`,
-    )
-    .join('');
+        `webhook ${name}: the secret ${visible(secret)} does not exist. To create it: carillon secrets set ${visible(secret)}`,
+    );
 }
 
 /** Returns the warnings that don't depend on the settings, nodes and secrets of a cluster. */

@@ -24,7 +24,7 @@ import { Progress, painter } from '../../show/table.ts';
 import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { refuseFormerNames } from '../rename.ts';
-import { type JobFiles, readJobs, standardInput } from './job-files.ts';
+import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import {
   countsOf,
   makePlan,
@@ -36,8 +36,9 @@ import {
   type SettingStep,
 } from './plan.ts';
 import { rehearsePlan } from './rehearsals.ts';
+import { refuseUnstorable } from './settings-checks.ts';
 import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
-import { prefixOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
+import { permissionsOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
 
 interface DiffOptions extends ApiOptions {
   readonly file?: string;
@@ -162,15 +163,18 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
   if (file === standardInput && host.terminal.ask !== null)
     host.output.error('Reading jobs from standard input; end with Ctrl-D\n');
   const read = await readJobs(file, host);
+  const prunesSettings = prune === true && selector === undefined;
+  if (prunesSettings && read.blankSections.length > 0) throw new CliError(read.blankSections);
   await withApi(api, host, async (client) => {
     const answer = await storedJobs(client, !dryRun);
     const stored = objectsIn(answer);
     const { files, maybeOutdated } = withStoredIds(read, stored);
+    const caller = read.sections.size === 0 ? null : await permissionsOfCaller(client);
     const settings = planSettings({
       filed: read.settings,
       stored: await storedSettings(client, read.sections),
-      prunes: prune === true && selector === undefined,
-      prefix: read.sections.size === 0 ? '' : await prefixOfCaller(client),
+      prunes: prunesSettings,
+      prefix: caller?.jobs ?? '',
     });
     const ofJobs = makePlan({
       files,
@@ -180,10 +184,12 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
       rules: plainRules(),
     });
     const plan = { ...ofJobs, settings: settings.steps, unchanged: ofJobs.unchanged + settings.unchanged };
+    refuseUncertainDeletions(plan, read);
     const jobs = files.jobs.map(({ job }) => job);
     const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
     refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
     if (!dryRun && (!client.hasToken || client.isTokenIgnored)) refuseLockout(plan.settings);
+    if (!dryRun && caller !== null) await refuseUnstorable(plan.settings, caller, client);
     await refuseFormerNames(plan, client);
     const rehearsals = await rehearsePlan(plan, client);
     showPlan(plan, rehearsals, yes ? { ...options, yes } : options, host);
@@ -204,11 +210,20 @@ async function applyFiles(path: string | undefined, options: ApplyOptions, host:
     const refused = await execute(plan, client, host);
     if (json)
       host.output.out(
-        `${planJson(isAboutWrites(plan, refused) ? withoutDeletions(plan) : plan, rehearsals, true, refused)}\n`,
+        `${planJson(isAboutWrites(plan, refused) ? withoutDeletions(plan) : plan, rehearsals, !hasRejectedSetting(plan, refused), refused)}\n`,
       );
     else if (refused.length === 0 && steps(plan) > 0) host.output.out('Applied\n');
     failOnRefused(plan, refused);
   });
+}
+
+/** Throws if the plan deletes something that may be defined in a place that wasn't read. */
+function refuseUncertainDeletions(plan: Plan, { skipped }: FileContents): void {
+  if (skipped.length === 0 || countsOf(plan).pruned === 0) return;
+  throw new CliError(
+    [...skipped, 'nothing was changed, because --prune could delete what is defined there: correct or remove it'],
+    exitCodes.refused,
+  );
 }
 
 /**
@@ -365,17 +380,17 @@ function failOnRefused(plan: Plan, refused: readonly Refused[]): void {
   const more = refused.length - problems.length;
   if (more > 0) problems.push(`and ${more} more`);
   const hasFailedWrite = isAboutWrites(plan, refused);
-  if (hasFailedWrite && refused.some(({ name }) => settings.has(name))) {
-    const saved = withoutDeletions(plan).settings.filter(({ name }) => !refused.some((one) => one.name === name));
-    if (saved.length > 0) problems.push(`these settings were saved: ${listed(saved.map(({ name }) => name))}`);
-    problems.push('no jobs were changed, because they may need the rejected settings');
-  }
-  if (hasFailedWrite && countsOf(plan).pruned > 0)
+  if (hasRejectedSetting(plan, refused))
+    problems.push(refused.length === 1 ? 'nothing was changed' : 'nothing else was changed');
+  else if (hasFailedWrite && countsOf(plan).pruned > 0)
     problems.push(
       `${plan.settings.some(isDeletion) ? 'nothing was' : 'no jobs were'} deleted, because some changes were rejected. Correct the errors above, and repeat the command`,
     );
   throw new CliError(problems, exitCodes.refused);
 }
+
+const hasRejectedSetting = (plan: Plan, refused: readonly Refused[]): boolean =>
+  withoutDeletions(plan).settings.some((step) => refused.some(({ name }) => name === step.name));
 
 /** Whether the server has rejected something else than a deletion. Nothing is deleted then. */
 function isAboutWrites(plan: Plan, refused: readonly Refused[]): boolean {
@@ -405,15 +420,8 @@ interface Refused {
 async function executePlan(plan: Plan, client: ApiClient, progress: Progress): Promise<readonly Refused[]> {
   const refused = new Map<string, string>();
   const result = (): readonly Refused[] => [...refused].map(([name, message]) => ({ name, message }));
-  const changeSettings = async (steps: readonly SettingStep[]): Promise<void> => {
-    for (const step of steps) {
-      const message = await change(progress, () => storeSetting(client, step));
-      if (message !== null) refused.set(step.name, message);
-      progress.advance();
-    }
-  };
-  await changeSettings(withoutDeletions(plan).settings);
-  if (refused.size > 0) return result();
+  const rejected = await storeAllOrNone(withoutDeletions(plan).settings, client, progress);
+  if (rejected.length > 0) return rejected;
   const written = new Set(plan.writes.flat().map(({ name }) => name));
   for (const [name, former] of plan.formerNames) {
     const message = await renameJob(former, name, client, progress);
@@ -441,8 +449,42 @@ async function executePlan(plan: Plan, client: ApiClient, progress: Progress): P
     }
   }
   // Summaries are deleted before the webhooks that they may use.
-  if (refused.size === 0) await changeSettings(plan.settings.filter(isDeletion).reverse());
+  for (const step of refused.size === 0 ? plan.settings.filter(isDeletion).reverse() : []) {
+    const message = await change(progress, () => storeSetting(client, step));
+    if (message !== null) refused.set(step.name, message);
+    progress.advance();
+  }
   return result();
+}
+
+/**
+ * Stores settings. If the server rejects one, the earlier ones are undone. The cluster's own settings come late, because
+ * they affect all jobs at once, and login groups come last, because they may take away the caller's role.
+ */
+async function storeAllOrNone(
+  steps: readonly SettingStep[],
+  client: ApiClient,
+  progress: Progress,
+): Promise<readonly Refused[]> {
+  const rank = ({ setting }: SettingStep): number => ['cluster', 'login_groups'].indexOf(setting.section);
+  const ordered = steps.toSorted((a, b) => rank(a) - rank(b));
+  for (const [at, step] of ordered.entries()) {
+    const message = await change(progress, () => storeSetting(client, step));
+    if (message !== null) return [{ name: step.name, message }, ...(await undo(ordered.slice(0, at), client))];
+    progress.advance();
+  }
+  return [];
+}
+
+/** Restores the former settings. Returns those for which this is impossible. */
+async function undo(steps: readonly SettingStep[], client: ApiClient): Promise<readonly Refused[]> {
+  const remaining: Refused[] = [];
+  for (const { name, setting, stored } of steps.toReversed()) {
+    const answer = await storeSetting(client, { name, setting: stored ?? setting, isDeletion: stored === undefined });
+    if (answer.status >= 300)
+      remaining.push({ name, message: `was saved, and can't be undone: ${sentenceOf(answer)}` });
+  }
+  return remaining;
 }
 
 const renameJob = (former: string, name: string, client: ApiClient, progress: Progress): Promise<string | null> =>

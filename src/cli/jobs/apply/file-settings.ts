@@ -49,7 +49,7 @@ function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
     if (schema === undefined) throw new InvalidValue('name', `expected one of ${Object.keys(entries).join(', ')}`);
     const value = readJson(schema, entry, name);
     if (name === 'timezone' && (isDefaultZone(String(value)) || !new IntlZones('UTC').find(String(value)).ok))
-      throw new InvalidValue(name, `${JSON.stringify(value)} is not a time zone such as Europe/Berlin`);
+      throw notAZone(value);
     return settingOf(section, name, { value });
   }
   checkName(section, name);
@@ -62,6 +62,9 @@ function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
   checkValues(setting.values);
   return setting;
 }
+
+const notAZone = (value: unknown): InvalidValue =>
+  new InvalidValue('timezone', `${JSON.stringify(value)} is not a time zone such as Europe/Berlin`);
 
 function checkName(section: SectionKey, name: string): void {
   if (section === 'login_groups') {
@@ -81,7 +84,8 @@ function asType(value: unknown, schema: Schema = {}): unknown {
 }
 
 /** Finds errors that don't depend on the cluster, so that they are reported before anything is changed. */
-function checkValues({ days, to, at, since, roles }: JsonObject): void {
+function checkValues({ days, to, at, since, roles, timezone }: JsonObject): void {
+  if (typeof timezone === 'string' && !new IntlZones('UTC').find(timezone).ok) throw notAZone(timezone);
   if (Array.isArray(roles) && (roles.length === 0 || !roles.every((role) => new RegExp(grantPattern).test(role))))
     throw new InvalidValue(
       'roles',

@@ -1,5 +1,5 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { isMap, isNode, isScalar, isSeq, visit } from 'yaml';
 import { textOf } from '../../../encoding/input-text.ts';
 import { isJsonObject, type JsonObject, textOf as textIn } from '../../../encoding/json-object.ts';
@@ -18,6 +18,7 @@ import {
 import { type FieldType, keyOf, namedFields } from '../../../state/jobs/job-fields.ts';
 import { CliError, type CliHost, messageOf } from '../../program/types.ts';
 import { type FiledSetting, readSection, type Setting } from './file-settings.ts';
+import { type FoundFiles, filesAt } from './folders.ts';
 import { ownName, withOwnKeys } from './foreign-keys.ts';
 import { withPlaceholderModeInJson } from './placeholder-mode.ts';
 import { isImportedWith, originOf, readScope, type Scope } from './scopes.ts';
@@ -49,7 +50,15 @@ interface FileDocument {
   readonly outer: readonly OuterKey[];
 }
 
-interface FileContent {
+/** Reasons why something that is missing from the files may not be meant to be deleted. Each is a sentence. */
+interface Gaps {
+  /** Places that may contain jobs, but weren't read. */
+  readonly skipped: readonly string[];
+  /** Sections without any value, whose entries may have been lost by a wrong indentation or an empty template. */
+  readonly blankSections: readonly string[];
+}
+
+interface FileContent extends Gaps {
   readonly jobs: readonly JsonObject[];
   readonly settings: readonly Setting[];
   /** The sections that the text contains, even if they are empty. */
@@ -76,8 +85,19 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   const used = documents.flatMap(({ outer }) => usedSections(outer, problems, warnings));
   const settings = used.flatMap(({ key, value }) => readSection(key, value, problems));
   if (problems.length > 0) throw new JobFileError(...problems);
-  return { jobs, settings, sections: used.map(({ key }) => key), warnings };
+  const skipped = documents
+    .flatMap(({ outer }) => outer)
+    .filter((one) => !isSectionKey(one.key) && !isForOtherUse(one) && [one.read()].flat().some(looksLikeJob))
+    .map(({ key }) => `the jobs below ${JSON.stringify(key)} are skipped, because the key must be "jobs"`);
+  const blankSections = used
+    .filter(({ value }) => value === null)
+    .map(({ key }) => `"${key}" has no value. Remove the key, or write "${key}: {}" to delete all of its entries`);
+  return { jobs, settings, sections: used.map(({ key }) => key), warnings, skipped, blankSections };
 }
+
+const looksLikeJob = (value: unknown): boolean => isJsonObject(value) && 'name' in value;
+
+const isForOtherUse = ({ key, hasAnchor }: OuterKey): boolean => hasAnchor || key === '$schema' || key.startsWith('x-');
 
 export const jobsInText = (text: string, isJson: boolean | null): readonly JsonObject[] =>
   contentOfText(text, isJson).jobs;
@@ -92,9 +112,10 @@ function usedSections(
   const isMarked = format === fileFormat;
   if (!isMarked && typeof format === 'string' && format.startsWith('carillon'))
     problems.push(`this release can't read the ${formatKey} ${JSON.stringify(format)}: expected ${fileFormat}`);
-  return outer.flatMap(({ key, read, hasAnchor }) => {
+  return outer.flatMap((one) => {
+    const { key, read } = one;
     if (isMarked && isSectionKey(key)) return [{ key, value: read() }];
-    if (hasAnchor || key === '$schema' || key.startsWith('x-') || (isMarked && key === formatKey)) return [];
+    if (isForOtherUse(one) || (isMarked && key === formatKey)) return [];
     warnings.push(
       isSectionKey(key)
         ? `"${key}" is ignored. To apply it, add this line to the file: ${formatKey}: ${fileFormat}`
@@ -327,7 +348,7 @@ export const standardInput = '-';
 const inputName = 'standard input';
 
 /** Everything in the files that `--file` refers to. */
-export interface FileContents extends JobFiles {
+export interface FileContents extends JobFiles, Gaps {
   readonly settings: readonly FiledSetting[];
   /** The sections that the files contain, even if they are empty. */
   readonly sections: ReadonlySet<SectionKey>;
@@ -338,10 +359,14 @@ export interface FileContents extends JobFiles {
 /** Reads all files of `--file`. Throws a `CliError` with all problems. */
 export async function readJobs(path: string, host: Pick<CliHost, 'config' | 'input'>): Promise<FileContents> {
   const isPiped = path === standardInput;
-  const files = isPiped ? [await contentOfInput(host.input)] : contentOfFiles(path, host.config.workingDirectory);
+  const { workingDirectory } = host.config;
+  const found = isPiped ? { files: [], skipped: [] } : filesUnder(path, workingDirectory);
+  const files = isPiped ? [await contentOfInput(host.input)] : contentOfFiles(found.files, workingDirectory);
   const jobs = files.flatMap(({ file, jobs: all }) => all.map((job) => filedJob(file, job)));
   const sections = new Set(files.flatMap((one) => one.sections));
-  const warnings = files.flatMap(({ file, warnings: all }) => all.map((warning) => visible(`${file}: ${warning}`)));
+  const linesOf = (key: 'warnings' | 'skipped' | 'blankSections'): readonly string[] =>
+    files.flatMap((one) => one[key].map((line) => visible(`${one.file}: ${line}`)));
+  const warnings = [...found.skipped.map(visible), ...linesOf('warnings')];
   if (jobs.length === 0 && sections.size === 0) {
     const empty = isPiped
       ? `${inputName} contains no jobs: expected jobs in YAML or JSON`
@@ -352,6 +377,8 @@ export async function readJobs(path: string, host: Pick<CliHost, 'config' | 'inp
     ...withoutScopes(jobs),
     settings: files.flatMap(({ file, settings }) => settings.map((setting) => ({ ...setting, file }))),
     sections,
+    skipped: [...found.skipped.map(visible), ...linesOf('skipped')],
+    blankSections: linesOf('blankSections'),
     warnings: warnings.map((warning) => `Warning: ${warning}\n`).join(''),
   };
 }
@@ -371,14 +398,10 @@ async function contentOfInput(input: CliHost['input']): Promise<FiledContent> {
   }
 }
 
-/**
- * Reads a file, or the files of a folder and its subfolders, in the order of their paths. Files that start with a dot,
- * or don't end with `.yaml`, `.yml` or `.json`, are ignored.
- */
-function contentOfFiles(path: string, workingDirectory: string): readonly FiledContent[] {
+function contentOfFiles(files: readonly string[], workingDirectory: string): readonly FiledContent[] {
   const problems: string[] = [];
   const contents: FiledContent[] = [];
-  for (const file of filesUnder(path, workingDirectory)) {
+  for (const file of files) {
     try {
       contents.push({ ...contentOfText(readBounded(resolve(workingDirectory, file)), /\.json$/i.test(file)), file });
     } catch (error) {
@@ -389,30 +412,12 @@ function contentOfFiles(path: string, workingDirectory: string): readonly FiledC
   return contents;
 }
 
-function filesUnder(path: string, workingDirectory: string): readonly string[] {
+function filesUnder(path: string, workingDirectory: string): FoundFiles {
   try {
     return filesAt(path, workingDirectory, jobFileName);
   } catch (error) {
     throw new CliError(`--file: ${path} can't be read (${messageOf(error)})`);
   }
-}
-
-/** Returns the path of a file, or those of all files with certain names in a folder and its subfolders. */
-export const filesAt = (path: string, workingDirectory: string, names: RegExp): readonly string[] =>
-  statSync(resolve(workingDirectory, path)).isDirectory() ? filesInFolder(path, workingDirectory, names) : [path];
-
-function filesInFolder(folder: string, workingDirectory: string, names: RegExp): readonly string[] {
-  const entries = readdirSync(resolve(workingDirectory, folder), { withFileTypes: true })
-    .filter(({ name }) => !name.startsWith('.'))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
-  return entries.flatMap((entry) => {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) return filesInFolder(path, workingDirectory, names);
-    if (!names.test(entry.name)) return [];
-    // Symbolic links to files are followed, because mounted volumes may contain them. Links to folders are ignored,
-    // because they could form a cycle.
-    return entry.isFile() || statSync(resolve(workingDirectory, path)).isFile() ? [path] : [];
-  });
 }
 
 function readBounded(path: string): string {

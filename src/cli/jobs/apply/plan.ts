@@ -90,6 +90,8 @@ export interface SettingStep {
   /** For example `pool database`. */
   readonly name: string;
   readonly setting: Setting;
+  /** The entry that it replaces. */
+  readonly stored?: Setting;
   /** Null if it is created or deleted. */
   readonly changes: readonly Change[] | null;
   readonly isDeletion: boolean;

@@ -4,6 +4,7 @@ import { hideWebhookSecrets } from '../../../notifications/named-webhooks.ts';
 import { webhookRecipes } from '../../../notifications/webhook-recipes.ts';
 import { sectionKeys, sections } from '../../../state/jobs/definition/file-format.ts';
 import { findPlaceholders } from '../../../state/jobs/params.ts';
+import { readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
 import { hideRecipient } from '../../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../state/secrets/masked-command.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
@@ -17,6 +18,13 @@ const isPublic = (text: string): boolean =>
   text.includes('${secret.') || recipeTexts.has(text) || /^content-type:/i.test(text);
 
 const textsIn = (list: unknown): readonly string[] => (Array.isArray(list) ? list.map(String) : []);
+
+/** Returns the names of the webhooks in a list of recipients. */
+export const webhooksIn = (recipients: unknown): readonly string[] =>
+  textsIn(recipients).flatMap((text) => {
+    const read = readRecipient(withRecipientKind(text));
+    return read.ok && read.recipient.type === 'namedWebhook' ? [read.recipient.name] : [];
+  });
 
 /**
  * Replaces everything that can contain a password by `***`. `isShown`: which templates of a webhook are kept. By default,
@@ -109,7 +117,7 @@ export function planSettings({ filed, stored, prunes, prefix = '' }: SettingsInp
         before,
         withoutSecrets(after, () => false),
       );
-      if (!looksSame) steps.push(stepOf(after, changesOf(before, after)));
+      if (!looksSame) steps.push({ ...stepOf(after, changesOf(before, after)), stored: before });
       else
         notes += `Note: ${visible(title)} counts as unchanged, because only admins can compare its URLs and templates\n`;
     }
@@ -151,14 +159,19 @@ function changesOf(stored: Setting, wanted: Setting): readonly Change[] {
     .map((key) => ({ key, before: shownBefore.get(key) ?? null, after: shownAfter.get(key) ?? null }));
 }
 
-/** Throws if the plan deletes a pool or a variable that one of these jobs uses. A pool would silently lose its limit. */
+/** Throws if the plan deletes a setting that one of these jobs uses. A pool would silently lose its limit. */
 export function refuseUsedDeletions(steps: readonly SettingStep[], jobs: readonly JsonObject[]): void {
   const deleted = new Set(steps.filter(({ isDeletion }) => isDeletion).map(({ name }) => name));
   if (deleted.size === 0) return;
   const problems = jobs.flatMap((job) => {
     const settings = JSON.stringify([job.params, job.executor_config]);
     const variables = findPlaceholders({ settings }).filter(({ kind }) => kind === 'var');
+    const calendars = Object.values(isJsonObject(job.calendars) ? job.calendars : {}).flatMap(textsIn);
     const used = [
+      ...calendars.map((name) => titleOf({ section: 'calendars', name })),
+      ...webhooksIn(isJsonObject(job.notify) ? job.notify.to : []).map((name) =>
+        titleOf({ section: 'webhooks', name }),
+      ),
       titleOf({ section: 'pools', name: textOf(job, 'pool') }),
       ...variables.map(({ name }) => titleOf({ section: 'vars', name })),
     ];

@@ -11,10 +11,20 @@ export async function storedSettings(client: ApiClient, wanted: Iterable<Section
   return stored;
 }
 
-/** Returns the prefix of the jobs to which the caller is limited. Empty if there is none. */
-export async function prefixOfCaller(client: ApiClient): Promise<string> {
+export interface CallerPermissions {
+  /** Empty if the server doesn't report it. */
+  readonly role: string;
+  /** The prefix of the jobs to which the caller is limited. Empty if there is none. */
+  readonly jobs: string;
+  /** Whether the caller is a person with further roles, of which the server chooses one for each request. */
+  readonly hasOthers: boolean;
+}
+
+export async function permissionsOfCaller(client: ApiClient): Promise<CallerPermissions> {
   const answer = await client.send({ method: 'GET', path: 'v1/whoami', about: 'your permissions' });
-  return answer.status === 200 ? textOf(objectIn(answer), 'jobs') : '';
+  const caller: JsonObject = answer.status === 200 ? objectIn(answer) : {};
+  const hasOthers = Array.isArray(caller.grants) && caller.grants.length > 1;
+  return { role: textOf(caller, 'role'), jobs: textOf(caller, 'jobs'), hasOthers };
 }
 
 async function storedEntries(client: ApiClient, section: SectionKey): Promise<readonly Setting[]> {
@@ -43,7 +53,10 @@ const loginGroupRows = async (client: ApiClient, query = ''): Promise<readonly J
   objectsIn(await client.ask({ method: 'GET', path: `v1/login/groups${query}`, about: 'login groups' }));
 
 /** Sends the request that creates, changes or deletes an entry. */
-export async function storeSetting(client: ApiClient, { name: about, setting, isDeletion }: SettingStep) {
+export async function storeSetting(
+  client: ApiClient,
+  { name: about, setting, isDeletion }: Omit<SettingStep, 'changes'>,
+) {
   const { section, name, values } = setting;
   const put = (path: string, body: unknown): Promise<ApiAnswer> =>
     client.send({ method: 'PUT', path, body: JSON.stringify(body), about });

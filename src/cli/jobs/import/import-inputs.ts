@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InputError, lenientTextOf } from '../../../encoding/input-text.ts';
+import { visible } from '../../../encoding/visible-text.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
 import { type CliHost, InputFileError, messageOf } from '../../program/types.ts';
-import { fileBytes, filesAt, standardInput } from '../apply/job-files.ts';
+import { filesAt } from '../apply/folders.ts';
+import { fileBytes, standardInput } from '../apply/job-files.ts';
 
 /** A text that contains a crontab, or jobs of another scheduler. */
 export interface ImportInput {
@@ -33,7 +35,9 @@ export async function readInputs(path: string, host: CliHost): Promise<readonly 
   try {
     if (path === standardInput) return [{ file, text: textIn(await input.readAll(fileBytes)) }];
     const inputs: ImportInput[] = [];
-    for (file of filesAt(path, config.workingDirectory, importedNames)) {
+    const { files, skipped } = filesAt(path, config.workingDirectory, importedNames);
+    for (const line of skipped) output.error(`Warning: ${visible(line)}\n`);
+    for (file of files) {
       const bytes = readFileSync(resolve(config.workingDirectory, file));
       if (file === path || bytes.length > 0) inputs.push({ file, text: textIn(bytes) });
     }

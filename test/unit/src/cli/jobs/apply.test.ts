@@ -158,6 +158,36 @@ describe('carillon jobs apply', () => {
     expect(one.out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
   });
 
+  it('follows linked folders, and reads each folder once', async () => {
+    folder.write('.shared/a.yaml', { ...job('a'), executor_config: { command: 'date' } });
+    folder.write('own/b.yaml', { ...job('b'), executor_config: { command: 'date' } });
+    symlinkSync(path.join(folder.path, '.shared'), path.join(folder.path, 'shared'));
+    symlinkSync(path.join(folder.path, 'own'), path.join(folder.path, 'current'));
+    api.create({ name: 'a' });
+    expect(await run('apply', '--prune', '--strict', '--yes')).toMatchObject({ exitCode: 0, error: '' });
+    expect(api.names()).toEqual(['a', 'b']);
+  });
+
+  it.each<[string, () => void]>([
+    ['a link without a target', () => symlinkSync(path.join(folder.path, 'unmounted'), path.join(folder.path, 'team'))],
+    ['a compressed file', () => folder.write('team.yaml.gz', '')],
+    ['a misspelled "jobs"', () => folder.write('team.yaml', { format: 'carillon/v1', job: [job('a')] })],
+  ])('warns about %s, and deletes nothing', async (_, add) => {
+    folder.write('b.json', job('b'));
+    add();
+    api.create({ name: 'a' });
+    const refused = await run('apply', '--prune', '--yes');
+    expect(refused).toMatchObject({
+      exitCode: 3,
+      error: expect.stringMatching(/team.* skipped.*nothing was changed/s),
+    });
+    expect(api.names()).toEqual(['a']);
+    expect(await run('apply', '--yes')).toMatchObject({
+      exitCode: 0,
+      error: expect.stringMatching(/Warning: \S*team/),
+    });
+  });
+
   it('converts YAML numbers and booleans to strings in fields that require strings', async () => {
     folder.write(
       'a.yaml',

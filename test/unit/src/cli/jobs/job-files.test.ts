@@ -327,16 +327,44 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
     expect((await apply(`{format: carillon/v1, ${section}}`)).error).toContain(message);
   });
 
-  it('reports no deletions if a setting is rejected, and names the settings that were saved', async () => {
-    await apply(access);
-    const summary = 'summaries: {morning: {at: 07:30, to: "webhook:none"}}';
-    const { out, error } = await apply(
-      `{format: carillon/v1, pools: {db: 1}, ${summary}, login_groups: {}}`,
-      '--prune --json',
-    );
-    expect(JSON.parse(out)).toMatchObject({ pruned: [], refused: [{ name: 'summary morning' }] });
-    expect(error).toMatch(/these settings were saved: pool db\n.*nothing was deleted/s);
-    expect(await get('login/groups')).toHaveLength(3);
+  it.each(['login_groups', 'pools'])('refuses to prune with a section %s without a value', async (section) => {
+    await apply(`${access}pools: {db: 2}`);
+    const { exitCode, error } = await apply(`format: carillon/v1\nvars: {a: 1}\n${section}:\n`, '--prune');
+    expect([exitCode, error]).toEqual([1, expect.stringContaining(`write "${section}: {}" to delete all`)]);
+    expect([await get('login/groups'), await get('pools'), await get('vars')]).toMatchObject([{ length: 3 }, [{}], []]);
+  });
+
+  it.each([
+    ['summaries: {morning: {at: 07:30, to: "webhook:none"}}', 'the webhook none does not exist'],
+    ['summaries: {morning: {at: 07:30, to: "mail:a@b.c", timezone: Berlin}}', 'is not a time zone'],
+    ['webhooks: {chat: {url: "https://a/${secret.none}"}}', 'the secret none does not exist'],
+    ['calendars: {}', 'would delete the calendar off, which the job a uses'],
+    ['webhooks: {}', 'would delete the webhook chat, which the job a uses'],
+  ])('sends no change if the files contain %s', async (section, message) => {
+    await apply(everything);
+    api.requests.length = 0;
+    expect((await apply(`{format: carillon/v1, pools: {db: 1}, ${section}}`, '--prune')).error).toContain(message);
+    expect(api.requests.filter((request) => !request.startsWith('GET '))).toEqual([]);
+  });
+
+  it('undoes the other settings if the server rejects one', async () => {
+    await apply(`${access}pools: {db: 2}`);
+    const all = () => Promise.all(['settings', 'vars', 'pools', 'login/groups', 'jobs'].map(get));
+    const before = await all();
+    const others = `cluster: {timezone: UTC}, vars: {a: 1}, pools: {db: 1}, login_groups: {}, jobs: [{name: a, ${manual}}]`;
+    const summary = 'summaries: {morning: {at: 07:30, to: "ping:https://a.example/"}}';
+    const { out, error } = await apply(`{format: carillon/v1, ${others}, ${summary}}`, '--prune --json');
+    expect(JSON.parse(out)).toMatchObject({ applied: false, pruned: [], refused: [{ name: 'summary morning' }] });
+    expect(error).toMatch(/cannot receive a summary.*nothing was changed/s);
+    expect(await all()).toEqual(before);
+  });
+
+  it('stores no variable if the caller may not store the pool next to it', async () => {
+    folder.write('a.yaml', '{format: carillon/v1, vars: {a: 1}, pools: {db: 1}}');
+    const runAsOperator = await runnerWith('operator', '');
+    api.harness.asksForTokens = true;
+    expect((await runAsOperator('apply a.yaml --yes')).error).toContain('pool db: requires the role admin');
+    expect(api.requests.filter((request) => request.includes('/vars/'))).toEqual([]);
   });
 
   async function runnerWith(role: string, jobs: string) {
