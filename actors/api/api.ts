@@ -239,7 +239,8 @@ export class Api implements HttpHandler {
       exchange.answer(jsonError(admission.failure.code, messageOf(admission.failure, this.#services.cluster)));
     } else {
       const headers = route.hasNodeHeader ? this.#groupHeaders() : [];
-      if (admission.value?.exceedsToken && route.access !== 'anybody') headers.push(['Carillon-Token-Ignored', 'true']);
+      if (admission.value?.isTokenIgnored && route.access !== 'anybody')
+        headers.push(['Carillon-Token-Ignored', 'true']);
       const caller = admission.value;
       const call = new Call(exchange, query, headers, caller, (failure) =>
         this.#describe(failure, parameters[0] ?? '', caller),

@@ -211,11 +211,10 @@ export function admit(
   if (proxied !== null && secret === '') return isForAnybody ? { ok: true, value: null } : proxied;
   const areRequired = services.access.areTokensRequired();
   if (areRequired === false) {
-    // No token is required, but if the client has sent one, its name is still used, for example in the audit log.
+    // No token is required. A valid one still limits the client, so that people can try its permissions.
     const caller = secret === '' ? undefined : callerOf(services, secret, hashOf(secret));
-    if (caller?.ok !== true) return { ok: true, value: local };
-    const { name, role, jobs } = caller.value;
-    return { ok: true, value: { ...local, name, exceedsToken: role !== local.role || jobs !== local.jobs } };
+    if (caller?.ok === true) return ifAllowed(caller.value, rule, { job, chosen });
+    return { ok: true, value: secret === '' ? local : { ...local, isTokenIgnored: true } };
   }
   if (secret === '' && isForAnybody) return { ok: true, value: null };
   if (areRequired === null && !isForAnybody) return failure('not_ready');
@@ -308,8 +307,8 @@ export interface Caller extends Permissions {
   readonly others?: readonly string[];
   /** Whether a proxy has authenticated the person. Only the proxy can log them out. */
   readonly isProxied?: boolean;
-  /** Whether the client may do more than with its token alone, because no token is required. */
-  readonly exceedsToken?: boolean;
+  /** Whether the client has sent an invalid token to a server that requires none. */
+  readonly isTokenIgnored?: boolean;
 }
 
 /** The caller if no tokens are required. */

@@ -109,7 +109,7 @@ async function requireTokens(
  * required everywhere. This could happen to root, for example, if the server's data directory isn't in the usual place.
  */
 async function keepAccess(client: ApiClient, host: CliHost): Promise<void> {
-  // The response shows whether the caller may only do this because the server ignores a token with fewer permissions.
+  // The response shows whether the caller may only do this because the server ignores an invalid token.
   if (client.hasToken) await client.ask({ method: 'GET', path: 'v1/settings', about: 'the settings' });
   if (client.hasToken && !client.isTokenIgnored) return;
   const name = `login-${randomBytes(4).toString('hex')}`;

@@ -360,7 +360,7 @@ export interface ApiAnswer<Body = unknown> {
   readonly launch: string;
   /** Value of the header `Carillon-No-Leader-Since`. Empty if there is a leader. */
   readonly leaderlessSince: string;
-  /** Whether the server requires no token, so that the role of the client's token has no effect. */
+  /** Whether the client's token had no effect, because it is invalid, and the server requires none. */
   readonly isTokenIgnored: boolean;
   /**
    * Value of `X-Total-Count`. If the response is one page of a list, this is the length of the whole list. 0 if it is
@@ -571,9 +571,10 @@ export async function withApi<Result>(
   try {
     const result = await work(client);
     const { leaderlessSince, isTokenIgnored } = client;
-    if (isTokenIgnored)
+    // Saved tokens may belong to another node on this machine, and nobody expects them to limit anything.
+    if (isTokenIgnored && (host.config.environment[tokenVariable] ?? '') !== '')
       host.output.error(
-        'Warning: your token was ignored, because this server requires none from its own machine, so you may do everything. To require it here too: carillon tokens require --everywhere\n',
+        `Warning: your token was ignored, and this server requires none, so you may do everything. Check that ${tokenVariable} is complete, and has not expired or been revoked\n`,
       );
     if (leaderlessSince !== '')
       host.output.error(

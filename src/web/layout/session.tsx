@@ -20,7 +20,8 @@ export function Session({ children }: { readonly children: ReactNode }) {
 /** Shows the current user, with a menu to log out. */
 export function WhoMenu() {
   const who = useWho();
-  if (who === null || !who.tokens_needed || who.name === null) return null;
+  // A session also limits a user of a server that requires none, so it must be possible to end it.
+  if (who === null || who.name === null || (!who.tokens_needed && who.name === 'local')) return null;
   const { name, role, jobs, proxied: isProxied = false } = who;
   return (
     <MenuProvider placement="bottom-end">

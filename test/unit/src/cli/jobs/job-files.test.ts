@@ -396,7 +396,7 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
   it('does not require tokens everywhere for a caller whose token is not that of an admin', async () => {
     folder.write('a.yaml', '{format: carillon/v1, cluster: {tokens: everywhere}}');
     const runAsOperator = await runnerWith('operator', '');
-    expect((await runAsOperator('apply a.yaml --yes')).error).toContain('you have no admin token');
+    expect((await runAsOperator('apply a.yaml --yes')).error).toContain('requires the role admin');
   });
 
   it('only exports the settings of the cluster and the login groups into a file that has these sections', async () => {

@@ -164,9 +164,26 @@ it('carillon jobs diff --exit-code reports differences, and --strict changes not
   expect((await type('jobs get a')).out).toContain('echo 1');
 });
 
-it('a token whose role has no effect causes a warning', async () => {
-  const { token } = JSON.parse((await type('tokens create ann --role viewer --expires never --json')).out);
-  const environment = { CARILLON_API: api.url, CARILLON_TOKEN: token };
+it('a valid token limits the caller, even if the server requires none', async () => {
+  for (const name of ['billing-a', 'other']) api.create({ name });
+  const runWith = async (role: string, ...args: readonly string[]) => {
+    const { token } = JSON.parse(
+      (await type(`tokens create ${role}-${args[1]} --role ${role} --jobs billing- --expires never --json`)).out,
+    );
+    return await cli(args, { environment: { CARILLON_API: api.url, CARILLON_TOKEN: token } });
+  };
+  expect(await runWith('operator', 'jobs', 'list')).toMatchObject({
+    out: expect.not.stringContaining('other'),
+    error: '',
+  });
+  expect((await runWith('operator', 'jobs', 'disable', 'billing-a')).exitCode).toBe(0);
+  expect((await runWith('operator', 'jobs', 'delete', 'other', '--yes')).error).toContain('limited to jobs');
+  expect((await runWith('viewer', 'jobs', 'enable', 'billing-a')).error).toContain('requires the role operator');
+  expect(api.names()).toEqual(['billing-a', 'other']);
+});
+
+it('an invalid token causes a warning if the server requires none', async () => {
+  const environment = { CARILLON_API: api.url, CARILLON_TOKEN: 'carillon_revoked' };
   const { error } = await cli(['jobs', 'list'], { environment });
   expect(error).toMatch(/^No jobs found\nWarning: your token was ignored, /);
 });
