@@ -5,7 +5,7 @@ import { findNearest } from '../../../state/jobs/definition/job-warnings.ts';
 import { placeholderModeKey } from '../../../state/jobs/definition/placeholder-modes.ts';
 import { withUsualForms } from '../../../state/jobs/definition/usual-forms.ts';
 import { configKeys, resolveConfigKey } from '../../../state/jobs/executors.ts';
-import { namedFields } from '../../../state/jobs/job-fields.ts';
+import { keyOf, namedFields } from '../../../state/jobs/job-fields.ts';
 import { withJsonContentType } from './json-body.ts';
 import { withShortKeyDefaults } from './short-keys.ts';
 
@@ -104,6 +104,9 @@ const meanings: Readonly<Record<string, Meaning>> = {
   description: (value) => ({ metadata: { description: value } }),
 };
 
+const sameFor = (keys: string, example: JsonObject): Readonly<Record<string, JsonObject>> =>
+  Object.fromEntries(keys.split(' ').map((key) => [key, example]));
+
 /** Keys of other tools for which Carillon needs a decision, with an example of how to write it. */
 const examples: Readonly<Record<string, JsonObject>> = {
   email: { notify: { on: ['failure'], to: ['mail:ann@example.com'] } },
@@ -130,6 +133,20 @@ const examples: Readonly<Record<string, JsonObject>> = {
   catchupwindow: { catchup: { policy: 'once', window: '6h' } },
   steps: { executor_config: { command: 'first && second' } },
   tasks: { name: 'second', after: 'first' },
+  ...sameFor('team teams maintainer author contact responsible', { owner: 'billing' }),
+  ...sameFor('overlap overlaps onoverlap allowoverlap concurrent parallel singleton exclusive lock', {
+    concurrency: 'forbid',
+  }),
+  ...sameFor('attempts maxattempts tries maxtries retrycount retrylimit numretries', { retries: 3 }),
+  ...sameFor('notification notifications alert alerts slack webhook', {
+    notify: { on: ['failure'], to: ['webhook:chat'] },
+  }),
+  ...sameFor('at time when frequency', { schedule: '0 30 2 * * *' }),
+  ...sameFor('holidays calendar', { calendars: { except: ['holidays'] } }),
+  ...sameFor('history keep', { retention: { count: 50 } }),
+  ...sameFor('memory memorylimit', { mem_limit: '512MB' }),
+  ...sameFor('dst', { clock_change: 'once' }),
+  ...sameFor('enabled active', { disabled: true }),
 };
 
 const plain = (key: string): string => key.toLowerCase().replace(/[-_ ]/g, '');
@@ -168,6 +185,7 @@ export function withOwnKeys(given: JsonObject): OwnKeys {
     const name = ownName(key);
     if (name !== undefined) add(key, { [name]: value });
   }
+  problems.push(...confusedRetryKeys(Object.fromEntries(job)));
   const long = job.get('executor_config');
   const others = Object.entries(given).filter(([key]) => ownName(key) === undefined);
   const isInferred = others.length > 0 && !job.has('executor');
@@ -221,11 +239,31 @@ const pathOf = (members: JsonObject): string =>
     .map(([key, value]) => (isJsonObject(value) ? `${key}.${Object.keys(value).join(', ')}` : key))
     .join(', ');
 
+/** The paths of keys such as `slow_after`, which end up next to the name if their indentation is missing. */
+const innerKeys: ReadonlyMap<string, string> = new Map(
+  namedFields.flatMap(({ key, type }) =>
+    Object.keys(type.kind === 'parts' ? type.parts : {}).map((name) => [plain(name), `${key}.${keyOf(name)}`] as const),
+  ),
+);
+
+/** `retry` and `retries` are easily confused, and the error about the value wouldn't name the other key. */
+function confusedRetryKeys({ retry, retries }: JsonObject): readonly string[] {
+  const countKey = keysOf(retry).find((key) =>
+    /^(?:max)?(?:count|attempts|retries|tries|times|limit)?$/.test(plain(key)),
+  );
+  const count = isJsonObject(retry) ? retry[countKey ?? ''] : retry;
+  if (/^\d+$/.test(String(count)))
+    return [`"retry" only sets the delays. For the number of retries, write retries: ${count}`];
+  const isDelay = isJsonObject(retries) || /^\d+[smhd]$/.test(String(retries));
+  return isDelay ? ['"retries" is only the number of retries. For their delays, write retry: {interval: 30s}'] : [];
+}
+
 function describeUnknownKey(key: string, executor: string): string {
   const example = Object.hasOwn(examples, plain(key)) ? examples[plain(key)] : undefined;
   if (example === undefined) {
     const nearest = findNearest(key, [...knownKeys.values(), ...(configKeys.get(executor) ?? [])]);
-    const advice = nearest === undefined ? 'docs/api/jobs.md lists all keys of a job' : `did you mean ${nearest}?`;
+    const meant = innerKeys.get(plain(key)) ?? nearest;
+    const advice = meant === undefined ? 'docs/api/jobs.md lists all keys of a job' : `did you mean ${meant}?`;
     return `unknown key ${JSON.stringify(key)}: ${advice}`;
   }
   const yaml = stringify(example, { lineWidth: 0 }).trimEnd();

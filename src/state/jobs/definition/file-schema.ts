@@ -2,11 +2,13 @@ import { assertNever } from '../../../common/assert.ts';
 import type { JsonObject } from '../../../encoding/json-object.ts';
 import type { Schema } from '../../../encoding/json-schema.ts';
 import { clientKinds, configKeys, executorNames } from '../executors.ts';
-import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
+import { definitionFields, type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
 import { fileFormat, formatKey, renamedFromKey, sectionKeys, sections } from './file-format.ts';
 import { placeholderModeKey } from './placeholder-modes.ts';
 import { hasCollectionForm, mainParts } from './usual-forms.ts';
 
+/** For choices that exclude each other. With `anyOf`, yaml-language-server shows `||` instead of the description of a key. */
+const oneOf = (...choices: readonly JsonObject[]): JsonObject => ({ oneOf: choices });
 const anyOf = (...choices: readonly JsonObject[]): JsonObject => ({ anyOf: choices });
 const ref = (name: string): JsonObject => ({ $ref: `#/definitions/${name}` });
 const listOf = (items: JsonObject): JsonObject => ({ type: 'array', items });
@@ -16,9 +18,9 @@ const each = (keys: readonly string[], schemaOf: (key: string) => unknown): Json
   Object.fromEntries(keys.map((key) => [key, schemaOf(key)]));
 
 /** Where a text is required, `apply` also accepts what YAML reads as a number or a boolean. */
-const text = anyOf({ type: 'string' }, { type: 'number' }, { type: 'boolean' });
+const text = { type: ['string', 'number', 'boolean'] };
 const unset = { type: 'null' };
-const described = (schema: JsonObject, description: string): JsonObject => ({ ...anyOf(schema, unset), description });
+const described = (schema: JsonObject, description: string): JsonObject => ({ ...oneOf(schema, unset), description });
 
 /** Describes a value in its long form, and in the short forms that `withUsualForms` accepts. */
 function valueSchema(type: FieldType, key: string): JsonObject {
@@ -28,33 +30,36 @@ function valueSchema(type: FieldType, key: string): JsonObject {
     case 'choice':
       return { enum: type.of };
     case 'duration':
-      return anyOf({ type: 'string', pattern: '^(0|([0-9.]+[a-zµ]+)+)$' }, { const: 0 });
+      return oneOf({ type: 'string', pattern: '^(0|([0-9.]+[a-zµ]+)+)$' }, { const: 0 });
     case 'time':
       return { type: 'string' };
     case 'flag':
       return { enum: [true, false, 'true', 'false'] };
     case 'integer': {
       const range = type.most === undefined ? { minimum: 0 } : { minimum: 1, maximum: type.most };
-      return anyOf({ type: 'integer', ...range }, { type: 'string', pattern: '^[0-9]+$' });
+      return oneOf({ type: 'integer', ...range }, { type: 'string', pattern: '^[0-9]+$' });
     }
     case 'texts': {
-      if (type.of === undefined) return anyOf(listOf(ref('text')), ref('text'));
+      if (type.of === undefined) return oneOf(listOf(ref('text')), ref('text'));
       const name = `(${type.of.join('|')})`;
-      return anyOf(listOf({ enum: type.of }), { type: 'string', pattern: `^${name}( *, *${name})*$` });
+      return oneOf(listOf({ enum: type.of }), { type: 'string', pattern: `^${name}( *, *${name})*$` });
     }
     case 'textMap':
       return mapOf(ref('text'));
     case 'textMaps':
-      return anyOf(mapOf(anyOf(mapOf(ref('text')), unset)), listOf({ type: 'string' }), { type: 'string' });
+      return oneOf(mapOf(oneOf(mapOf(ref('text')), unset)), listOf({ type: 'string' }), { type: 'string' });
     case 'parts': {
       const main = Object.entries(type.parts).find(([name]) => keyOf(name) === mainParts[key]);
       return main === undefined
         ? partsSchema(type.parts)
-        : anyOf(partsSchema(type.parts), valueSchema(main[1].type, ''));
+        : oneOf(partsSchema(type.parts), valueSchema(main[1].type, ''));
     }
     case 'partsList': {
-      const entry = anyOf(partsSchema(type.parts), ref('text'), unset);
-      return anyOf({ ...listOf(entry), maxItems: type.most }, mapOf(entry), entry);
+      const entry = oneOf(partsSchema(type.parts), ref('text'), unset);
+      // A map is either a single entry, or contains entries by their names.
+      const single = { ...partsSchema(type.parts), required: ['name'] };
+      const byName = { ...mapOf(entry), not: { required: ['name'] } };
+      return oneOf({ ...listOf(entry), maxItems: type.most }, single, byName, ref('text'));
     }
     default:
       return assertNever(type);
@@ -68,8 +73,11 @@ const partsSchema = (parts: Readonly<Record<string, Part>>): JsonObject =>
     ),
   );
 
-const settingSchema = (key: string): JsonObject =>
-  hasCollectionForm(key) ? anyOf(ref('text'), { type: 'array' }, { type: 'object' }, unset) : anyOf(ref('text'), unset);
+const settingSchema = (key: string, description: string): JsonObject => ({
+  type: [...text.type, ...(hasCollectionForm(key) ? ['array', 'object'] : []), 'null'],
+  description,
+});
+const shortSchema = (key: string): JsonObject => settingSchema(key, `short for \`executor_config.${key}\``);
 
 function settingsOf(executor: string): readonly string[] {
   const keys = configKeys.get(executor) ?? [];
@@ -84,38 +92,56 @@ const typicalSettings = [
   ['shell', ['command', 'script']],
 ] as const;
 
+const hasAny = (keys: readonly string[]): JsonObject => anyOf(...keys.map((key) => ({ required: [key] })));
+
 /** Matches jobs that use this executor. */
 function usesExecutor(executor: string): JsonObject {
   const named = { properties: { executor: { const: executor } }, required: ['executor'] };
-  const has = (keys: readonly string[]): JsonObject => anyOf(...keys.map((key) => ({ required: [key] })));
   const at = typicalSettings.findIndex(([name]) => name === executor);
   const own = typicalSettings[at];
   if (own === undefined) return named;
   const stronger = typicalSettings.slice(0, at).flatMap(([, keys]) => keys);
-  return anyOf(named, { ...has(own[1]), not: has(['executor', ...stronger]) });
+  return anyOf(named, { ...hasAny(own[1]), not: hasAny(['executor', ...stronger]) });
 }
 
 function jobSchema(): JsonObject {
   const allSettings = [...new Set(executorNames.flatMap(settingsOf))];
-  const fields = namedFields.map(({ key, type, about, isComputed }) => {
-    if (isComputed) return [key, { description: `${about}; ignored in files` }];
-    if (key === 'executor') return [key, described(anyOf({ enum: executorNames }, { type: 'string' }), about)];
+  const fields = definitionFields.map(({ key, type, about }) => {
+    if (key === 'executor') return [key, { type: ['string', 'null'], examples: executorNames, description: about }];
     // The settings depend on the executor, and a plugin can have any.
     return [key, described(key === 'executor_config' ? { type: 'object' } : valueSchema(type, key), about)];
   });
   const ofExecutors = executorNames.map((executor) => {
     const own = settingsOf(executor);
     const others = allSettings.filter((key) => !own.includes(key));
-    const config = anyOf(closed(each(own, settingSchema)), unset);
+    const config = oneOf(
+      closed(each(own, (key) => settingSchema(key, `a setting of the executor ${executor}`))),
+      unset,
+    );
     // With `else` and a negated condition, the schema has no key `then`, which would make it look like a promise.
     return {
       if: { not: usesExecutor(executor) },
-      else: { properties: { ...each(others, () => false), executor_config: config } },
+      else: { properties: { ...each(own, shortSchema), ...each(others, () => false), executor_config: config } },
     };
   });
+  const typical = typicalSettings.map(([, [key]]) => key);
+  const undecided = {
+    if: hasAny(['executor', 'script', ...typical]),
+    else: { properties: each(typical, shortSchema) },
+  };
+  // Editors offer all `properties`, but no keys that match a pattern. So settings are only offered with their executor.
+  const unoffered = [
+    ...allSettings.map((key) => [key, shortSchema(key)] as const),
+    ...namedFields
+      .filter(({ isComputed }) => isComputed)
+      .map(({ key, about }) => [key, { description: `${about}; ignored in files` }] as const),
+  ];
   return {
+    title: 'Carillon job',
+    patternProperties: Object.fromEntries(
+      unoffered.map(([key, schema]) => [`^${key.replaceAll('.', '[.]')}$`, schema]),
+    ),
     ...closed({
-      ...each(allSettings, (key) => ({ ...settingSchema(key), description: `short for \`executor_config.${key}\`` })),
       script: described(ref('text'), 'same as `command`'),
       ...Object.fromEntries(fields),
       [renamedFromKey]: described(
@@ -125,33 +151,33 @@ function jobSchema(): JsonObject {
       $schema: { type: 'string' },
     }),
     required: ['name'],
-    allOf: ofExecutors,
+    allOf: [...ofExecutors, undecided],
   };
 }
 
 /** Converts the schema of a setting, which describes it after numbers and booleans were read as text. */
 function writtenSchema(schema: Schema): JsonObject {
-  const { type, items, oneOf, properties, required = [], minimum, pattern } = schema;
+  const { type, items, oneOf: choices, properties, required = [], minimum, pattern } = schema;
   if (pattern !== undefined || schema.enum !== undefined) return { type, pattern, enum: schema.enum };
-  if (oneOf !== undefined) return anyOf(...oneOf.map(writtenSchema));
-  if (items !== undefined) return anyOf(listOf(writtenSchema(items)), writtenSchema(items));
+  if (choices !== undefined) return anyOf(...choices.map(writtenSchema));
+  if (items !== undefined) return oneOf(listOf(writtenSchema(items)), writtenSchema(items));
   if (properties !== undefined)
     return { ...closed(each(Object.keys(properties), (key) => writtenSchema(properties[key] ?? {}))), required };
-  if (type === 'object') return mapOf(anyOf(ref('text'), unset));
+  if (type === 'object') return mapOf(oneOf(ref('text'), unset));
   return type === 'integer' ? { type, minimum } : ref('text');
 }
 
 function documentSchema(): JsonObject {
   const entries = sectionKeys.map((key) => {
     const { noun, settings, only = '', entries: fixed } = sections[key];
-    if (fixed !== undefined) return [key, anyOf(writtenSchema({ properties: fixed }), unset)];
+    if (fixed !== undefined) return [key, oneOf(writtenSchema({ properties: fixed }), unset)];
     const forms = [settings, settings.properties?.[only] ?? []].flat().map(writtenSchema);
-    return [key, described(anyOf(mapOf(anyOf(...forms)), unset), `the settings of each ${noun}, by name`)];
+    return [key, described(oneOf(mapOf(anyOf(...forms)), unset), `the settings of each ${noun}, by name`)];
   });
   return {
     type: 'object',
     properties: {
-      jobs: anyOf(listOf(ref('job')), unset),
+      jobs: oneOf(listOf(ref('job')), unset),
       [formatKey]: { description: `With ${fileFormat}, \`apply\` also sets up ${sectionKeys.join(', ')}.` },
     },
     if: { not: hasFormat },
@@ -170,11 +196,11 @@ const scopeSchema = {
 /** Returns the JSON Schema of the files that `carillon apply` reads. It uses draft 7, which all editors support. */
 export function jobFileSchemaText(): string {
   const isDocument = { type: 'object', not: { required: ['name'] }, ...anyOf({ required: ['jobs'] }, hasFormat) };
-  const entry = anyOf(ref('job'), scopeSchema);
+  const entry = oneOf(ref('job'), scopeSchema);
   const schema = {
     $schema: 'http://json-schema.org/draft-07/schema#',
-    title: 'Carillon job file',
-    ...anyOf(entry, listOf(entry), { allOf: [isDocument, documentSchema()] }, unset),
+    description: 'Jobs and shared settings of Carillon',
+    ...oneOf(entry, listOf(entry), { allOf: [isDocument, documentSchema()] }, unset),
     definitions: { text, job: jobSchema() },
   };
   return `${JSON.stringify(schema, null, 2)}\n`;

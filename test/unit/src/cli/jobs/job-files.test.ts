@@ -45,6 +45,17 @@ describe('short keys', () => {
   });
 });
 
+it.each([
+  ['retry: 3', 'write retries: 3'],
+  ['retry: {max_attempts: 4, interval: 1s}', 'write retries: 4'],
+  ['retries: 30s', 'write retry: {interval: 30s}'],
+  ['team: billing', 'owner: billing'],
+  ['overlap: skip', 'concurrency: forbid'],
+  ['allow_overlap: false', 'concurrency: forbid'],
+  ['slow_after: 1h', 'did you mean notify.slow_after?'],
+  ['enabled: no', 'disabled: true'],
+])('the error about %j names the right key', (keys, advice) => expect(() => read(keys)).toThrow(advice));
+
 describe('types of YAML values', () => {
   const json = '["Content-Type: application/json"]';
   const post = 'url: u\nmethod: POST\n';
@@ -140,6 +151,43 @@ describe('the JSON Schema', () => {
     expect(examples.length).toBeGreaterThan(20);
     expect(examples.filter((example) => !isValid(example))).toEqual([]);
   });
+
+  interface Branch {
+    readonly if: object;
+    readonly else: { readonly properties: object };
+  }
+  const { definitions } = JSON.parse(jobFileSchemaText());
+
+  /** Editors offer the `properties` of the job, and of each branch that applies to it. */
+  function offeredKeys(job: object): readonly string[] {
+    const branches = definitions.job.allOf.filter((one: Branch) => !new Ajv({ strict: false }).validate(one.if, job));
+    return [definitions.job, ...branches.map((one: Branch) => one.else)].flatMap(({ properties }) =>
+      Object.keys(properties).filter((key) => properties[key] !== false),
+    );
+  }
+
+  it.each([
+    [{ command: 'date' }, ['cwd', 'schedule'], ['brokerAddress', 'url', 'status']],
+    [{ executor: 'kafka' }, ['brokerAddress'], ['cwd', 'command']],
+    [{}, ['command', 'url', 'image'], ['cwd', 'topic']],
+  ])('offers the job %j the keys %j, but not %j', (job, own, others) => {
+    expect(offeredKeys(job)).toEqual(expect.arrayContaining(own));
+    expect(offeredKeys(job).filter((key) => others.includes(key))).toEqual([]);
+  });
+
+  it('describes the keys of a job without anyOf, for which yaml-language-server shows no description', () => {
+    const { $schema: _, ...keys } = definitions.job.properties;
+    expect(JSON.stringify([keys, definitions.text])).not.toContain('anyOf');
+    expect(Object.keys(keys).filter((key) => !keys[key].description)).toEqual([]);
+  });
+
+  it.each([
+    '{name: a, params: day}',
+    '{name: a, params: {name: day, required: true}}',
+    '{name: a, params: {day: monday, size: {choices: [1, 2]}, to: }}',
+    '{name: a, params: [day, {name: to}], catchup: once, rollout: 2, retry: {interval: 1s}, status: failed}',
+    '{format: carillon/v1, calendars: {a: {days: 2026-12-25}, b: {2026-12-25: x}}}',
+  ])('accepts %s', (text) => expect(isValid(parse(text))).toBe(true));
 
   it.each([
     '{name: a, shedule: "@daily"}',

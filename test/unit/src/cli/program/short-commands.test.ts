@@ -178,7 +178,7 @@ it('a valid token limits the caller, even if the server requires none', async ()
   });
   expect((await runWith('operator', 'jobs', 'disable', 'billing-a')).exitCode).toBe(0);
   expect((await runWith('operator', 'jobs', 'delete', 'other', '--yes')).error).toContain('limited to jobs');
-  expect((await runWith('viewer', 'jobs', 'enable', 'billing-a')).error).toContain('requires the role operator');
+  expect((await runWith('viewer', 'jobs', 'enable', 'billing-a')).error).toContain('has the role viewer');
   expect(api.names()).toEqual(['billing-a', 'other']);
 });
 
