@@ -17,6 +17,8 @@ export interface Converted {
   readonly isStopped: boolean;
   /** The keys of the job. Instead of names, `after.jobs` contains IDs of the other scheduler. */
   readonly settings: JsonObject;
+  /** A line that is written above the job. */
+  readonly comment?: string;
   /** Further jobs, each of which runs after the one before it. Their `after` has no `jobs` yet. */
   readonly laterSteps?: readonly JsonObject[];
 }
@@ -26,7 +28,7 @@ export interface ForeignJob extends Identity, Converted, Conclusion {}
 
 /** A job of another scheduler that can't be converted. */
 export interface RefusedJob extends Identity {
-  readonly reason: string;
+  readonly reasons: readonly string[];
 }
 
 export interface ForeignJobs {
@@ -72,7 +74,7 @@ export function convertEach(
       jobs.push({ ...identity, ...converted, ...definition.conclude() });
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      refused.push({ ...identity, reason: error.message });
+      refused.push({ ...identity, reasons: [...new Set([...definition.refusals, ...error.reasons])] });
     }
   }
   return { jobs, refused };

@@ -1,10 +1,21 @@
 import { isJsonObject, type JsonObject } from '../encoding/json-object.ts';
 import { visible } from '../encoding/visible-text.ts';
 
-/** A job can't be converted without a change of its meaning. The message says why, and what to do instead. */
+/**
+ * A job can't be converted without a change of its meaning. Each reason says why, and what to do instead. Following this
+ * advice must keep the meaning. If no edit does, the reason ends with `manually`.
+ */
 export class Refusal extends Error {
   override readonly name = 'Refusal';
+  readonly reasons: readonly string[];
+
+  constructor(...reasons: readonly string[]) {
+    super(reasons.join('; '));
+    this.reasons = reasons;
+  }
 }
+
+export const manually = 'write this job yourself';
 
 /** The key for the text of an XML element that also has attributes or child elements. */
 export const textKey = '#text';
@@ -51,6 +62,7 @@ export function mapOfMembers(members: Iterable<readonly [name: string, value: un
 interface Findings {
   readonly harmless: HarmlessKey[];
   readonly differences: string[];
+  readonly refusals: Set<string>;
 }
 
 const isEmpty = (value: unknown): boolean =>
@@ -73,7 +85,7 @@ export class TrackedValue {
   #isUsed = false;
   #isEssential = false;
 
-  constructor(value: unknown, path = '', findings: Findings = { harmless: [], differences: [] }) {
+  constructor(value: unknown, path = '', findings: Findings = { harmless: [], differences: [], refusals: new Set() }) {
     this.#value = value;
     this.path = path;
     this.#findings = findings;
@@ -176,7 +188,30 @@ export class TrackedValue {
 
   /** Refuses the job if this value is set. */
   refuse(reason: string): void {
-    if (this.isSet) throw new Refusal(reason);
+    if (this.isSet) this.reject(reason);
+    this.#isUsed = true;
+  }
+
+  /** Refuses the job. The conversion continues until `conclude`, so that the user gets all reasons at once. */
+  reject(reason: string): void {
+    this.#findings.refusals.add(reason);
+  }
+
+  /** Converts this part of the definition. If this throws a `Refusal`, the other parts can continue with `fallback`. */
+  attempt<Value>(convert: () => Value, fallback: Value): Value {
+    try {
+      return convert();
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      for (const reason of error.reasons) this.reject(reason);
+      this.#isUsed = true;
+      return fallback;
+    }
+  }
+
+  /** The reasons for which the job has been refused so far. */
+  get refusals(): readonly string[] {
+    return [...this.#findings.refusals];
   }
 
   invalid(expected: string): Refusal {
@@ -190,20 +225,22 @@ export class TrackedValue {
   }
 
   account(): Account {
-    return { ...this.#findings, unread: [this, ...this.#related].flatMap((root) => root.#unread(false)) };
+    const { harmless, differences } = this.#findings;
+    return { harmless, differences, unread: [this, ...this.#related].flatMap((root) => root.#unread(false)) };
   }
 
   /**
-   * Ends the conversion. Refuses the definition if an unread key may change its meaning, and reports the other unread
-   * keys as differences.
+   * Ends the conversion. Throws if the definition was refused, or if an unread key may change its meaning. Reports the
+   * other unread keys as differences.
    */
   conclude(): Conclusion {
     const { harmless, differences, unread } = this.account();
     const essential = unread.filter(({ isEssential }) => isEssential).map(({ path }) => path);
     if (essential.length > 0)
-      throw new Refusal(
-        `Carillon has no counterpart for ${essential.join(', ')}, which may change the meaning: remove this from the file`,
+      this.reject(
+        `Carillon has no counterpart for ${essential.join(', ')}, which may change the meaning: check the spelling and the indentation`,
       );
+    if (this.refusals.length > 0) throw new Refusal(...this.refusals);
     const unknown = unread.map(({ path }) => `${path} is not imported, because Carillon has no counterpart`);
     return { harmless, differences: [...differences, ...unknown] };
   }

@@ -10,7 +10,8 @@ import {
   withoutEmpty,
   wordsIn,
 } from '../foreign-jobs.ts';
-import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { readableName } from '../readable-names.ts';
+import { manually, type TrackedValue } from '../tracked-value.ts';
 import { readWork, refuseSecrets } from './plugins.ts';
 import { countOf, readTiming } from './timing.ts';
 
@@ -79,7 +80,7 @@ function convert(
   const { schedule, ...period } = readTiming(event);
   const after = afterOf(event, data);
   if (after !== null && schedule !== '@manually')
-    throw new Refusal('it runs both on a schedule and after other events, but a job does only one: copy the event');
+    event.reject('it runs both on a schedule and after other events, but a job does only one: copy the event');
   if (schedule !== '@manually' && !event.at('timezone').isSet && (period.timezone ?? usualZone) === undefined)
     event.note(sharedTexts.timezone);
   const inherited = (key: string): string => {
@@ -105,7 +106,7 @@ function convert(
     ...(retries === 0 ? {} : { retries, retry: { interval: `${delaySeconds || 1}s` } }),
     notify: notifyOf(event, inherited),
     metadata: withoutEmpty({ category: category.at('title').text(), description: event.at('notes').text() }),
-    ...readWork(event, plugin, memoryLimitOf(event, inherited), user),
+    ...event.at('params').attempt(() => readWork(event, plugin, memoryLimitOf(event, inherited), user), {}),
   });
   const switches = [event.at('enabled').flag(), category.at('enabled').flag(true), plugin.at('enabled').flag(true)];
   return { name: title, isStopped: switches.includes(false), settings };
@@ -118,7 +119,9 @@ function leaveOutOthers(record: TrackedValue): void {
     'a node waits for its running jobs before it stops': ['detached'],
   });
   if (record.at('debug_sudo').flag())
-    throw new Refusal('it runs as another user than its plugin, because of debug_sudo: turn this off');
+    record.reject(
+      'it runs as another user than its plugin, because of debug_sudo: turn this off, and name this user with --user',
+    );
   for (const key of ['concurrent_arg', 'log_expire_days'])
     if (!/^(?:|0|false)$/.test(record.at(key).text()))
       record.note(`${record.at(key).path} is not imported, because Carillon has no counterpart`);
@@ -147,7 +150,7 @@ function notifyOf(event: TrackedValue, inherited: Inherited): JsonObject | null 
   const webhooks = hooks.flatMap(([key, events]) => {
     const url = inherited(key);
     if (url !== '' && !/^https?:\/\//.test(url))
-      throw new Refusal(`its ${key} is defined in the configuration of Cronicle: replace it with the URL`);
+      event.reject(`its ${key} is defined in the configuration of Cronicle: replace it with the URL`);
     return url === '' ? [] : events.map((name) => `${name}:webhook:${url}`);
   });
   if (webhooks.length > 0) event.note(sharedTexts.webhook);
@@ -162,7 +165,8 @@ function notifyOf(event: TrackedValue, inherited: Inherited): JsonObject | null 
 function poolOf(category: TrackedValue): string | null {
   const size = countOf(category.at('max_children'));
   if (size === 0) return null;
-  const pool = legal(category.at('title').text()) || legal(category.at('id').text());
+  const [title, id] = [category.at('title').text(), category.at('id').text()];
+  const pool = legal(title) === '' ? legal(id) : readableName(title);
   category.note(
     `its category limits concurrent runs, so further runs wait. Set this limit: carillon pools set ${pool} ${size}`,
   );
@@ -181,7 +185,7 @@ function afterOf(event: TrackedValue, { events }: Export): JsonObject | null {
   const [first] = parents;
   if (first === undefined) return null;
   if (parents.some(({ on }) => on !== first.on))
-    throw new Refusal('it runs after the success of one event and the failure of another: copy the event');
+    event.reject('it runs after the success of one event and the failure of another: copy the event');
   return { jobs: parents.map((parent) => parent.id), when: 'any', on: first.on };
 }
 
@@ -199,11 +203,11 @@ function placeOf(event: TrackedValue, { groups, servers }: Export): JsonObject {
     `it runs on nodes with the tag group=${target}. Start the nodes of the server group ${JSON.stringify(textOf(group, 'title'))} with this tag: ${members.join(', ') || 'none'}`,
   );
   if (isOnAll && isStaggered)
-    throw new Refusal('its servers start it at different times: remove the stagger, and set "rollout" in the job');
+    event.reject(`its servers start it at different times: ${manually}, for example with "rollout"`);
   if (isOnAll) return { tags: { group: target } };
   if (algorithm !== 'random' && algorithm !== 'round_robin')
-    throw new Refusal(
-      `Carillon can't choose its server with ${algorithm}: select a single server, "Random" or "Round Robin"`,
+    event.reject(
+      `Carillon can't choose its server with ${algorithm}: if any of its servers will do, select "Random" or "Round Robin"`,
     );
   return { tags: { group: `${target}:1` }, placement: algorithm === 'random' ? null : algorithm };
 }
@@ -227,8 +231,8 @@ function overlapOf(event: TrackedValue): JsonObject {
   if (most === 0) return {};
   if (most === 1) return waiting === 0 ? { concurrency: 'forbid' } : { concurrency: 'queue', queue_limit: waiting };
   if (waiting < maxWaiting)
-    throw new Refusal(
-      `Cronicle skips runs if ${most} are active${hasQueue ? ' and its queue is full' : ''}, but in Carillon, they would wait: allow a queue of ${maxWaiting} jobs, or set the concurrency to 1 or to no limit`,
+    event.reject(
+      `Cronicle skips runs if ${most} are active${hasQueue ? ' and its queue is full' : ''}, but in Carillon, they would wait: if there are never so many, set the concurrency to no limit`,
     );
   return { max_executions: most };
 }

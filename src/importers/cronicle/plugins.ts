@@ -54,7 +54,7 @@ export function readWork(event: TrackedValue, plugin: TrackedValue, memoryBytes:
 export function refuseSecrets(owner: TrackedValue): void {
   for (const key of ['secret', 'secret_value', 'secret_preview'])
     if (!/^(?:|0|false)$/.test(owner.at(key).text()))
-      throw new Refusal('it gets secret variables from Cronicle: remove them, and set "env_secrets" in the job');
+      owner.reject('it gets secret variables from Cronicle: remove them, and set "env_secrets" in the job');
 }
 
 type Param = (key: string) => TrackedValue;
@@ -76,15 +76,15 @@ function scriptOf(
     (name) => isOfCronicle(name) && !new RegExp(`^\\s*(?:export\\s+)?${name}=(?!.*${name})`, 'm').test(script),
   );
   if (variable !== undefined)
-    throw new Refusal(
+    event.reject(
       `its script uses ${variable}, which only Cronicle sets: replace it, for example with CARILLON_EXECUTION_ID or CARILLON_SCHEDULED_AT`,
     );
   const [placeholder] = /\[[\w/.]+\]/.exec(script) ?? [];
   if (param('sub_params').flag() && placeholder !== undefined)
-    throw new Refusal(`Cronicle replaces ${placeholder} in its script: write the value into the script`);
+    event.reject(`Cronicle replaces ${placeholder} in its script: write the value into the script`);
   if (param('json').flag()) {
     if (/\b(?:complete|code|chain\w*|notify_\w+)\\?["']?\s*(?::|=>)/.test(script))
-      throw new Refusal('its script reports its result in JSON, which Carillon does not read: use the exit code');
+      event.reject('its script reports its result in JSON, which Carillon does not read: use the exit code');
     event.note('JSON in the output is not interpreted: a run fails if its exit code is not 0');
   }
   param('annotate').harmless('Carillon stores the time of each line');
@@ -98,7 +98,7 @@ function scriptOf(
 
 function accountOf(plugin: TrackedValue, usualUser: string): string {
   const [user, group] = [plugin.at('uid').text() || usualUser, plugin.at('gid').text()];
-  if (user === '' && group !== '') throw new Refusal('its plugin has a group, but no user: use --user');
+  if (user === '' && group !== '') plugin.reject('its plugin has a group, but no user: use --user');
   return group === '' ? user : `${user}:${group}`;
 }
 
@@ -113,7 +113,7 @@ function environmentOf(event: TrackedValue, env: TrackedValue): string {
     .slice(0, 9);
   const variables = env.essential().keys.map((name) => `${name}=${env.at(name).text()}`);
   if (variables.some((variable) => variable.includes(',')))
-    throw new Refusal('a variable of its plugin contains a comma, which "env" does not allow: set it in the script');
+    event.reject('a variable of its plugin contains a comma, which "env" does not allow: set it in the script');
   return [...variables, ...args.map((arg, at) => `ARG${at + 1}=${arg}`)].join(',');
 }
 
@@ -127,11 +127,11 @@ function requestOf(event: TrackedValue, param: Param, eventSeconds: number): Jso
       isJobKey(event, key),
     ) ?? [];
   if (placeholder !== undefined)
-    throw new Refusal(
+    event.reject(
       `its request contains ${placeholder}, which only Cronicle replaces: use a fixed value, a parameter or \${run.scheduled_at}`,
     );
   param('error_match').refuse(
-    'it fails if the response matches an expression, which Carillon can not check: use a success match instead',
+    'it fails if the response matches an expression, which Carillon can not check: write a success match for all other responses instead',
   );
   if (!param('follow').flag())
     event.note('Carillon follows redirects. In Cronicle, this event does not, and a redirect counts as a success');

@@ -16,10 +16,12 @@ export function readTiming(event: TrackedValue): JsonObject {
       .text()
       .replace(/^(?:0|false)$/, '') !== ''
   )
-    throw new Refusal('it starts again some time after each run has ended: use an interval instead');
+    event.reject(
+      'it starts again some time after each run has ended: remove "repeat", and give the job a schedule such as "@every 5m after the last run"',
+    );
   const [startMs, endMs] = [countOf(event.at('start_time')), countOf(event.at('end_time'))];
   if (endMs > 0 && endMs < startMs)
-    throw new Refusal('it is suspended between its end time and its start time: remove them, and use a pause');
+    event.reject('it is suspended between its end time and its start time: remove them, and use a pause');
   const timing = event.at('timing').essential();
   const [interval, intervalStart] = [countOf(event.at('interval')), countOf(event.at('interval_start'))];
   const isInterval = !timing.isMap && interval > 0;
@@ -27,7 +29,10 @@ export function readTiming(event: TrackedValue): JsonObject {
   const timeOf = (atMs: number): string =>
     atMs === 0 ? '' : (new Date(atMs).toJSON()?.replace('.000', '') ?? 'invalid');
   return withoutEmpty({
-    schedule: timing.isMap ? cronOf(timing) : isInterval ? everyOf(event, interval, intervalStart) : '@manually',
+    schedule: timing.attempt(
+      () => (timing.isMap ? cronOf(timing) : isInterval ? everyOf(event, interval, intervalStart) : '@manually'),
+      '@manually',
+    ),
     // Cronicle counts an interval in Unix time, so daylight saving time must not move it.
     timezone: isInterval && intervalStart > 0 ? 'UTC' : null,
     starts_at: timeOf(Math.max(startMs, isInterval ? intervalStart * 1_000 : 0)),
@@ -40,7 +45,9 @@ export const countOf = (value: TrackedValue): number => (value.text() === 'false
 
 function everyOf(event: TrackedValue, seconds: number, startSeconds: number): string {
   if (seconds % 60 !== 0 || startSeconds % 60 !== 0)
-    throw new Refusal('Cronicle only checks its interval once a minute: use whole minutes');
+    event.reject(
+      'Cronicle only checks its interval once a minute: write the interval at which it really runs, in whole minutes',
+    );
   const every = seconds % 3_600 === 0 ? `@every ${seconds / 3_600}h` : `@every ${seconds / 60}m`;
   if (startSeconds === 0) {
     event.note('its interval is counted from the time at which the job is created, so it runs at other minutes');
@@ -52,7 +59,7 @@ function everyOf(event: TrackedValue, seconds: number, startSeconds: number): st
     return `0 ${first.getUTCMinutes()} ${first.getUTCHours()} * * ${weekdayNames[first.getUTCDay()]}`;
   if (SECONDS_PER_DAY % seconds === 0) return `${every} from ${first.toISOString().slice(11, 16)}`;
   throw new Refusal(
-    `its interval is counted from interval_start, but Carillon would count ${every} from the time at which the job is created: use an interval that divides a day, or remove interval_start from the file`,
+    `its interval is counted from interval_start, but Carillon would count ${every} from the time at which the job is created: if only the distance between runs matters, remove interval_start from the file`,
   );
 }
 

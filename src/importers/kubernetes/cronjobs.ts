@@ -2,7 +2,8 @@ import { stringify } from 'yaml';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { zonedSchedule } from '../crontab/line-job.ts';
 import { type Converted, convertEach, type ForeignJobs, type Identity, withoutEmpty } from '../foreign-jobs.ts';
-import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { manually, Refusal, type TrackedValue } from '../tracked-value.ts';
+import { type Gaps, gapsOf } from './gaps.ts';
 import { objectAt, withoutDefaults } from './manifests.ts';
 
 /** Settings for what manifests don't contain. */
@@ -50,31 +51,36 @@ const longWindow = '720h';
 function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJobDefaults): Converted {
   if (!/^batch\/v/.test(cronJob.at('apiVersion').text())) throw cronJob.at('apiVersion').invalid('batch/v1');
   if (cronJob.at('kind').text() !== 'CronJob') throw cronJob.at('kind').invalid('CronJob');
-  if (!cronJob.at('metadata', 'name').isSet) throw new Refusal('the CronJob has no metadata.name');
+  if (!cronJob.at('metadata', 'name').isSet) cronJob.reject('the CronJob has no metadata.name');
   const spec = cronJob.at('spec').essential();
   const job = spec.at('jobTemplate', 'spec');
   leaveOutOthers(cronJob, job);
-  const timing = scheduleOf(spec);
-  const template = templateOf(job.at('template'));
+  const timing = spec.at('schedule').attempt(() => scheduleOf(spec), { schedule: '@manually', timezone: '' });
+  const template = job.at('template').attempt(() => templateOf(job.at('template')), '');
   refuseSeveralPods(job);
   const backoffLimit = job.at('backoffLimit').count() ?? defaultBackoffLimit;
   const deadline = job.at('activeDeadlineSeconds').count();
   if (deadline !== null && backoffLimit > 0)
-    throw new Refusal(
+    job.reject(
       'its activeDeadlineSeconds limits all attempts together, but a timeout applies to each: set backoffLimit to 0, or move the deadline into the spec of the pod',
     );
   const window = spec.at('startingDeadlineSeconds').count();
   if (window === 0)
-    throw new Refusal('Kubernetes never starts it, because startingDeadlineSeconds is 0: set "suspend" instead');
+    spec.reject('Kubernetes never starts it, because startingDeadlineSeconds is 0: set "suspend" instead');
   const retries = retriesOf(job.at('template', 'spec'), backoffLimit);
   const successes = spec.at('successfulJobsHistoryLimit').count() ?? 3;
   const failures = spec.at('failedJobsHistoryLimit').count() ?? 1;
   const labels = cronJob.at('metadata', 'labels');
   const [namespace = ''] = id.split('/');
+  const zone = timing.timezone || (timezone ?? 'UTC');
+  const policy = spec.at('concurrencyPolicy');
   const settings = withoutEmpty({
     schedule: timing.schedule,
-    timezone: timing.timezone || (timezone ?? 'UTC'),
-    concurrency: concurrencyOf(spec.at('concurrencyPolicy'), window),
+    timezone: zone,
+    concurrency: policy.attempt(
+      () => concurrencyOf(policy, { window, deadline, gaps: gapsOf(timing.schedule, zone) }),
+      null,
+    ),
     // If several runs were missed, Kubernetes only starts the latest.
     catchup: { policy: 'once', window: window === null ? longWindow : `${window}s` },
     ...(retries === 0 ? {} : { retries, retry: { interval: '10s', backoff: 2, max_interval: '10m' } }),
@@ -115,19 +121,20 @@ function leaveOutOthers(cronJob: TrackedValue, job: TrackedValue): void {
   job.at('podReplacementPolicy').harmless('a retry only starts when the pod has ended');
   job
     .at('podFailurePolicy')
-    .refuse('its podFailurePolicy decides which failures are retried, but Carillon retries all of them: remove it');
+    .refuse(
+      'its podFailurePolicy decides which failures are retried: if it only has FailJob rules for exit codes, remove it, and list these codes in "no_retry_codes" after the import',
+    );
   if (job.at('suspend').flag())
-    throw new Refusal('its Jobs wait until a queue or a person resumes them, but Carillon would start them at once');
-  if (job.at('manualSelector').flag())
-    throw new Refusal('its Jobs select their pods themselves: remove manualSelector');
+    job.reject('its Jobs wait until a queue or a person resumes them, but Carillon would start them at once');
+  if (job.at('manualSelector').flag()) job.reject(`its Jobs select their pods themselves: ${manually}`);
 }
 
 function refuseSeveralPods(job: TrackedValue): void {
   const [parallelism, completions] = [job.at('parallelism').count() ?? 1, job.at('completions').count()];
   if (parallelism === 0 || completions === 0)
-    throw new Refusal('it starts no pods, because parallelism or completions is 0: set "suspend" instead');
-  if ((completions ?? parallelism) !== 1 || job.at('completionMode').text() === 'Indexed')
-    throw new Refusal(
+    job.reject('it starts no pods, because parallelism or completions is 0: set "suspend" instead');
+  else if ((completions ?? parallelism) !== 1 || job.at('completionMode').text() === 'Indexed')
+    job.reject(
       'it runs several pods for each run (parallelism, completions), but a job in Carillon runs one: create a job for each part of the work',
     );
 }
@@ -137,10 +144,10 @@ const zoneAndSchedule = /^(?:(?:CRON_)?TZ=(\S+)\s+)?(.*)$/s;
 
 function scheduleOf(spec: TrackedValue): { readonly schedule: string; readonly timezone: string } {
   const written = spec.at('schedule');
-  if (!written.isSet) throw new Refusal('the CronJob has no spec.schedule');
   const [, prefix = '', schedule = ''] = zoneAndSchedule.exec(written.text().trim()) ?? [];
   // If there are both, the CronJob controller uses the one in the schedule.
   const ofSpec = spec.at('timeZone').text();
+  if (!written.isSet) throw new Refusal('the CronJob has no spec.schedule');
   const timezone = prefix || ofSpec;
   if (schedule.startsWith('@')) return { schedule: zonedSchedule(schedule), timezone };
   const fields = schedule.split(/\s+/);
@@ -152,16 +159,31 @@ function scheduleOf(spec: TrackedValue): { readonly schedule: string; readonly t
 /** Kubernetes itself is not more punctual than this, so such a deadline means that late runs are skipped. */
 const shortDeadlineSeconds = 10;
 
-/** With `Forbid`, Kubernetes starts one of the delayed runs when the active one ends, unless its deadline has passed. */
-function concurrencyOf(policy: TrackedValue, deadlineSeconds: number | null): string | null {
+/** All in seconds. Null if the CronJob has no such limit. */
+interface TimeLimits {
+  /** How late a run may start. */
+  readonly window: number | null;
+  /** How long a run may take. */
+  readonly deadline: number | null;
+  readonly gaps: Gaps;
+}
+
+/** With `Forbid`, Kubernetes starts the latest delayed run when the active one ends, unless it is too late for that. */
+function concurrencyOf(policy: TrackedValue, { window, deadline, gaps }: TimeLimits): string | null {
   const text = policy.text() || 'Allow';
   if (text === 'Allow') return null;
   if (text === 'Replace') return 'replace';
   if (text !== 'Forbid') throw policy.invalid('Allow, Forbid or Replace');
-  if (deadlineSeconds === null) return 'queue';
-  if (deadlineSeconds <= shortDeadlineSeconds) return 'forbid';
+  if (window === null) return 'queue';
+  if (window <= shortDeadlineSeconds) return 'forbid';
+  // The latest delayed run is never too late if the window spans each gap, or if no run is longer than a gap.
+  if (window >= gaps.maxSeconds || (deadline !== null && deadline <= gaps.minSeconds)) return 'queue';
+  const advice =
+    gaps.minSeconds > 0
+      ? `if no run takes longer than ${gaps.minSeconds} seconds, set this as activeDeadlineSeconds in jobTemplate.spec`
+      : 'if its runs never overlap, remove concurrencyPolicy';
   throw new Refusal(
-    `a run waits up to ${deadlineSeconds} seconds for the previous one, but in Carillon, it waits without a limit or not at all: remove startingDeadlineSeconds to let it wait, or set it to ${shortDeadlineSeconds} to skip it`,
+    `a run waits up to ${window} seconds for the previous one, but in Carillon, it waits without a limit or not at all: ${advice}`,
   );
 }
 
@@ -169,7 +191,7 @@ function concurrencyOf(policy: TrackedValue, deadlineSeconds: number | null): st
 function retriesOf(pod: TrackedValue, backoffLimit: number): number {
   const policy = pod.at('restartPolicy').text();
   if (policy !== 'Never' && policy !== 'OnFailure')
-    throw new Refusal(
+    pod.reject(
       'Kubernetes rejects it, because its pod has no valid restartPolicy: set Never or OnFailure next to containers',
     );
   if (policy === 'Never') return backoffLimit;
@@ -182,14 +204,13 @@ function retriesOf(pod: TrackedValue, backoffLimit: number): number {
 function checkRestarts(pod: TrackedValue): void {
   const containers = [...pod.at('initContainers').items(), ...pod.at('containers').items()];
   if (containers.filter((one) => one.at('restartPolicy').text() !== 'Always').length > 1)
-    throw new Refusal(
-      'Kubernetes only restarts the failed container, but a retry would also repeat the other containers: set restartPolicy to Never',
+    pod.reject(
+      'Kubernetes only restarts the failed container, but a retry would also repeat the other containers: if they may run again, set restartPolicy to Never, and lower backoffLimit by 1',
     );
   const volumes = pod.at('volumes').items();
+  // Kubernetes also replaces the pod if it is evicted, so a Job can't rely on these files.
   if (volumes.some(({ keys }) => keys.includes('emptyDir') || keys.includes('ephemeral')))
-    throw new Refusal(
-      'Kubernetes restarts its container with the files in its temporary volumes, but a retry gets a new pod without them: set restartPolicy to Never',
-    );
+    pod.note('a retry gets a new pod, so it begins with empty temporary volumes, like the first attempt');
 }
 
 /** The default of Kubernetes. It is written into the template, because the default of Carillon is `--stop-grace`. */

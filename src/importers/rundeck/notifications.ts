@@ -1,5 +1,5 @@
 import { sharedTexts, wordsIn } from '../foreign-jobs.ts';
-import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import type { TrackedValue } from '../tracked-value.ts';
 
 /** Rundeck's names for events, and the corresponding events of `notify`. */
 const events = [
@@ -13,7 +13,7 @@ export function readRecipients(job: TrackedValue): readonly string[] {
   const notification = job.at('notification').essential();
   notification
     .at('onavgduration')
-    .refuse('it notifies of long runs: remove this notification, and set "notify.slow_after" in the job');
+    .refuse('it notifies of long runs: remove this notification, and set "notify.slow_after" after the import');
   job.at('notifyAvgDurationThreshold').harmless('nobody is notified of long runs');
   const recipients = events.flatMap(([key, event]) =>
     notification
@@ -24,14 +24,20 @@ export function readRecipients(job: TrackedValue): readonly string[] {
   );
   const variable = recipients.find((recipient) => recipient.includes('${'));
   if (variable !== undefined)
-    throw new Refusal(`the recipient ${/\$\{[^}]*\}?/.exec(variable)} can change with each run: write a fixed one`);
+    job.reject(
+      `the recipient ${/\$\{[^}]*\}?/.exec(variable)} can change with each run: remove this notification, and send it from a step`,
+    );
   return [...new Set(recipients)];
 }
 
 function recipientsOf(entry: TrackedValue): readonly string[] {
   if (entry.isMap && !entry.keys.some((key) => ['email', 'recipients', 'webhook', 'urls', 'plugin'].includes(key)))
     entry.report(`${entry.path} has no email, urls or plugin, so neither Rundeck nor Carillon notifies anybody`);
-  entry.at('plugin').refuse('it notifies through a plugin: remove this notification, and set "notify" in the job');
+  entry
+    .at('plugin')
+    .refuse(
+      'it notifies through a plugin: remove this notification, and add the same recipient to "notify" after the import',
+    );
   const addresses = [entry, ...entry.at('email').items()].flatMap((email) => {
     for (const key of ['subject', 'attachLog', 'attachLogInFile', 'attachLogInline'])
       email.at(key).report('emails have the subject and the text of Carillon');
@@ -40,7 +46,9 @@ function recipientsOf(entry: TrackedValue): readonly string[] {
   const urls = [entry, ...entry.at('webhook').items()].flatMap((webhook) => {
     webhook.at('format').report(sharedTexts.webhook);
     if (webhook.at('httpMethod').text().toLowerCase() === 'get')
-      throw new Refusal('its webhook is called with GET, but Carillon sends POST, which may be rejected: select POST');
+      webhook.reject(
+        'its webhook is called with GET, but Carillon sends POST: if the receiver treats both alike, select POST',
+      );
     return webhook
       .at('urls')
       .text()

@@ -2,7 +2,8 @@ import type { JsonObject } from '../../encoding/json-object.ts';
 import { getParamVariableName } from '../../state/jobs/params.ts';
 import { legal } from '../crontab/cron-job-names.ts';
 import { withoutEmpty } from '../foreign-jobs.ts';
-import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { readableName } from '../readable-names.ts';
+import { manually, Refusal, type TrackedValue } from '../tracked-value.ts';
 
 /** An option of a Rundeck job. */
 export interface JobOption {
@@ -30,7 +31,7 @@ export function readOptions(job: TrackedValue, zones: Zones): readonly JobOption
     ? written.keys.map((name) => readOption(name, written.at(name), zones))
     : [...written.items(), ...inXml.at('option').items()].map((one) => readOption(one.at('name').text(), one, zones));
   const twice = options.find((one) => options.some((other) => other !== one && other.param === one.param));
-  if (twice !== undefined) throw new Refusal(`several options would be called ${twice.param}: rename one of them`);
+  if (twice !== undefined) job.reject(`several options would be called ${twice.param}: rename one of them`);
   return options;
 }
 
@@ -39,7 +40,7 @@ function readOption(name: string, option: TrackedValue, zones: Zones): JobOption
     .replaceAll('-', '_')
     .replace(/^(?![a-z])/, 'option_');
   if (option.at('type').text() === 'file')
-    throw new Refusal(`the option ${name} is an uploaded file, but parameters are texts: pass a path instead`);
+    option.reject(`the option ${name} is an uploaded file, but parameters are texts: ${manually}`);
   option.harmlessKeys({
     'it only affects the form in Rundeck': ['name', 'hidden', 'isDate', 'dateFormat', 'sortValues', 'sortIndex'],
   });
@@ -50,7 +51,8 @@ function readOption(name: string, option: TrackedValue, zones: Zones): JobOption
     defaultOf(option).report('the defaults of secure options are not imported');
     const path = option.at('storagePath').text();
     // Options of different jobs often have the same name, but different values in the key storage.
-    const secret = legal(path.replace(/^\/?keys\//, '')) || param;
+    const key = path.replace(/^\/?keys\//, '');
+    const secret = key === '' ? param : readableName(key);
     option.note(
       isExposed
         ? `create the secret ${secret}, which replaces ${path === '' ? `the secure option ${name}` : path}`
@@ -69,7 +71,7 @@ function readOption(name: string, option: TrackedValue, zones: Zones): JobOption
   const suggestions = hasChoices || values.length === 0 ? '' : `For example: ${values.join(', ')}`;
   const declaration = withoutEmpty({
     name: param,
-    default: withDates(usual, name, zones),
+    default: defaultOf(option).attempt(() => withDates(usual, name, zones), usual),
     choices: hasChoices ? values : null,
     help: [description || label, suggestions].filter((text) => text !== '').join('\n'),
     required: isRequired || null,
@@ -81,7 +83,7 @@ function readOption(name: string, option: TrackedValue, zones: Zones): JobOption
 function refuseChecks(name: string, option: TrackedValue, isEnforced: boolean, isMultiple: boolean): void {
   const sources = ['valuesUrl', 'configRemoteUrl', 'optionValuesPluginType'];
   if (isEnforced && (isMultiple || sources.some((key) => option.at(key).isSet)))
-    throw new Refusal(
+    option.reject(
       `the option ${name} is limited to several values of a list, or to values from a URL or plugin, but Carillon would accept any text: remove the restriction, and check the value in the step`,
     );
   option.harmlessKeys({ 'it only affects the form in Rundeck': sources });
@@ -121,14 +123,16 @@ const datePatterns: ReadonlyMap<string, string> = new Map([
 /** Converts dates such as `${DATE-1:yyyyMMdd}`. The format may be followed by a time zone. */
 function withDates(value: string, name: string, zones: Zones): string {
   const refusal = (what: string): Refusal =>
-    new Refusal(`the default of the option ${name} contains ${what}, which only Rundeck replaces: change the default`);
+    new Refusal(
+      `the default of the option ${name} contains ${what}, which only Rundeck replaces: remove the default, and compute it in the step if the option is empty`,
+    );
   const [variable] = /\$\{\w+\.[^}]*\}/.exec(value) ?? [];
   if (variable !== undefined) throw refusal(variable);
   return value.replace(/\$\{DATE([-+]\d+)?:(.*?)\}/g, (all, days: string | undefined, written: string) => {
     const pattern = written.endsWith(`:${zones.job}`) ? written.slice(0, -zones.job.length - 1) : written;
     if (pattern === written && zones.server !== zones.job)
       throw new Refusal(
-        `Rundeck computes ${all} in ${zones.server}, but Carillon would use ${zones.job}: add :${zones.job} to the format, or give the job the time zone of the server`,
+        `Rundeck computes ${all} in ${zones.server}, but Carillon would use ${zones.job}: remove the default, and compute it in the step with TZ=${zones.server} if the option is empty`,
       );
     if (/:[-+]\d/.test(pattern)) throw refusal(all);
     const format = pattern.replace(/'([^']*)'|([a-zA-Z])\2*|%/g, (part, quoted: string | undefined) => {

@@ -10,7 +10,7 @@ import {
   sharedTexts,
   withoutEmpty,
 } from '../foreign-jobs.ts';
-import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { manually, type TrackedValue } from '../tracked-value.ts';
 import { readXml } from '../xml-values.ts';
 import { readPlace } from './nodes.ts';
 import { readRecipients } from './notifications.ts';
@@ -64,6 +64,8 @@ const groupOf = (job: TrackedValue): string =>
     .text()
     .replace(/^\/+|\/+$/g, '');
 
+const projectOf = (job: TrackedValue): string => job.at('project').text() || job.at('context', 'project').text();
+
 function identify(job: TrackedValue): Identity {
   const [uuid, id] = [job.at('uuid').text(), job.at('id').text()];
   const title = [groupOf(job), job.at('name').text()].filter((part) => part !== '').join('/');
@@ -73,42 +75,51 @@ function identify(job: TrackedValue): Identity {
 function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDefaults): Converted {
   leaveOutOthers(job);
   const [name, group] = [job.at('name').text(), groupOf(job)];
-  if (name === '') throw job.at('name').invalid('a text');
-  const schedule = readSchedule(job);
+  if (name === '') job.reject(job.at('name').invalid('a text').message);
+  const { schedule, comment } = readSchedule(job);
   const timezone = job.at('timeZone').text() || (defaults.timezone ?? 'UTC');
   if (schedule !== '@manually' && !job.at('timeZone').isSet && defaults.timezone === undefined)
     job.note(sharedTexts.timezone);
   const place = readPlace(job, defaults.host);
   const options = readOptions(job, { job: timezone, server: defaults.timezone ?? timezone });
   const params = options.flatMap(({ declaration }) => declaration ?? []);
+  for (const { name: param, required, default: usual } of schedule === '@manually' ? [] : params) {
+    if (required === true && usual === undefined)
+      job.reject(`the option ${param} is required, but scheduled runs get no value for it: give it a default`);
+  }
   if (defaults.timezone === undefined && JSON.stringify(params).includes('${run.'))
     job.note(
       `dates in its defaults are computed in ${timezone}. If the Rundeck server has another zone, use --timezone`,
     );
-  const known = withoutEmpty({ 'job.name': name, 'job.id': id, 'node.name': place.node });
+  const known = withoutEmpty({
+    'job.name': name,
+    'job.id': id,
+    'job.project': projectOf(job),
+    'node.name': place.node,
+  });
   const constants = Object.entries({ ...known, 'job.group': group }).map(
     ([key, value]) => [key, String(value)] as const,
   );
-  const retry = retryOf(job);
-  const timeout = durationOf(job.at('timeout'));
+  const retry = job.at('retry').attempt(() => retryOf(job), null);
+  const timeout = job.at('timeout').attempt(() => durationOf(job.at('timeout')), null);
   if (place.hasSeveralNodes && (timeout !== null || retry !== null))
-    throw new Refusal(
-      'its timeout or its retries apply to all nodes together, but in Carillon to each node: remove them, and set "timeout" and "retries" in the job',
-    );
-  const links = readWorkflow(job, new Variables(options, new Map(constants)), {
+    job.reject(`its timeout or its retries apply to all nodes together, but in Carillon to each node: ${manually}`);
+  const links = readWorkflow(job, new Variables(job, options, new Map(constants)), {
     place,
     retries: retry?.retries ?? 0,
     recipients: readRecipients(job),
     hasTimeout: timeout !== null,
   });
+  if (!place.isServer && links.some(({ isLocal }) => isLocal))
+    job.note(`its local commands run on the node ${defaults.host}. For another one, use --host`);
   const overlap = overlapOf(job);
-  const settingsOf = ({ command, description, after, recipients }: Link, at: number): JsonObject =>
+  const settingsOf = ({ command, description, after, recipients, isLocal }: Link, at: number): JsonObject =>
     withoutEmpty({
       displayname: at === 0 ? name : `${name}, step ${at + 1}`,
       schedule: at === 0 ? schedule : null,
       after,
       timezone,
-      ...place.settings,
+      ...(isLocal ? { tags: { node: defaults.host } } : place.settings),
       // A later step must not be skipped, because the steps before it have already run.
       ...(at > 0 && 'concurrency' in overlap ? { concurrency: 'queue', queue_limit: 1000 } : overlap),
       ...retry,
@@ -120,8 +131,8 @@ function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDe
       executor_config: withoutEmpty({ command, shell: 'true', su: defaults.user, timeout }),
     });
   const [settings = {}, ...laterSteps] = links.map(settingsOf);
-  const switches = ['scheduleEnabled', 'executionEnabled'].map((key) => job.at(key).flag(true));
-  return { name: title, isStopped: switches.includes(false), settings, laterSteps };
+  const isStopped = !job.at('executionEnabled').flag(true);
+  return { name: title, isStopped, settings, laterSteps, ...(comment === null ? {} : { comment }) };
 }
 
 function leaveOutOthers(job: TrackedValue): void {
@@ -131,7 +142,9 @@ function leaveOutOthers(job: TrackedValue): void {
     'Carillon has no projects': ['project'],
   });
   job.at('context', 'project').harmless('Carillon has no projects');
-  job.at('runnerSelector').refuse('a runner determines where it runs: remove the runner, and use --host');
+  job
+    .at('runnerSelector')
+    .refuse('a runner determines where it runs: remove the runner, and name its machine with --host');
   for (const key of ['loglimit', 'logging'])
     job.at(key).report('the log limit is not imported. Carillon does not stop a run because of its output');
   job.harmlessKeys({ 'it belongs to the log limit': ['loglimitAction', 'loglimitStatus'] });
@@ -139,7 +152,7 @@ function leaveOutOthers(job: TrackedValue): void {
   const plugins = job.at('plugins', 'ExecutionLifecycle');
   for (const key of plugins.keys) {
     if (!/^(?:killhandler|roi|result-?data|json-data)/i.test(key))
-      throw new Refusal(`the plugin ${plugins.at(key).path} may change how it runs: turn the plugin off`);
+      job.reject(`the plugin ${plugins.at(key).path} may change how it runs: ${manually}`);
     job.note(`the plugin ${plugins.at(key).path} is not imported`);
     plugins.at(key).harmless('it belongs to a plugin that is not imported');
   }
@@ -148,10 +161,9 @@ function leaveOutOthers(job: TrackedValue): void {
 function overlapOf(job: TrackedValue): JsonObject {
   const most = job.at('maxMultipleExecutions').count() ?? 0;
   if (!job.at('multipleExecutions').flag() || most === 1) return { concurrency: 'forbid' };
-  if (most === 0) return {};
-  throw new Refusal(
-    `Rundeck skips runs if ${most} are active, but in Carillon, they would wait: remove maxMultipleExecutions, and set "max_executions" in the job`,
-  );
+  if (most > 0)
+    job.reject(`Rundeck skips runs if ${most} are active, but with "max_executions", they would wait: ${manually}`);
+  return {};
 }
 
 const unitSeconds: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800, y: 31_536_000 };

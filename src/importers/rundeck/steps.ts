@@ -1,27 +1,54 @@
 import { hasBashSyntax } from '../cronicle/script-config.ts';
 import { shellQuoted } from '../crontab/foreign-bytes.ts';
-import { Refusal, type TrackedValue } from '../tracked-value.ts';
-import { hasReference, hasRemovedQuotes, refuseUnknownReference, type Variables } from './variables.ts';
+import { manually, Refusal, type TrackedValue } from '../tracked-value.ts';
+import { shellContexts } from './shell-contexts.ts';
+import { findRemovedQuotes, hasReference, inOneLine, refuseUnknownReferences, type Variables } from './variables.ts';
 
 /** A step of a job, as a text for `/bin/sh`. */
 export interface Step {
   readonly command: string;
   readonly description: string;
+  /** Whether it runs on the Rundeck server, whatever the nodes of the job are. */
+  readonly isLocal: boolean;
 }
 
 export const logFilters = 'log filters are not imported, so the output is stored as it is. Only secrets are masked';
 
-/** `keepsGoing`: whether the job continues after a failed step. */
-export function readStep(step: TrackedValue, variables: Variables, keepsGoing: boolean): Step {
-  const command = commandOf(step, variables);
+/** `keepsGoing`: whether the job continues after a failed step. `isServer`: whether it runs on the Rundeck server. */
+export function readStep(step: TrackedValue, variables: Variables, keepsGoing: boolean, isServer: boolean): Step {
+  const isLocal = isLocalCommand(step);
   const description = step.at('description').text();
+  const command = step.attempt(() => commandOf(step, variables), '');
   const handler = step.at('errorhandler');
-  if (!handler.isSet) return { command, description };
+  if (!handler.isSet) return { command, description, isLocal };
   handler.at('description').harmless('it only describes the step');
-  const recovery = subshell(commandOf(handler, variables));
+  if (!isServer && isLocalCommand(handler) !== isLocal)
+    step.reject(`${step.path} and its error handler run on different machines: ${manually}`);
+  const recovery = subshell(handler.attempt(() => commandOf(handler, variables), ''));
   // Unless the job continues, it has failed even if the handler succeeds.
   const continues = handler.at('keepgoingOnSuccess').flag() || keepsGoing;
-  return { command: `${subshell(command)} || ${continues ? recovery : `{\n${recovery}\nexit 1\n}`}`, description };
+  const recovered = `${subshell(command)} || ${continues ? recovery : `{\n${recovery}\nexit 1\n}`}`;
+  return { command: recovered, description, isLocal };
+}
+
+/** In XML, the settings of a plugin are in an element of the step. */
+const pluginOf = (step: TrackedValue): TrackedValue =>
+  [step.at('node-step-plugin'), step.at('step-plugin')].find(({ isSet }) => isSet) ?? step;
+
+const isLocalCommand = (step: TrackedValue): boolean => pluginOf(step).at('type').text() === 'localexec';
+
+/** The plugin `localexec` starts a program without a shell. `exec` prevents that a builtin of the shell replaces it. */
+function localCommand(step: TrackedValue, variables: Variables): string {
+  step.at('nodeStep').harmless('a local command is always a step for nodes');
+  const settings = pluginOf(step).at('configuration');
+  const inXml = settings
+    .at('entry')
+    .items()
+    .find((entry) => entry.at('key').text() === 'command');
+  const written = inXml?.at('value') ?? settings.at('command');
+  if (!written.isSet) throw written.invalid('a command');
+  if (windowsShell.test(written.text().trim())) throw new Refusal(`${step.path} is a command for Windows: ${manually}`);
+  return `exec ${variables.program(written.text().trim())}`;
 }
 
 /** The lines aren't indented, because this would change here-documents. */
@@ -29,25 +56,41 @@ export const subshell = (command: string): string => `(\n${command}\n)`;
 
 function commandOf(step: TrackedValue, variables: Variables): string {
   step.at('plugins', 'LogFilter').report(logFilters);
-  if (!step.at('enabled').flag(true)) throw new Refusal(`${step.path} is not enabled: remove this step, or enable it`);
+  if (!step.at('enabled').flag(true)) throw new Refusal(`${step.path} is not enabled: remove this step`);
+  if (isLocalCommand(step)) return localCommand(step, variables);
   const [exec = '', script = '', file = ''] = ['exec', 'script', 'scriptfile'].map((key) => step.at(key).text());
   const kinds = [exec, script, file].filter((text) => text.trim() !== '').length;
-  if (kinds > 1) throw new Refusal(`${step.path} has several commands: keep only one of exec, script and scriptfile`);
-  step.at('jobref').refuse('a step refers to another job: import that job, and connect the two with "after"');
-  step.at('scripturl').refuse('a step downloads its script from a URL: put the script into the step');
-  if (kinds === 0) throw new Refusal('a step is a plugin, which only Rundeck can run: replace it with a command');
-  if (exec.trim() === '') return scriptCommand(step, script, file, variables);
-  if (exec.trim().includes('\n'))
-    throw new Refusal('a command has several lines, which Rundeck joins to a single one: make it a script step');
-  refuseUnknownReference(exec);
-  const command = variables.command(exec.trim());
-  if (windowsShell.test(command) && variables.exports(command, false).length > 0)
+  if (kinds > 1)
+    throw new Refusal(`${step.path} has several of exec, script and scriptfile: keep only the one that Rundeck runs`);
+  if (step.at('jobref').isSet)
     throw new Refusal(
-      'a command for Windows would get its values in the syntax of a Unix shell: create the job yourself',
+      'a step refers to another job: if both jobs have the same nodes and options, replace the step with those of the other job',
     );
-  if (hasRemovedQuotes(exec))
+  if (step.at('scripturl').isSet)
+    throw new Refusal("a step downloads its script from a URL: if the script doesn't change, put it into the step");
+  if (kinds === 0) {
+    const type = pluginOf(step).at('type').text() || step.path;
     throw new Refusal(
-      'Rundeck removes the quotes around a word before the shell reads the command, so its meaning is unclear: make it a script step',
+      `a step is a plugin (${type}), which only Rundeck can run: replace it with a command that does the same`,
+    );
+  }
+  return exec.trim() === '' ? scriptCommand(step, script, file, variables) : shellCommand(step, exec.trim(), variables);
+}
+
+function shellCommand(step: TrackedValue, written: string, variables: Variables): string {
+  const line = inOneLine(written);
+  if (line !== written)
+    step.note(
+      'a command has several lines, which are joined to a single command, as in Rundeck. Check that this is intended',
+    );
+  refuseUnknownReferences(step, line);
+  const command = variables.command(line);
+  if (windowsShell.test(command) && variables.exports(command, false).length > 0)
+    step.reject(`a command for Windows would get its values in the syntax of a Unix shell: ${manually}`);
+  const [quoted] = findRemovedQuotes(line);
+  if (quoted !== undefined)
+    step.reject(
+      `Rundeck removes the quotes around words such as ${quoted.slice(0, 60)} before the shell reads the command: remove them too. If they are meant for the shell, make it a script step`,
     );
   return command;
 }
@@ -63,11 +106,28 @@ const shell = /(?:^|[\s/])(?:sh|ash|bash|dash|ksh|zsh)(?:\s|$)/;
 /** Programs that start another one with the same environment, and shells. */
 const keepsEnvironment = /^(?:\S*\/)?(?:nice|ionice|nohup|timeout|time|flock|stdbuf|setsid|sh|ash|bash|dash|ksh|zsh)$/;
 
+const ownPath = /\$\{?(?:0|BASH_SOURCE)\b(?![%#])/g;
+/** Matches the text before a path that is only printed, or of which only a part is used. */
+const namesPath = /\b(?:dirname|basename)\s+(?:-- )?"?$|^\s*(?:echo|printf) [^|;&]*$/;
+const clearsEnvironment =
+  /(?<![\w-])(?:env\s+-|exec\s+-\w*c|(?:sudo|su|doas|runuser|pkexec|ssh|systemd-run|docker|podman)\s)/g;
+
+/** Whether a script uses its own path, and a program that starts others without the environment, as in `sudo "$0"`. */
+function restartsItself(script: string): boolean {
+  const contexts = shellContexts(script);
+  const isPathUsed = [...script.matchAll(ownPath)].some(({ index }) => {
+    const before = script.slice(script.lastIndexOf('\n', index) + 1, index);
+    return contexts[index] !== 'single' && contexts[index] !== 'comment' && !namesPath.test(before);
+  });
+  return isPathUsed && [...script.matchAll(clearsEnvironment)].some(({ index }) => contexts[index] !== 'comment');
+}
+
 /** Returns why a script can't read variables with the syntax of the shell. Null if it can. */
 function findObstacle(script: string, interpreter: string): string | null {
   const words = interpreter.split(/\s+/).filter((word) => !/^(?:$|[-\d]|['"]?\$\{scriptfile\})/.test(word));
   if (!words.every((word) => keepsEnvironment.test(word)))
     return `in a script that is started with ${interpreter}, which may be no shell, or may remove variables`;
+  if (restartsItself(script)) return 'in a script that may start itself again without its variables';
   const [firstLine] = /^#!.*/.exec(script) ?? [];
   return firstLine === undefined || shell.test(firstLine) ? null : 'in a script that is not for a shell';
 }
@@ -86,17 +146,24 @@ function scriptCommand(step: TrackedValue, script: string, file: string, variabl
     windowsShell.test(interpreter) ||
     (interpreter === '' && (/\.(?:ps1|bat|cmd)$/i.test(file + extension) || isForWindows(script)))
   )
-    throw new Refusal('a step is a script for Windows: save it on the node, and create a job that starts it');
+    throw new Refusal(`a step is a script for Windows: save it on the node, and ${manually}`);
+  if (step.at('passSecureInput').flag())
+    step.reject(
+      'a script gets its secure options on standard input: turn off passSecureInput, and read them from variables such as $RD_OPTION_NAME',
+    );
+  step.harmlessKeys({ 'it only applies with passSecureInput': ['autoSecureInput', 'secureFormat'] });
   const expandsFile = step.at('expandTokenInScriptFile').flag();
   const call = (path: string, usual = ''): string => {
     const hasPath = /\$\{scriptfile\}/.test(interpreter);
     const prefix = variables.command(interpreter).replace(/(['"]?)\$\{scriptfile\}\1/g, () => path);
     if (hasPath && /['"]/.test(interpreter.replace(/(['"])\$\{scriptfile\}\1/g, '')))
-      throw new Refusal(`the quotes in the interpreter ${interpreter} are unclear: remove them`);
+      throw new Refusal(
+        `the quotes in the interpreter ${interpreter} are unclear: move the interpreter's code into the script`,
+      );
     const words = [hasPath ? '' : path, variables.arguments(args)].filter((word) => word !== '');
     if (!isQuoted || interpreter === '') return [prefix || usual, ...words].join(' ').trim();
     if (hasReference(`${file} ${args}`))
-      throw new Refusal(`${interpreter} would run the values of options as code: turn off the quoting of arguments`);
+      throw new Refusal(`${interpreter} would run the values of options as code: ${manually}`);
     return `${prefix} ${words.map((word) => (word === path ? path : shellQuoted(word))).join("' '")}`.trim();
   };
   if (script.trim() === '') {

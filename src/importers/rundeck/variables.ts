@@ -1,6 +1,6 @@
 import { getParamVariableName } from '../../state/jobs/params.ts';
 import { shellQuoted } from '../crontab/foreign-bytes.ts';
-import { Refusal } from '../tracked-value.ts';
+import type { TrackedValue } from '../tracked-value.ts';
 import type { JobOption } from './options.ts';
 import { shellContexts } from './shell-contexts.ts';
 
@@ -35,24 +35,19 @@ export const literal = (text: string): string => (/^[\w./:=,@%+~-]*$/.test(text)
 /** The name of the environment variable in which Rundeck passes a value such as `option.db`. */
 const variableOf = (key: string): string => `RD_${key.toUpperCase().replace(/\W/g, '_')}`;
 
-const onlyInRundeck = (what: string): Refusal =>
-  new Refusal(`it uses ${what}, which only Rundeck sets: replace it, for example with an option`);
+/** For a job on several nodes, this value is only known when it runs. */
+const nodeKey = 'node.name';
 
-/** Rundeck passes such a token on as it is, which its author can't have meant. */
-function refuseScriptToken(command: string): void {
-  const [found] = command.matchAll(scriptToken);
-  if (found !== undefined)
-    throw new Refusal(`a command contains ${found[0]}, which Rundeck only replaces in scripts: write \${${found[1]}}`);
-}
+const onlyInRundeck = (what: string): string =>
+  `it uses ${what}, which only Rundeck sets: replace it with an option or a command that gives the same value`;
 
 const knownReference = new RegExp(`^${reference.source}$`);
 
 /** In a command step, Rundeck 5.2 and later remove unknown references, even `${HOME}`. Rundeck 5.0 keeps them. */
-export function refuseUnknownReference(command: string): void {
-  const found = command.match(/\$\{[^\s}]+\}/g)?.find((one) => !knownReference.test(one));
-  if (found !== undefined)
-    throw new Refusal(
-      `a command contains ${found}, which newer releases of Rundeck do not pass to the shell: write the variable without braces, or make it a script step`,
+export function refuseUnknownReferences(step: TrackedValue, command: string): void {
+  for (const found of command.match(/\$\{[^\s}]+\}/g)?.filter((one) => !knownReference.test(one)) ?? [])
+    step.reject(
+      `a command contains ${found}, which newer releases of Rundeck do not pass to the shell: if yours does, write the variable without braces, or make it a script step. Otherwise, delete it`,
     );
 }
 
@@ -65,11 +60,13 @@ const beforeCode =
  * References are replaced with these variables, so a value never becomes part of a command.
  */
 export class Variables {
+  readonly #job: TrackedValue;
   readonly #options: readonly JobOption[];
   readonly #constants: ReadonlyMap<string, string>;
 
   /** `constants`: the values that are known during the import, by keys such as `job.name`. */
-  constructor(options: readonly JobOption[], constants: ReadonlyMap<string, string>) {
+  constructor(job: TrackedValue, options: readonly JobOption[], constants: ReadonlyMap<string, string>) {
+    this.#job = job;
     this.#options = options;
     this.#constants = constants;
   }
@@ -80,8 +77,8 @@ export class Variables {
       ...command.matchAll(/\bRD_(?:JOB|NODE|EXECUTION|GLOBALS|DATA|EXPORT|RESULT|FILE|SECUREOPTION|RUNDECK)_\w+/g),
     ]
       .map(([name]) => name)
-      .find((name) => ![...this.#constants.keys()].some((key) => variableOf(key) === name));
-    if (unknown !== undefined) throw onlyInRundeck(unknown);
+      .filter((name) => ![...this.#constants.keys(), nodeKey].some((key) => variableOf(key) === name));
+    for (const name of unknown) this.#job.reject(onlyInRundeck(name));
     const constants = [...this.#constants].filter(([key]) => command.includes(variableOf(key)));
     return [
       ...this.#options.flatMap(({ name, param, declaration, secret }) => {
@@ -90,6 +87,10 @@ export class Variables {
         return [`export ${variableOf(`option.${name}`)}="$${source}"`];
       }),
       ...constants.map(([key, value]) => `export ${variableOf(key)}=${shellQuoted(value)}`),
+      // The ID of an execution ends with the name of its node.
+      ...(!this.#constants.has(nodeKey) && command.includes(variableOf(nodeKey))
+        ? [`export ${variableOf(nodeKey)}="\${CARILLON_EXECUTION_ID#*-}"`]
+        : []),
     ];
   }
 
@@ -107,7 +108,7 @@ export class Variables {
 
   /** Converts a command. Rundeck quotes each word that contains a reference, and passes the others to a shell. */
   command(text: string): string {
-    refuseScriptToken(text);
+    this.#refuseScriptTokens(text);
     const contexts = shellContexts(
       text.replace(wordPattern, (one) => (hasReference(one) ? 'x'.repeat(one.length) : one)),
     );
@@ -115,18 +116,27 @@ export class Variables {
       if (!hasReference(written)) return written;
       const word = wordOf(written);
       if (contexts[at] !== 'plain' || (word.text === written && /['"]/.test(written)))
-        throw new Refusal(
-          `Rundeck adds its own quotes to ${written}, so its meaning is unclear: put the quotes around the whole word`,
+        this.#job.reject(
+          `Rundeck adds its own quotes to ${written}, so yours become part of the value: if they are not meant to, put the quotes around the whole word`,
         );
-      if (beforeCode.test(text.slice(0, at)))
-        throw new Refusal(`the value in ${written} would run as code: use a variable such as $RD_OPTION_NAME there`);
+      this.#refuseCode(text.slice(0, at), written);
       return this.#word(word.text);
     });
   }
 
+  /** Converts a command that Rundeck starts without a shell. Each word is one argument, even if it is empty. */
+  program(text: string): string {
+    this.#refuseScriptTokens(text);
+    const words = [...text.matchAll(wordPattern)].map(({ 0: written, index }) => {
+      if (hasReference(written)) this.#refuseCode(text.slice(0, index), written);
+      return this.#word(wordOf(written).text, true).replace(/^~/, '\\~') || "''";
+    });
+    return words.join(' ');
+  }
+
   /** Converts the arguments of a script. Rundeck also quotes those that contain spaces or quotes. */
   arguments(text: string): string {
-    refuseScriptToken(text);
+    this.#refuseScriptTokens(text);
     const words = [...text.matchAll(wordPattern)].map(([written]) => wordOf(written).text);
     return words.map((word) => (hasReference(word) || /[\s'"]/.test(word) ? this.#word(word) : word)).join(' ');
   }
@@ -137,38 +147,56 @@ export class Variables {
    */
   script(text: string, obstacle: string | null): string {
     const contexts = obstacle === null ? shellContexts(text) : [];
-    const misplaced = [...text.matchAll(new RegExp(reference, 'g'))].find(
+    const misplaced = [...text.matchAll(new RegExp(reference, 'g'))].filter(
       ({ index }) => contexts[index] === 'plain' || contexts[index] === 'double',
     );
-    if (misplaced !== undefined)
-      throw new Refusal(
-        `its script contains ${misplaced[0]}, which Rundeck only replaces in commands: write @${misplaced[1]}@`,
+    for (const [found, key] of misplaced)
+      this.#job.reject(
+        `its script contains ${found}, which Rundeck only replaces in commands, so the step fails there: if you mean the value, write @${key}@`,
       );
+    const refused = (reason: string): string => {
+      this.#job.reject(reason);
+      return '';
+    };
     return text.replace(anyToken, (token, key: string, at: number) => {
       if (key === '') return '@';
       const context = contexts[at] ?? 'unknown';
       if (context === 'comment') return token;
       if (!knownToken.test(token))
-        throw new Refusal(
-          `its script contains ${token}, which Rundeck removes as an unknown token: delete it, or write @@ for each @ that must stay`,
+        return refused(
+          `its script contains ${token}, which Rundeck removes as an unknown token: delete it. If it is meant to stay, write @@ for each @`,
         );
       const found = this.#find(key, token);
       if (found === null) return '';
-      const advice = `read the environment variable ${variableOf(key)} instead`;
       if (context === 'unknown' || text.charAt(at - 1) === '$')
-        throw new Refusal(
-          `${token} is ${obstacle ?? 'in a place where the shell may not replace variables'}: ${advice}`,
+        return refused(
+          `${token} is ${obstacle ?? 'in a place where the shell may not replace variables'}: pass \${${key}} in the arguments of the step, and read it from there`,
         );
       const special = { plain: /['"\\$`;&|<>(){}\n]|^[~#]/, double: /["\\$`]/, single: /'/ }[context];
       const code = found.knownValues.find((value) => special.test(value.replace(/\$\{DATE[^}]*\}/g, '')));
       if (code !== undefined)
-        throw new Refusal(`Rundeck inserts ${code} for ${token}, and the shell reads it as code: ${advice}`);
+        return refused(
+          `Rundeck inserts ${code} for ${token}, and the shell reads it as code: write the values of the option as plain text without quotes, and use "$${variableOf(key)}" in the script`,
+        );
       return context === 'single' ? `'"\${${variableOf(key)}}"'` : `\${${variableOf(key)}}`;
     });
   }
 
+  /** Rundeck passes such a token on as it is, which its author can't have meant. */
+  #refuseScriptTokens(command: string): void {
+    for (const [found, key] of command.matchAll(scriptToken))
+      this.#job.reject(
+        `a command contains ${found}, which Rundeck only replaces in scripts: if you mean the value, write \${${key}}`,
+      );
+  }
+
+  #refuseCode(before: string, word: string): void {
+    if (beforeCode.test(before))
+      this.#job.reject(`the value in ${word} would run as code: use a variable such as $RD_OPTION_NAME there`);
+  }
+
   /** Converts a word whose characters all have their literal meaning. */
-  #word(text: string): string {
+  #word(text: string, keepsEmpty = false): string {
     const parts = text.split(new RegExp(reference, 'g'));
     const isAlone = parts.every((part, at) => at % 2 === 1 || part === '');
     return parts
@@ -178,7 +206,7 @@ export class Variables {
         if (found === null) return '';
         const name = variableOf(part);
         // In Rundeck, a word that is empty is no argument.
-        return isAlone && !found.isRequired ? `\${${name}:+"$${name}"}` : `"\${${name}}"`;
+        return isAlone && !found.isRequired && !keepsEmpty ? `\${${name}:+"$${name}"}` : `"\${${name}}"`;
       })
       .join('');
   }
@@ -187,17 +215,28 @@ export class Variables {
   #find(key: string, written: string): Pick<JobOption, 'knownValues' | 'isRequired'> | null {
     const constant = this.#constants.get(key);
     if (constant !== undefined) return { knownValues: [constant], isRequired: constant !== '' };
-    if (!/^option\.[\w.-]+$/.test(key)) throw onlyInRundeck(written);
+    if (key === nodeKey) return { knownValues: [], isRequired: true };
+    if (!/^option\.[\w.-]+$/.test(key)) this.#job.reject(onlyInRundeck(written));
     const option = this.#options.find(({ name }) => key === `option.${name}`);
     return option === undefined || (option.declaration === null && option.secret === null) ? null : option;
   }
 }
 
-/** Whether a command has quotes that matter to a shell, but that Rundeck removes when it splits the command. */
-export const hasRemovedQuotes = (command: string): boolean =>
-  [...command.matchAll(wordPattern)].some(([written]) => {
+/** Options whose value is a pattern that the program itself matches. */
+const beforePattern = /(?:^|\s)(?:-i?(?:name|lname|path|wholename)|--(?:exclude|include)(?:-dir)?)\s+$/;
+
+/** Returns the words with quotes that matter to a shell, but that Rundeck removes when it splits the command. */
+export const findRemovedQuotes = (command: string): readonly string[] =>
+  [...command.matchAll(wordPattern)].flatMap(({ 0: written, index }) => {
     const { text } = wordOf(written);
+    if (text === written || hasReference(text) || text === '{}') return [];
+    // Without its quotes, such a pattern also reaches the program, unless a file in the working directory matches it.
+    if (beforePattern.test(command.slice(0, index)) && /^[\p{L}\d_./*?[\]+,:=@%-]+$/u.test(text)) return [];
     // `echo` prints the same for one argument as for its words.
     const words = /^\s*echo\s[^;&|]*$/.test(command) ? text.split(' ') : [text];
-    return text !== written && !hasReference(text) && words.some((word) => /[\s'"\\$`;&|<>(){}*?[]|^[#~]/.test(word));
+    return words.some((word) => /[\s'"\\$`;&|<>(){}*?[]|^[#~]/.test(word)) ? [written] : [];
   });
+
+/** Rundeck splits a command at all white space outside of quotes, and joins the words with spaces. */
+export const inOneLine = (command: string): string =>
+  command.includes('\n') ? (command.match(wordPattern) ?? []).join(' ') : command;

@@ -1,5 +1,5 @@
 import type { JsonObject } from '../../encoding/json-object.ts';
-import { Refusal, type TrackedValue } from '../tracked-value.ts';
+import { manually, type TrackedValue } from '../tracked-value.ts';
 import type { Place } from './nodes.ts';
 import { logFilters, readStep, type Step, subshell } from './steps.ts';
 import type { Variables } from './variables.ts';
@@ -26,36 +26,48 @@ export function readWorkflow(job: TrackedValue, variables: Variables, surroundin
   sequence.at('threadcount').harmless('Rundeck ignores it');
   const keepsGoing = sequence.at('keepgoing').flag();
   const strategy = sequence.at('strategy').text() || 'node-first';
+  const { place, recipients } = surroundings;
   const steps = sequence
     .either('commands', 'command')
     .items()
-    .map((step) => readStep(step, variables, keepsGoing));
-  if (steps.length === 0) throw new Refusal('it has no steps');
-  const { place, recipients } = surroundings;
+    .map((step) => readStep(step, variables, keepsGoing, place.isServer));
+  if (steps.length === 0) job.reject('it has no steps');
+  const hasLocalStep = steps.some((step) => step.isLocal);
+  if (hasLocalStep && place.hasSeveralNodes)
+    job.reject(`a local command runs on the server once for each node: ${manually}`);
   const isStepFirst = strategy === 'sequential' || strategy === 'step-first';
   if (steps.length > 1 && !isStepFirst && strategy !== 'node-first')
-    throw new Refusal(
-      `its steps run with the strategy ${strategy}: create a job for each, and connect them with "after"`,
-    );
+    job.reject(`its steps run with the strategy ${strategy}: create a job for each, and connect them with "after"`);
   const reason = steps.length === 1 ? null : findReasonForOneJob(surroundings, keepsGoing, isStepFirst);
   if (reason !== null) {
     if (place.hasSeveralNodes && isStepFirst)
-      throw new Refusal(`each step must end on all nodes before the next starts, but ${reason}: use node-first`);
+      job.reject(`each step must end on all nodes before the next starts, but ${reason}: ${manually}`);
+    if (hasLocalStep && place.node !== null && !place.isServer && !steps.every((step) => step.isLocal))
+      job.reject(`its steps run on different machines, but ${reason}: ${manually}`);
     job.note(`one job runs all steps, because ${reason}`);
     const command = inSequence(steps, keepsGoing);
     return [
-      { command: [...variables.exports(command, false), command].join('\n'), description: '', after: null, recipients },
+      {
+        command: [...variables.exports(command, false), command].join('\n'),
+        description: '',
+        isLocal: hasLocalStep,
+        after: null,
+        recipients,
+      },
     ];
   }
   if (steps.length > 1)
-    job.note('its steps become a chain of jobs. The first one can start again while a later one is running');
-  return steps.map(({ command, description }, at) => {
+    job.note(
+      "its steps become a chain of jobs. The first one can start again while a later one is running. 'carillon run' only waits for the first one, so it exits with 0 even if a later one fails: 'carillon chain' shows all results",
+    );
+  return steps.map(({ command, description, isLocal }, at) => {
     const isLast = at === steps.length - 1;
     const isTold = (recipient: string): boolean =>
       recipient.startsWith('start:') ? at === 0 : isLast || recipient.startsWith('failure:');
     return {
       command: [...variables.exports(command, at > 0), ...(isLast ? [] : variables.handOver()), command].join('\n'),
       description,
+      isLocal,
       after: at === 0 ? null : { on: keepsGoing ? 'end' : 'success' },
       recipients: recipients.filter(isTold),
     };

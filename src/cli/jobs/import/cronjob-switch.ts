@@ -337,7 +337,8 @@ async function changesOf(
     defaults,
   );
   const [imported] = jobs;
-  if (imported === undefined) return refused.map(({ reason }) => ({ key: 'refused', before: null, after: reason }));
+  if (imported === undefined)
+    return refused.map(({ reasons }) => ({ key: 'refused', before: null, after: reasons.join('; ') }));
   const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
   const write = planWrite(textOf(job, 'name'), id, jobOf(imported, source, textOf(job, 'name')), job, rules);
   const changes = write === null || typeof write === 'string' ? [] : (write.changes ?? []);

@@ -112,7 +112,7 @@ async function convertAll(inputs: readonly ImportInput[], options: ConvertOption
     } catch (error) {
       if (!(error instanceof ImportError)) throw error;
       if (inputs.length === 1) throw new InputFileError(`${nameOfInput(input.file)}: ${error.message}`);
-      const refused = [{ id: null, title: input.file, reason: error.message }];
+      const refused = [{ id: null, title: input.file, reasons: [error.message] }];
       found.push({ source: cronJobSource(defaultsOf(options)), jobs: [], refused, notes: [] });
     }
   }

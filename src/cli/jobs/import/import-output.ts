@@ -29,4 +29,7 @@ export function printImported(
 }
 
 const refusalsIn = (text: string): readonly string[] =>
-  [...text.matchAll(/^# (NOT IMPORTED.*)\n# {3}(.*)/gm)].map(([, what, reason]) => `${what} (${reason})`);
+  [...text.matchAll(/^# (NOT IMPORTED.*)((?:\n# {3}.*)+)/gm)].map(([, what, lines = '']) => {
+    const reasons = lines.split('\n#   ').slice(1);
+    return reasons.length === 1 ? `${what} (${reasons[0]})` : [`${what}:`, ...reasons].join('\n  - ');
+  });

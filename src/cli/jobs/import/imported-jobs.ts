@@ -5,6 +5,7 @@ import { visible } from '../../../encoding/visible-text.ts';
 import { legal } from '../../../importers/crontab/cron-job-names.ts';
 import { hashOf, type ImportedJobs, unusedName } from '../../../importers/crontab/crontab-jobs.ts';
 import type { ForeignJob, ForeignJobs, RefusedJob } from '../../../importers/foreign-jobs.ts';
+import { readableName, withHash } from '../../../importers/readable-names.ts';
 import { describeHarmless } from '../../../importers/tracked-value.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
@@ -24,7 +25,11 @@ export function combineForeignJobs(all: readonly ForeignJobs[]): readonly Foreig
       const id = job.id ?? unusedName(job.title, titles);
       const earlier = jobs.get(id);
       if (earlier !== undefined && !isDeepStrictEqual(earlier, job))
-        refused.push({ id, title: earlier.title, reason: `a later definition has the same ID ${id}, and replaces it` });
+        refused.push({
+          id,
+          title: earlier.title,
+          reasons: [`a later definition has the same ID ${id}, and replaces it`],
+        });
       jobs.set(id, { ...job, id });
     }
     return { source, jobs: [...jobs.values()], refused, notes: own.flatMap(({ notes }) => notes) };
@@ -40,7 +45,7 @@ export interface WrittenJobs extends ImportedJobs {
 /** Writes jobs of another scheduler as YAML documents. `names`: job names that are already in use. */
 export function importForeignJobs(found: ForeignJobs, names: Set<string>): WrittenJobs {
   const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
-  const nameOf = new Map(found.jobs.map(({ id, name }) => [id, unusedName(legal(name) || 'job', names)]));
+  const nameOf = namesOf(found.jobs, names);
   const refused: RefusedJob[] = [...found.refused];
   const valid = new Map<ForeignJob, readonly JsonObject[]>();
   for (const foreign of found.jobs) {
@@ -49,17 +54,23 @@ export function importForeignJobs(found: ForeignJobs, names: Set<string>): Writt
       .map((job) => planWrite(textOf(job, 'name'), '', jobsInText(yamlOf(job), false)[0] ?? {}, undefined, rules))
       .find((problem) => typeof problem === 'string');
     if (reason === undefined) valid.set(foreign, jobs);
-    else refused.push({ ...foreign, reason });
+    else refused.push({ ...foreign, reasons: [reason] });
   }
   const startable = startableJobs([...valid.keys()]);
   const written = [...valid].filter(([foreign]) => startable.has(foreign.id));
   for (const foreign of valid.keys())
     if (!startable.has(foreign.id))
-      refused.push({ ...foreign, reason: 'it runs after a job that is not imported, or after itself' });
-  const documents = written.flatMap(([{ title }, jobs]) =>
-    jobs.map((job) => `---\n# ${visible(title)}\n${yamlOf(job)}`),
+      refused.push({ ...foreign, reasons: ['it runs after a job that is not imported, or after itself'] });
+  const documents = written.flatMap(([{ title, comment }, jobs]) =>
+    jobs.map((job, at) => {
+      const lines = at === 0 && comment !== undefined ? [title, comment] : [title];
+      return `---\n${lines.map((line) => `# ${visible(line)}\n`).join('')}${yamlOf(job)}`;
+    }),
   );
-  const comments = refused.map(({ title, reason }) => `# NOT IMPORTED, ${visible(title)}\n#   ${visible(reason)}\n`);
+  const comments = refused.map(
+    ({ title, reasons }) =>
+      `# NOT IMPORTED, ${visible(title)}\n${reasons.map((one) => `#   ${visible(one)}\n`).join('')}`,
+  );
   const imported = written.map(([foreign]) => foreign);
   const leftOut = describeHarmless(imported.flatMap(({ harmless }) => harmless)).map((text) => `# ${text}\n`);
   return {
@@ -69,6 +80,16 @@ export function importForeignJobs(found: ForeignJobs, names: Set<string>): Writt
     firstSteps: written.map(([, [job = {}]]) => job),
     notes: [...found.notes, ...differenceNotes(imported)],
   };
+}
+
+/** Returns the name of each job by its ID. Jobs that want the same name are told apart by their IDs, not by their order. */
+function namesOf(jobs: readonly ForeignJob[], names: Set<string>): ReadonlyMap<string | null, string> {
+  const wanted = jobs.map(({ id, name }) => ({ id, name: readableName(name) }));
+  const counts = new Map<string, number>();
+  for (const { name } of wanted) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return new Map(
+    wanted.map(({ id, name }) => [id, unusedName(counts.get(name) === 1 ? name : withHash(name, id ?? ''), names)]),
+  );
 }
 
 const yamlOf = (job: JsonObject): string => stringify(job, { lineWidth: 0, aliasDuplicateObjects: false });

@@ -93,8 +93,32 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
   it.each([
     ['', 'queue'],
     ['startingDeadlineSeconds: 10', 'forbid'],
+    ['startingDeadlineSeconds: 300', 'queue'],
   ])('with Forbid and %j, a run that overlaps does the same as in Kubernetes: %s', async (more, concurrency) => {
     expect((await imported(simple('a', `concurrencyPolicy: Forbid\n${more}`))).jobs).toMatchObject([{ concurrency }]);
+  });
+
+  it.each([
+    ['0 3 * * 0', 'UTC', 600, 86_400, 1],
+    ['0 3 * * *', 'Europe/Berlin', 600, 86_400, 0],
+    ['0,10 * * * *', 'UTC', 60, 600, 1],
+    ['0,10 * * * *', 'UTC', 60, 601, 0],
+    ['0,10 * * * *', 'UTC', 3_000, 9_000, 1],
+    ['0,10 * * * 1-5', 'UTC', 3_000, 9_000, 0],
+    ['@every 1h', 'UTC', 60, 3_600, 1],
+  ])(
+    'with Forbid, %s in %s, a start within %i s and an end within %i s, imports %i jobs, because a queued run must not be too late',
+    async (schedule, zone, window, deadline, count) => {
+      const spec = `concurrencyPolicy: Forbid\ntimeZone: ${zone}\nstartingDeadlineSeconds: ${window}`;
+      const manifest = simple('a', spec, `backoffLimit: 0\nactiveDeadlineSeconds: ${deadline}`);
+      const { jobs } = await imported(manifest.replace('*/5 * * * *', schedule));
+      expect(jobs.map(({ concurrency }) => concurrency)).toEqual(Array(count).fill('queue'));
+    },
+  );
+
+  it('lists all reasons for a refusal at once', async () => {
+    const { error } = await imported(simple('a', 'concurrencyPolicy: Never\nretries: 1', 'completions: 2'));
+    expect(error).toMatch(/several pods.*\n.*must be Allow, Forbid or Replace.*\n.*spec\.retries/);
   });
 
   it('keeps the deadlines of both the Job and its pod', async () => {
@@ -165,7 +189,7 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
   });
 
   it.each([
-    ['OnFailure', 'volumes: [{ name: v, emptyDir: {} }]', 0, /a retry gets a new pod without them/],
+    ['OnFailure', 'volumes: [{ name: v, emptyDir: {} }]', 1, /begins with empty temporary volumes/],
     ['Never', 'volumes: [{ name: v, emptyDir: {} }]', 1, /^(?!.*retry)/s],
     ['OnFailure', 'initContainers: [{ name: i, image: i }]', 0, /would also repeat the other containers/],
     ['OnFailure', 'initContainers: [{ name: i, image: i, restartPolicy: Always }]', 1, /^(?!.*retry)/s],

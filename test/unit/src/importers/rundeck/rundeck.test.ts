@@ -209,7 +209,110 @@ it('suggests --timezone only if it is missing', async () => {
   expect((await imported(text, '--timezone', 'UTC')).error).not.toContain('--timezone');
 });
 
+it.each(['-name "*.old"', "-ipath '*/A.[o]ld'"])('keeps the quotes in find %s', async (test) => {
+  for (const name of ['b.txt', 'found/a.old']) folder.write(name, '');
+  const { jobs } = await importJob([{ exec: `find found ${test} -exec echo "{}" +` }]);
+  expect(run(jobs[0]).stdout).toBe('found/a.old\n');
+});
+
+it('lists all reasons for a refusal at once, and no others', async () => {
+  const steps = [
+    { type: 'copyfile', nodeStep: true, configuration: { path: '/a' } },
+    { exec: 'echo ${job.execid} ${data.id} @option.db@', retries: 1 },
+    { jobref: { name: 'b' } },
+  ];
+  const { error, out } = await imported(
+    JSON.stringify([
+      definition(steps, {
+        schedule: { crontab: '0 0 9 * * ? 2030' },
+        options: [{ name: 'db', regex: 'a+', required: true }],
+        timeout: 'soon',
+        notification: { onfailure: { plugin: { type: 'Slack' } } },
+      }),
+      definition([{ exec: 'ls' }], { name: 'b' }),
+    ]),
+  );
+  const reasons = [
+    ...['certain years', 'must match a regex', 'give it a default', 'fixed duration', 'notifies through a plugin'],
+    ...[
+      'plugin (copyfile)',
+      '@option.db@',
+      'job.execid',
+      'data.id',
+      'another job',
+      'for sequence.commands[2].retries,',
+    ],
+  ];
+  expect(error.match(/^ {2}- .*/gm)).toEqual(reasons.map((reason) => expect.stringContaining(reason)));
+  expect(out.match(/^# {3}/gm)).toHaveLength(reasons.length);
+});
+
+describe('local commands of Rundeck', () => {
+  const local = (command: string) => ({ type: 'localexec', nodeStep: true, configuration: { command } });
+
+  it('run without a shell, also in XML', async () => {
+    const entry = `<entry key='command' value='printf [%s] "a b" * $HOME ~ "" | cat'/>`;
+    const { jobs } = await inXml(
+      '',
+      `<node-step-plugin type='localexec'><configuration>${entry}</configuration></node-step-plugin>`,
+    );
+    expect(run(jobs[0]).stdout).toBe('[a b][*][$HOME][~][][|][cat]');
+  });
+
+  it('run on the server, even if the other steps run on a node', async () => {
+    const job = definition([local('ls'), { exec: 'ls' }], { nodefilters: { filter: 'web1' } });
+    const { jobs } = await imported(JSON.stringify([job]), '--host', 'ops1');
+    expect(jobs.map(({ tags }) => tags.node)).toEqual(['ops1', 'web1']);
+  });
+
+  it.each([
+    [{ nodefilters: { filter: 'tags: web' } }, 'once for each node'],
+    [{ nodefilters: { filter: 'web1' }, retry: 1 }, 'run on different machines'],
+  ])('are refused with %j', async (more, reason) => {
+    expect(await importJob([local('ls'), { exec: 'ls' }], more)).toMatchObject(refusal(reason));
+  });
+});
+
+describe('following the advice about a job of Rundeck', () => {
+  it('does not make it run on all nodes', async () => {
+    const onNodes = (filter: string) =>
+      importJob([{ exec: 'reboot' }], { nodefilters: { filter }, nodesSelectedByDefault: false });
+    expect(await onNodes('.*')).toMatchObject(refusal('with only the name of this node in the filter'));
+    expect((await onNodes('web1')).jobs).toMatchObject([{ tags: { node: 'web1' } }]);
+  });
+
+  it('keeps its times', async () => {
+    const { error } = await importJob([{ exec: 'ls' }], { schedule: { hour: '3', weekday: 'MON' } });
+    expect(error).toMatch(/write it as schedule\.time\.hour\n.*write it as schedule\.weekday\.day\n/);
+    const { jobs } = await importJob([{ exec: 'ls' }], { schedule: { time: { hour: '3' }, weekday: { day: 'MON' } } });
+    expect(jobs).toMatchObject([{ schedule: '0 0 3 * * MON' }]);
+  });
+
+  it.each([
+    { schedule: { time: { hour: '3' }, weekdays: { day: 'MON' } } },
+    { nodefilters: { filter: '.*' }, orchestrator: { type: 'subset' } },
+    { nodefilters: { filter: '.*', dispatch: { rankOrder: 'descending' } } },
+  ])('removes nothing that limits it: %j', async (more) => {
+    expect(await importJob([{ exec: 'ls' }], more)).toMatchObject({
+      exitCode: 1,
+      error: expect.not.stringContaining('remove'),
+    });
+  });
+});
+
 describe('schedules of Rundeck', () => {
+  it.each([
+    ['0 0 9 ? * 2', true, 'schedule: "0 0 9 * * MON"'],
+    ['0 0 9 ? * 2', false, 'schedule: "0 0 9 * * MON"'],
+    ['0 0 9 ? * 2 2020', true, '{"crontab":"0 0 9 ? * 2 2020"}'],
+  ])('%s becomes a comment if it is turned off, with executionEnabled: %s', async (crontab, executionEnabled, text) => {
+    const more = { schedule: { crontab }, scheduleEnabled: false, executionEnabled };
+    const { jobs, out, error } = await importJob([{ exec: 'ls' }], more);
+    expect(jobs).toMatchObject([{ schedule: '@manually' }]);
+    expect(out).toContain(`# a\n# Turned off in Rundeck: ${text}\n`);
+    expect(error.includes('it was disabled')).toBe(!executionEnabled);
+  });
+
   const time = "<time hour='7' minute='45' seconds='0'/>";
 
   it.each([
@@ -249,6 +352,10 @@ describe('options of Rundeck', () => {
     { script: `#!/bin/sh\r\nprintf '<%s>' "$@"\r\n`, args: '${option.db} ${option.missing}' },
     { script: `#!${process.execPath}\nprocess.stdout.write('<' + process.env.RD_OPTION_DB + '>')` },
     { exec: 'printf \\<%s\\> ${option.db}' },
+    { exec: 'printf\n  \\<%s\\>\n${option.db}' },
+    { script: `printf '<%s>' "@option.db@"`, autoSecureInput: 'false', passSecureInput: 'false' },
+    { script: `cd "$(dirname "$0")"; false && sudo awk '{print $0}'; printf '<%s>' "@option.db@"` },
+    { type: 'localexec', nodeStep: true, configuration: { command: 'printf <%s> ${option.db}' } },
     { exec: 'printf %s "<${option.db}>"' },
     { exec: "printf %s '<${option.db}>'" },
   ])('the value remains data in %j', async (step) => {
@@ -274,7 +381,12 @@ describe('options of Rundeck', () => {
     [{ exec: 'bash -c "echo ${option.db}"' }, 'would run as code'],
     [{ exec: 'dump --db="${option.db}"' }, 'adds its own quotes'],
     [{ exec: 'echo ${unquotedoption.db}' }, 'only Rundeck sets'],
-    [{ exec: '# cleans up\nrm -r old' }, 'has several lines'],
+    [{ script: 'test -n "$CLEAN" || exec env -i CLEAN=1 bash "$0"\necho @option.db@' }, 'may start itself again'],
+    [{ script: '[ "$(id -u)" = 0 ] || exec sudo "$0"\necho @option.db@' }, 'may start itself again'],
+    [{ script: 'me=${BASH_SOURCE[0]}\nssh db1 bash < "$me"\necho @option.db@' }, 'may start itself again'],
+    [{ script: 'ls', passSecureInput: 'true' }, 'on standard input'],
+    [{ exec: 'rm "/tmp/*.old"' }, 'removes the quotes'],
+    [{ type: 'localexec', configuration: { command: 'sh -c "echo ${option.db}"' } }, 'would run as code'],
     [{ script: '$Name = "@option.db@"\nRestart-Service $Name' }, 'for Windows'],
     [{ exec: 'grep "a b" log' }, 'removes the quotes'],
     [{ exec: 'dump @option.db@' }, 'only replaces in scripts'],
@@ -396,6 +508,14 @@ describe('nodes of Rundeck', () => {
     expect(error).not.toContain('--user');
   });
 
+  it.each([{ exec: 'echo ${node.name}' }, { script: 'echo @node.name@' }, { script: 'echo $RD_NODE_NAME' }])(
+    'on several nodes, %j gets the name of its node',
+    async (step) => {
+      const { jobs } = await importJob([step], { nodefilters: { filter: 'tags: web' } });
+      expect(run(jobs[0], { CARILLON_EXECUTION_ID: '1795000000000000000-web-1' }).stdout).toBe('web-1\n');
+    },
+  );
+
   it('converts threads and keepgoing in XML', async () => {
     const dispatch = '<dispatch><threadcount>3</threadcount><keepgoing>true</keepgoing></dispatch>';
     const { jobs } = await inXml(`${dispatch}<nodefilters><include><tags>web</tags></include></nodefilters>`);
@@ -471,6 +591,10 @@ describe('jobs of Rundeck with several steps', () => {
     expect(run(jobs[0], { PARAM_DB: 'x\nother=1' })).toMatchObject({ status: 1, values: {} });
   });
 
+  it('come with a note that carillon run only reports the first step', async () => {
+    expect((await importJob(steps)).error).toContain('exits with 0 even if a later one fails');
+  });
+
   it('report each failure, but only the success of the last step', async () => {
     const email = { email: { recipients: 'a@example.com' } };
     const { jobs } = await importJob(steps.slice(1), { notification: { onfailure: email, onsuccess: email } });
@@ -514,14 +638,50 @@ describe('jobs of Rundeck with several steps', () => {
   });
 });
 
+describe('names of imported jobs', () => {
+  const named = (...titles: readonly string[]) =>
+    imported(JSON.stringify(titles.map((name) => definition([{ exec: 'ls' }], { name }))));
+  const namesOf = async (...titles: readonly string[]) => (await named(...titles)).jobs.map(({ name }) => name);
+
+  it.each([
+    ['Sauvegarde générale', 'sauvegarde-generale'],
+    ['Größe prüfen (Łódź)', 'grosse-prufen-lodz'],
+    ['Ночной бэкап', 'ночной-бэкап'],
+  ])('%s becomes %s', async (title, name) => expect(await namesOf(title)).toEqual([name]));
+
+  it('do not depend on the order', async () => {
+    const titles = ['每日备份', '清理日志', '备份 db', '清理 db', 'Backup DB', 'backup-db'];
+    const names = await namesOf(...titles);
+    expect(new Set(names).size).toBe(titles.length);
+    expect(await namesOf(...titles.toReversed())).toEqual(names.toReversed());
+    expect(await namesOf('清理日志')).toEqual([names[1]]);
+  });
+
+  it('stay the same if an earlier release has imported the jobs', async () => {
+    const api = await HttpApi.start();
+    try {
+      const earlier = { 'sauvegarde-g-n-rale': 'Sauvegarde générale', job: '每日备份', 'job-2': '清理日志' };
+      for (const [name, id] of Object.entries(earlier))
+        api.create({ name, metadata: { imported_from: 'rundeck', imported_id: id } });
+      const { out } = await named(...Object.values(earlier).reverse());
+      expect((await api.cli(['apply', '-', '--yes'], undefined, undefined, out)).out).toContain(
+        '0 to create, 3 to change',
+      );
+      expect(api.harness.state.reader.job('job')?.displayname).toBe('每日备份');
+    } finally {
+      api.close();
+    }
+  });
+});
+
 describe('jobs of Rundeck with the same name', () => {
   const both = (more: object) => imported(JSON.stringify(['ls', 'pwd'].map((exec) => definition([{ exec }], more))));
 
   it('are both imported if they have no uuid', async () => {
     const { jobs } = await both({});
     expect(jobs.map(({ name, metadata }) => [name, metadata.imported_id])).toEqual([
-      ['a', 'a'],
-      ['a-2', 'a-2'],
+      [expect.stringMatching(/^a-\w{6}$/), 'a'],
+      [expect.stringMatching(/^a-\w{6}$/), 'a-2'],
     ]);
   });
 
@@ -529,8 +689,8 @@ describe('jobs of Rundeck with the same name', () => {
     for (const exec of ['ls', 'pwd']) folder.write(`export/${exec}.json`, [definition([{ exec }], { options: [] })]);
     const { out } = await cli(['jobs', 'import', 'export'], { workingDirectory: folder.path });
     expect(jobsIn(out)).toMatchObject([
-      { name: 'a', executor_config: { command: 'ls' } },
-      { name: 'a-2', executor_config: { command: 'pwd' } },
+      { executor_config: { command: 'ls' } },
+      { executor_config: { command: 'pwd' } },
     ]);
   });
 
