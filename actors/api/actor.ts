@@ -16,6 +16,7 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
+import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import type { SecretKeys } from '../../src/security/secret-keys.ts';
 import { CertificateWatch, type KeyPairPaths, type LoadedKeyPair } from '../../src/security/tls-files.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
@@ -226,7 +227,7 @@ export interface ApiPorts {
    * `readDefaultZone` returns the time zone for schedules that don't set one. Null stands for the time zone of this
    * server.
    */
-  readonly rules: (calendars: CalendarSource, readDefaultZone: () => string | null) => JobRules;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
   readonly secrets: JobSecrets;
   readonly secretKeys: SecretKeys;
   readonly metrics: MetricsSource;

@@ -10,6 +10,7 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
+import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import { SecretKeys } from '../../src/security/secret-keys.ts';
 import { isJobName, type JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
@@ -99,7 +100,7 @@ export interface DispatcherPorts {
   /** The keys that decrypt stored secrets. Undefined if this server has none. */
   readonly secretKeys?: SecretKeys;
   /** Computes the dates in parameters. Without it, they are not replaced. */
-  readonly rules?: (calendars: CalendarSource, readDefaultZone: () => string | null) => JobRules;
+  readonly rules?: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
 }
 
 const refusalTexts: Readonly<Record<Exclude<AttachRefusal, 'undecided'>, string>> = {
@@ -163,7 +164,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#secrets = new SecretDelivery(config, ports.secretKeys ?? new SecretKeys(null), (name) =>
       this.#reader.get('secrets', name),
     );
-    this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()?.name ?? null) ?? null;
+    this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()) ?? null;
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
     this.#core = new DispatcherCore(context.random, config.outputLimitBytes ?? outputLimits.outputBytes, this.#reader);
     this.#watch = new OutputSubscriptions({

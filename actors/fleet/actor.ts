@@ -9,6 +9,7 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
+import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
@@ -25,7 +26,7 @@ export interface FleetConfig {
 
 export interface FleetPorts {
   readonly store: StorePort;
-  readonly rules: (calendars: CalendarSource, readDefaultZone: () => string | null) => JobRules;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
 }
 
 const SECOND_TIMER = 'second';
@@ -48,7 +49,7 @@ class FleetActor implements Actor<FleetCommand> {
       context,
       nodeName,
       state: this.#reader,
-      rules: ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone()?.name ?? null),
+      rules: ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone()),
       nowMs: () => context.wallNow(),
       propose: (command, done) => this.#proposer.propose(command, done),
       publish: (event) => {

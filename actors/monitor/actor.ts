@@ -3,6 +3,7 @@ import { Timers } from '../../src/runtime/callback-timers.ts';
 import type { MetricsSource } from '../../src/runtime/counters.ts';
 import { type Actor, type ActorDefinition, type Context, localRef } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
+import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { readOverdueRuns } from '../../src/state/runs/held-runs.ts';
@@ -15,7 +16,7 @@ import type { MonitorCommand } from './protocol.ts';
 export interface MonitorPorts {
   readonly store: StorePort;
   readonly metrics: Pick<MetricsSource, 'readGauges'>;
-  readonly rules: (calendars: CalendarSource, readDefaultZone: () => string | null) => JobRules;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
 }
 
 const CHECK_INTERVAL_MS = 1_000;
@@ -38,7 +39,7 @@ class MonitorActor implements Actor<MonitorCommand> {
     this.#context = context;
     this.#metrics = ports.metrics;
     this.#reader = new StateReader(ports.store.open('state', 'read'));
-    this.#rules = ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone()?.name ?? null);
+    this.#rules = ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone());
     this.#timers = new Timers(context);
     this.#check();
     context.ready();

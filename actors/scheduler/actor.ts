@@ -17,7 +17,7 @@ import {
 import { type Actor, type ActorDefinition, type Context, localRef } from '../../src/runtime/types.ts';
 import type { DayExtensions } from '../../src/schedule/parse.ts';
 import { getNextRun, ScheduleInterner } from '../../src/schedule/schedule.ts';
-import { type ZoneSource, ZonesWithDefault } from '../../src/schedule/zone-table.ts';
+import { type ClockChangeRule, type ZoneSource, ZonesWithDefault } from '../../src/schedule/zone-table.ts';
 import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
@@ -78,6 +78,8 @@ class ClockWatch {
 
 export interface SchedulerConfig {
   readonly nodeName: NodeName;
+  /** The default rule for clock changes in a new cluster. */
+  readonly clockChange?: ClockChangeRule;
 }
 
 export interface SchedulerPorts {
@@ -138,10 +140,10 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#reader = new StateReader(ports.store.open('state', 'read'));
     this.#proposer = new Proposer(context, config.nodeName, { mayForward: false });
     this.#rules = new RuleAdoption(context, this.#reader, config.nodeName);
-    this.#zone = new DefaultZone(context, this.#reader, ports.localZone);
+    this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config.clockChange ?? 'wall_clock');
     this.#pauseEnds = new PauseEnds(this.#reader);
     this.#plannedStarts = new PlannedStarts(this.#reader);
-    const zones = new ZonesWithDefault(ports.zones, () => this.#zone.name);
+    const zones = new ZonesWithDefault(ports.zones, () => this.#zone.current);
     const calendars = new StoredCalendars(this.#reader);
     this.#schedules = new ScheduleInterner(zones, ports.extensions, calendars);
     this.#bulkChanges = new BulkChanges(this.#reader, new ScheduleRules(zones, ports.extensions, calendars));
@@ -202,14 +204,14 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     if (this.#scanned && this.#rewinds.isScanNeeded(nowMs, atMs)) this.#scan();
     const waitMs = this.#notBeforeMs - atMs;
     if (waitMs <= 0) this.#step({ type: 'time', nowMs });
+    const level = this.#leadership?.commandLevel ?? commandLevel;
     // The dispatcher may wait for this, so it doesn't depend on `#ledTerm`.
-    if (this.#isUpToDateLeader)
-      this.#maintain(this.#rules.takeDue(this.#leadership?.commandLevel ?? commandLevel, atMs));
+    if (this.#isUpToDateLeader) this.#maintain(this.#rules.takeDue(level, atMs));
     if (this.#ledTerm !== null) {
       // Executions are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
       if (this.#clockTrust.isSettled(atMs)) this.#pruneHistories(nowMs);
       this.#rewindJobs(nowMs, atMs);
-      this.#maintain(this.#zone.takeDue(this.#schedules, nowMs, atMs));
+      this.#maintain(this.#zone.takeDue(this.#schedules, nowMs, atMs, level));
       const reachedMs = this.#clockTrust.reachedMs(nowMs, atMs);
       const isRecorded = (beforeMs: WallMs): boolean =>
         waitMs <= 0 && !this.#isHeld && beforeMs <= reachedMs && this.#planner.isRecorded(beforeMs);

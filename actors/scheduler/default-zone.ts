@@ -1,14 +1,16 @@
 import type { JobName, MonoMs, WallMs } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { ScheduleInterner } from '../../src/schedule/schedule.ts';
-import { isNameOfUtc } from '../../src/schedule/zone-table.ts';
+import { type ClockChangeRule, isNameOfUtc } from '../../src/schedule/zone-table.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
+import { release08Level } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import type { DefaultTimezone } from '../../src/state/settings/records.ts';
 import { findCorrection, NextRunCorrections } from './core/next-run-corrections.ts';
 
+type Reader = Pick<StateReader, 'timezone' | 'job' | 'meta'>;
 type ZoneContext = Pick<Context<never>, 'log'>;
 
 const isSameZone = (one: string, other: string): boolean => one === other || (isNameOfUtc(one) && isNameOfUtc(other));
@@ -19,30 +21,34 @@ const isSameZone = (one: string, other: string): boolean => one === other || (is
  */
 export class DefaultZone {
   readonly #context: ZoneContext;
-  readonly #reader: Pick<StateReader, 'timezone' | 'job'>;
+  readonly #reader: Reader;
   /** The time zone of this server, from TZ or /etc/localtime. */
   readonly #localZone: string;
+  /** The rule for clock changes if this server is the first leader of a new cluster. */
+  readonly #initialClockChange: ClockChangeRule;
   readonly #corrections = new NextRunCorrections();
   #current: DefaultTimezone | null = null;
   #proposeAtMs = 0;
 
-  constructor(context: ZoneContext, reader: Pick<StateReader, 'timezone' | 'job'>, localZone: string) {
+  constructor(context: ZoneContext, reader: Reader, localZone: string, initialClockChange: ClockChangeRule) {
+    this.#initialClockChange = initialClockChange;
     this.#context = context;
     this.#reader = reader;
     this.#localZone = localZone;
   }
 
   /** The default time zone. Null if the cluster has none yet, and each server uses its own. */
-  get name(): string | null {
-    return this.#current?.name ?? null;
+  get current(): DefaultTimezone | null {
+    return this.#current;
   }
 
   /** Reads the time zone from the state. Returns null if it hasn't changed. */
   readChange(): DefaultTimezone | null {
     const stored = this.#reader.timezone();
     if (stored === null || (stored.name === this.#current?.name && stored.index === this.#current.index)) return null;
+    const isOtherZone = stored.name !== this.#current?.name;
     this.#current = stored;
-    if (!isSameZone(stored.name, this.#localZone)) {
+    if (isOtherZone && !isSameZone(stored.name, this.#localZone)) {
       this.#context.log.warn(
         'the time zone of this server differs from that of the cluster. Schedules without a time zone use that of the cluster; to change it, use `carillon members --timezone`',
         { cluster: stored.name, server: this.#localZone },
@@ -57,10 +63,10 @@ export class DefaultZone {
 
   /**
    * Returns the command that sets this server's time zone if the cluster has none yet, or else the next corrections.
-   * Must be called regularly while this server leads.
+   * Must be called regularly while this server leads. `level`: the command level of all servers.
    */
-  takeDue(schedules: ScheduleInterner, nowMs: WallMs, atMs: MonoMs): MaintenanceCommand | null {
-    if (this.#current === null) return this.#takeOwnZone(atMs);
+  takeDue(schedules: ScheduleInterner, nowMs: WallMs, atMs: MonoMs, level: number): MaintenanceCommand | null {
+    if (this.#current === null) return this.#takeOwnZone(atMs, level);
     const items = this.#corrections.takeDue(atMs, (name: JobName) => {
       const job = this.#reader.job(name);
       return job === undefined ? null : findCorrection(job, schedules, this.#current, nowMs);
@@ -74,9 +80,13 @@ export class DefaultZone {
   }
 
   /** The command can get lost, so it is repeated. */
-  #takeOwnZone(atMs: MonoMs): MaintenanceCommand | null {
+  #takeOwnZone(atMs: MonoMs, level: number): MaintenanceCommand | null {
     if (atMs < this.#proposeAtMs) return null;
     this.#proposeAtMs = atMs + scheduleLimits.dueRetryMs;
+    // The earliest releases have stored no time zone either, and their jobs must keep their times.
+    const { origin, jobCount } = this.#reader.meta();
+    if (this.#initialClockChange === 'once' && level >= release08Level && (origin === 0 || jobCount === 0))
+      return { type: 'setClockChange', clockChange: 'once', timezone: this.#localZone, isChosen: false };
     return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };
   }
 }

@@ -3,6 +3,7 @@ import type { NodeName } from '../common/units.ts';
 import type { PluginTable } from '../executors/plugins/types.ts';
 import type { NotificationSettings } from '../notifications/settings.ts';
 import type { LogLevel } from '../runtime/types.ts';
+import type { ClockChangeRule } from '../schedule/zone-table.ts';
 import type { JoinToken } from '../security/join-token.ts';
 import type { SecretKeySource } from '../security/secret-keys.ts';
 import type { KeyPairPaths } from '../security/tls-files.ts';
@@ -97,6 +98,8 @@ export interface AgentConfig {
   readonly bootstrapExpect: number;
   /** Where jobs without tags run, if this server forms a new cluster. */
   readonly untaggedJobs: UntaggedRule;
+  /** The default rule for clock changes in a new cluster. */
+  readonly clockChange: ClockChangeRule;
   /** Settings for a server that stores the log in etcd. Null if it is stored on disk. */
   readonly etcd: EtcdConfig | null;
   readonly dataDirectory: string;

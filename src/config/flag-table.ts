@@ -209,6 +209,12 @@ export const flagTable = [
     'In a new cluster, run jobs without tags on all nodes or on one. To change this later, use `carillon members --untagged-jobs`. Not in Dkron.',
   ),
   choice(
+    'clock-change',
+    'wall_clock',
+    ['once', 'wall_clock'],
+    'In a new cluster, the `clock_change` of jobs that set none. To change this later, use `carillon members --clock-change`. Not in Dkron.',
+  ),
+  choice(
     'log',
     'own',
     ['own', 'etcd'],

@@ -4,6 +4,7 @@ import { isNodeName, limits, NODE_NAME_FILE } from '../common/servers.ts';
 import type { StringMap } from '../common/string-map.ts';
 import { nodeName } from '../common/units.ts';
 import type { LogLevel } from '../runtime/types.ts';
+import { clockChangeRules } from '../schedule/zone-table.ts';
 import { isDotSegment } from '../state/jobs/params.ts';
 import { nodeLimits } from '../state/nodes/limits.ts';
 import { isReservedTag } from '../state/nodes/targets.ts';
@@ -176,6 +177,7 @@ class ConfigReader {
       raftMultiplier: this.#raftMultiplier(),
       bootstrapExpect: this.#bootstrapExpect(join.targets.length > 0),
       untaggedJobs: this.#choice('untagged-jobs', untaggedRules),
+      clockChange: this.#choice('clock-change', clockChangeRules),
       etcd: readEtcd(this.#host, settings, { isWanted: keepsLogInEtcd, isServer }, refuse),
       dataDirectory: resolvePath(this.#host, this.#required('data-dir')),
       datacenter: settings.text('datacenter'),

@@ -8,6 +8,7 @@ import { type CronTable, countBitsBelow, cronTable, nextCronSecond } from './nex
 import { type CronFields, type DayExtensions, type ParsedSpec, parseSpec, replaceTildes } from './parse.ts';
 import { explainScheduleError } from './schedule-errors.ts';
 import { nextDayInWeeks, splitWeeks } from './weeks.ts';
+import type { ClockChangeRule } from './zone-table.ts';
 import { checkTimezone, isDefaultZone, type ZoneSource, type ZoneTable } from './zone-table.ts';
 
 export const limits = {
@@ -157,11 +158,8 @@ export interface ScheduleSpec {
   readonly schedule: string;
   /** '' for the default time zone. */
   readonly timezone: string;
-  /**
-   * What happens when clocks change. With `once`, a time that daylight saving time skips or repeats is due exactly
-   * once. Null for Dkron's behaviour.
-   */
-  readonly clockChange?: 'once' | null;
+  /** Null for the default rule. */
+  readonly clockChange?: ClockChangeRule | null;
   readonly calendars?: CalendarRule | null;
 }
 
@@ -239,7 +237,8 @@ function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars 
   const name = zoneName ?? (value.type === 'cron' && isByDescriptor ? '' : spec.timezone);
   const found = zones.find(name);
   if (!found.ok) return found;
-  const schedule = value.type === 'cron' ? cronSchedule(value.fields, found.zone, spec) : plainSchedule(value);
+  const schedule =
+    value.type === 'cron' ? cronSchedule(value.fields, found.zone, clockChangeOf(spec, zones)) : plainSchedule(value);
   const rule = spec.calendars ?? null;
   const hasCalendars = rule !== null && rule.except.length + rule.only.length > 0;
   if ((!hasCalendars && weeks === null) || schedule.type === 'manually')
@@ -252,7 +251,10 @@ function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars 
   return compiledAs({ type: 'onDays', schedule, zone: found.zone, firstDay, nextDay }, isDefaultZone(name));
 }
 
-function cronSchedule(fields: readonly CronFields[], zone: ZoneTable, { clockChange }: ScheduleSpec): Schedule {
+export const clockChangeOf = ({ clockChange }: Pick<ScheduleSpec, 'clockChange'>, zones: ZoneSource): ClockChangeRule =>
+  clockChange ?? zones.defaultClockChange?.() ?? 'wall_clock';
+
+function cronSchedule(fields: readonly CronFields[], zone: ZoneTable, clockChange: ClockChangeRule): Schedule {
   const schedules = fields.map((each): Schedule => {
     return { type: 'cron', table: cronTable(each, clockChange === 'once'), zone };
   });
@@ -283,14 +285,15 @@ export class ScheduleInterner {
   }
 
   compile(spec: ScheduleSpec, currentName: string): CompileResult {
-    const { schedule, timezone, clockChange, calendars } = spec;
+    const { schedule, timezone, calendars } = spec;
+    const clockChange = clockChangeOf(spec, this.#options.zones);
     // The result only depends on the job's name if the schedule contains one of these characters.
     const named = schedule.includes('~') || schedule.includes('H');
     const jobName = (named ? this.#options.calendars.firstNameOf?.(currentName) : undefined) ?? currentName;
     if (schedule.length > LONGEST_KEPT) return compileSchedule(spec, { jobName, ...this.#options });
     const days = calendars ? JSON.stringify(calendars) : '';
     const zone = this.#defaultZoneName();
-    const key = `${zone}\0${timezone}\0${named ? jobName : ''}\0${schedule}\0${clockChange ?? ''}\0${days}`;
+    const key = `${zone}\0${timezone}\0${named ? jobName : ''}\0${schedule}\0${clockChange}\0${days}`;
     const known = this.#results.get(key);
     if (known !== undefined) {
       this.#results.delete(key);

@@ -125,9 +125,21 @@ export type ZoneLookup =
   | { readonly ok: true; readonly zone: ZoneTable }
   | { readonly ok: false; readonly error: string };
 
+/**
+ * What happens to times that daylight saving time skips or repeats. `once`: each is due exactly once. `wall_clock`: they
+ * are due as often as clocks show them, as in Dkron.
+ */
+export const clockChangeRules = ['once', 'wall_clock'] as const;
+export type ClockChangeRule = (typeof clockChangeRules)[number];
+
+/** Returns the cluster's default time zone and its default rule for clock changes. Null if it has none yet. */
+export type ReadZoneDefaults = () => { readonly name: string; readonly clockChange?: ClockChangeRule } | null;
+
 /** Finds time zones by name. Names are case-sensitive. '' and `Local` stand for the default time zone. */
 export interface ZoneSource {
   find(name: string): ZoneLookup;
+  /** The rule for schedules that have none. `wall_clock` if this method is missing. */
+  defaultClockChange?(): ClockChangeRule;
 }
 
 export const isNameOfUtc = (name: string): boolean => /^(?:Etc\/)?(?:UTC|UCT|Universal|Zulu)$/.test(name);
@@ -140,15 +152,19 @@ export const isDefaultZone = (name: string): boolean => name === '' || name === 
  */
 export class ZonesWithDefault implements ZoneSource {
   readonly #zones: ZoneSource;
-  readonly #readDefault: () => string | null;
+  readonly #readDefault: ReadZoneDefaults;
 
-  constructor(zones: ZoneSource, readDefault: () => string | null) {
+  constructor(zones: ZoneSource, readDefault: ReadZoneDefaults) {
     this.#zones = zones;
     this.#readDefault = readDefault;
   }
 
   find(name: string): ZoneLookup {
-    return this.#zones.find(isDefaultZone(name) ? (this.#readDefault() ?? '') : name);
+    return this.#zones.find(isDefaultZone(name) ? (this.#readDefault()?.name ?? '') : name);
+  }
+
+  defaultClockChange(): ClockChangeRule {
+    return this.#readDefault()?.clockChange ?? 'wall_clock';
   }
 }
 

@@ -42,8 +42,8 @@ describe('the HTTP server of a node', () => {
   it('is that of Node.js with --trusted-proxy, so that names of people arrive completely', async () => {
     await withNode({ flags: ['--trusted-proxy=127.0.0.1'] }, async (node) => {
       const headers = { 'X-Forwarded-User': Buffer.from('José').toString('latin1') };
-      const { body } = await node.request({ method: 'GET', path: '/v1/whoami', headers });
-      expect(String(body)).toContain('logged in as José');
+      const { text } = await node.request({ method: 'GET', path: '/v1/whoami', headers });
+      expect(text).toContain('logged in as José');
     });
   });
 

@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { expect, it } from 'vitest';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -18,5 +19,22 @@ it("jobs without a time zone use the server's time zone, even if TZ is a file pa
 it('a node logs a warning if it cannot determine its time zone', async () => {
   await withNode({ flags: [fewThreads], env: { TZ: 'CET-1CEST' } }, async (node) => {
     expect(node.log).toMatch(/"from":"CET-1CEST","msg":"THE TIME ZONE OF THIS MACHINE IS UNKNOWN/);
+  });
+});
+
+it.each([
+  ['a new', {}, 'once'],
+  [
+    'an existing',
+    { dataArchive: path.join(import.meta.dirname, '../fixtures/released-data/567da8ef/data.tar.gz') },
+    'wall_clock',
+  ],
+])('with --clock-change=once, %s cluster has the expected rule', async (_, options, rule) => {
+  await withNode({ ...options, flags: [fewThreads, '--clock-change=once'] }, async (node) => {
+    // A run only ends after the leader has stored the defaults.
+    const dkron = new DkronClient(node);
+    await dkron.create({ name: 'each-second', schedule: '@every 1s', executor_config: { command: 'true' } });
+    await dkron.untilEnded('each-second', 1);
+    expect((await node.request({ method: 'GET', path: '/v1/settings' })).text).toContain(`"clock_change":"${rule}"`);
   });
 });

@@ -285,6 +285,11 @@ describe('the job form', needsBrowser, () => {
     expect(await get('/v1/jobs/submitted')).toMatchObject({ executor_config: { command: 'date' } });
   });
 
+  it('warns if daylight saving time skips or repeats a run', async () => {
+    await create({ name: 'nightly', schedule: '0 30 2 * * *', timezone: 'Europe/Berlin' });
+    await visit('/ui/jobs/nightly/edit', (page) => page.getByText(/skipped or runs twice when daylight/).waitFor());
+  });
+
   it("shows the server's warnings and errors while the user is typing", async () => {
     await create({ name: 'taken' });
     await visit('/ui/new', async (page) => {

@@ -529,6 +529,7 @@ export function findWarnings(
     nowMs: nowMs(),
     nodes,
     untagged,
+    clockChange: rules.defaultClockChange(),
     hasSize,
     calendarDays,
     hasSecret,

@@ -11,6 +11,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant, type ZonedInstant } from '../../../src/encoding/json-time.ts';
+import { clockChangeRules } from '../../../src/schedule/zone-table.ts';
 import { nameError, type Timing } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
@@ -43,7 +44,7 @@ const previewSchedule = route('GET /v1/schedule/preview', {
     n: { ...integer(1, jobLimits.previewedDueTimes), default: 5, description: 'Number of due times.' },
     from: { ...instant, description: 'Only due times after this time. Default: now.' },
     name: { ...text, description: "The job's name, which affects ~ and H in schedules." },
-    clock_change: { ...oneOf(['once']), description: "The job's clock_change." },
+    clock_change: { ...oneOf(clockChangeRules), description: "The job's clock_change." },
     except: { ...text, description: 'Calendars whose days are skipped, separated by commas.' },
     only: { ...text, description: 'Calendars on whose days the job runs, separated by commas.' },
     starts_at: { ...instant, description: "The job's starts_at." },

@@ -9,7 +9,7 @@ import {
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { isDefaultZone } from '../../../src/schedule/zone-table.ts';
+import { clockChangeRules, isDefaultZone } from '../../../src/schedule/zone-table.ts';
 import { tokenRules } from '../../../src/state/access/records.ts';
 import { untaggedRules } from '../../../src/state/settings/records.ts';
 import { askCodes, writeCodes } from '../server/documentation.ts';
@@ -28,6 +28,7 @@ const properties = <Rule extends string>(rules: readonly Rule[]) => ({
       '`reachable`: only servers that other machines can reach require tokens. `everywhere`: all servers require tokens.',
   },
   timezone: { ...text, description: 'IANA time zone of schedules that do not set one.' },
+  clock_change: { ...oneOf(clockChangeRules), description: 'The `clock_change` of jobs that do not set one.' },
 });
 
 const settings = objectOf({
@@ -48,6 +49,7 @@ const currentSettings =
         untagged_jobs: untaggedRule(services),
         tokens: services.access.rule(),
         timezone: services.rules.defaultTimezone(),
+        clock_change: services.rules.defaultClockChange(),
         ...(has === undefined ? {} : { mail_server: has }),
       }),
     );
@@ -70,13 +72,22 @@ const setSettings = route('PUT /v1/settings', {
   invalid: 'settings_invalid',
   answers: { 200: ['The settings.', settings] },
   errors: ['servers_too_old', ...writeCodes],
-  handle({ body: { untagged_jobs: untagged, tokens: rule, timezone } }, services: Reads & Changing) {
+  handle(
+    { body: { untagged_jobs: untagged, tokens: rule, timezone, clock_change: clockChange } },
+    services: Reads & Changing,
+  ) {
     const { rules, nowMs, writes } = services;
     const answer = () => currentSettings(services);
-    if ([untagged, rule, timezone].filter((value) => value !== undefined).length !== 1)
-      reject('', 'the body must contain exactly one setting: untagged_jobs, tokens or timezone');
+    if ([untagged, rule, timezone, clockChange].filter((value) => value !== undefined).length !== 1)
+      reject('', 'the body must contain exactly one setting: untagged_jobs, tokens, timezone or clock_change');
     if (untagged !== undefined) return propose(writes, { type: 'setUntagged', untagged }, answer);
     if (rule !== undefined) return propose(writes, { type: 'changeAccess', change: { type: 'setRule', rule } }, answer);
+    if (clockChange !== undefined)
+      return propose(
+        writes,
+        { type: 'setClockChange', clockChange, timezone: rules.defaultTimezone(), isChosen: true },
+        answer,
+      );
     const zone = timezone ?? '';
     const problem = isDefaultZone(zone) ? `"${zone}" is not a known time zone` : rules.timezoneError(zone);
     if (problem !== null) reject('timezone', `timezone: ${problem}`);

@@ -8,7 +8,7 @@ import {
   wallMsOfInstant,
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
-import { getNextRun, type ScheduleInterner } from '../../../src/schedule/schedule.ts';
+import { getNextRun, type ScheduleInterner, zoneOf } from '../../../src/schedule/schedule.ts';
 import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RewindItem } from '../../../src/state/schedules/command-fields.ts';
@@ -16,7 +16,7 @@ import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DefaultTimezone } from '../../../src/state/settings/records.ts';
 import { schedulerLimits } from './limits.ts';
 
-/** Returns the corrected next run of a job. Null if the stored one is correct in the default time zone. */
+/** Returns the corrected next run of a job. Null if the stored one is correct with the defaults of the cluster. */
 export function findCorrection(
   job: JobRecord,
   schedules: ScheduleInterner,
@@ -25,11 +25,15 @@ export function findCorrection(
 ): RewindItem | null {
   if (zone === null || job.scheduleRevision > zone.index || !jobSchedule(job).active) return null;
   const compiled = schedules.compile(job, job.name);
-  if (!compiled.ok || compiled.usesDefaultZone !== true) return null;
+  if (!compiled.ok) return null;
+  const usesDefaultRule =
+    job.clockChange === null && zone.clockChange !== undefined && zoneOf(compiled.schedule) !== null;
+  if (compiled.usesDefaultZone !== true && !usesDefaultRule) return null;
+  const sinceMs = compiled.usesDefaultZone === true ? zone.sinceMs : 0;
   const storedMs = wallMsOfInstant(job.next);
   // A job that is due now needs no correction, because its launch stores the next run anyway.
-  if (storedMs <= nowMs && storedMs > zone.sinceMs) return null;
-  const afterMs = wallMs(Math.max(nowMs, job.highWaterMs, zone.sinceMs));
+  if (storedMs <= nowMs && storedMs > sinceMs) return null;
+  const afterMs = wallMs(Math.max(nowMs, job.highWaterMs, sinceMs));
   const next = getNextRun(job, compiled.schedule, afterMs, job.anchorMs);
   return compareInstants(next ?? ZERO_INSTANT, job.next) === 0 ? null : { job: job.name, next };
 }

@@ -7,6 +7,7 @@ import { isLoopback } from '../../platform/loopback.ts';
 import { dayNumbers } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
+import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
 import {
   findMailRecipients,
@@ -210,7 +211,7 @@ export async function findLocalMailProblemOf(client: ApiClient, jobs: readonly J
   return users.length === 0 ? null : await findLocalMailProblem(client, users);
 }
 
-interface KnownSettings extends Pick<WarningContext, 'untagged' | 'hasMailServer'> {
+interface KnownSettings extends Pick<WarningContext, 'untagged' | 'clockChange' | 'hasMailServer'> {
   readonly timezone: string;
 }
 
@@ -230,6 +231,7 @@ async function settingsOf(client: ApiClient, planned: readonly Setting[]): Promi
   return {
     timezone: typeof timezone === 'string' ? timezone : 'UTC',
     untagged: rule === undefined ? undefined : () => rule,
+    clockChange: clockChangeRules.find((known) => known === settings.clock_change),
     hasMailServer: typeof hasMailServer === 'boolean' ? hasMailServer : undefined,
   };
 }

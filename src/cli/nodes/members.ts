@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { isReservedTag } from '../../state/nodes/targets.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, ConnectionFailedError, objectIn, objectsIn, withApi } from '../client/api-client.ts';
@@ -29,6 +30,10 @@ export function addMembersCommand(program: Command, host: CliHost): void {
         '--untagged-jobs <rule>',
         'Set whether jobs without tags run on `all` nodes or on `one`, then list the nodes',
       )
+      .option(
+        '--clock-change <rule>',
+        'Set the `clock_change` of jobs that set none to `once` or `wall_clock`, then list the nodes',
+      )
       .option('--remove <node>', 'Remove a node that is offline and will not return, then list the nodes')
       .option('--adopt <node>', 'Move this node from a cluster that no longer exists to this one, then list the nodes')
       .option(
@@ -40,15 +45,18 @@ export function addMembersCommand(program: Command, host: CliHost): void {
 
 interface MembersOptions extends ApiOptions {
   readonly untaggedJobs?: string;
+  readonly clockChange?: string;
   readonly timezone?: string;
   readonly adopt?: string;
   readonly remove?: string;
 }
 
 async function listMembers(options: MembersOptions, host: CliHost): Promise<void> {
-  const { api, json, untaggedJobs: rule, timezone, adopt, remove } = options;
+  const { api, json, untaggedJobs: rule, clockChange, timezone, adopt, remove } = options;
   if (rule !== undefined && rule !== 'all' && rule !== 'one')
     throw new CliError(`--untagged-jobs: "${rule}" must be "all" or "one"`);
+  if (clockChange !== undefined && !clockChangeRules.some((known) => known === clockChange))
+    throw new CliError(`--clock-change: "${clockChange}" must be "once" or "wall_clock"`);
   await withApi(api, host, async (client) => {
     const settings = { path: 'v1/settings', about: 'the settings' };
     if (adopt !== undefined) await adoptNode(client, adopt, host);
@@ -56,6 +64,8 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     // Each request to the API can only change one setting.
     if (timezone !== undefined) await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ timezone }) });
     if (rule !== undefined) await client.ask({ method: 'PUT', ...settings, body: `{"untagged_jobs":"${rule}"}` });
+    if (clockChange !== undefined)
+      await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ clock_change: clockChange }) });
     const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
     const members = objectsIn(answer);
     if (json) {
@@ -84,6 +94,8 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
       host.output.out(`\nJobs without tags run on ${where}\n`);
       // Servers before 0.4.0 have no default time zone.
       if (zone !== '') host.output.out(`Schedules without a time zone use ${visible(zone)}\n`);
+      if (textOf(objectIn(set), 'clock_change') === 'once')
+        host.output.out('Jobs run once if daylight saving time skips or repeats their time\n');
     }
   });
 }

@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { wallClockOf } from '../clock-change.ts';
 import { legal } from '../crontab/cron-job-names.ts';
 import {
   type Converted,
@@ -93,11 +94,14 @@ function convert(
     return own || general;
   };
   const [retries, delaySeconds] = [countOf(event.at('retries')), countOf(event.at('retry_delay'))];
+  const ofEvent = event.at('timezone').text() || (usualZone ?? 'UTC');
+  const timezone = textOf(period, 'timezone') || ofEvent;
   const settings = withoutEmpty({
     displayname: title,
     ...(after === null ? { schedule } : { after }),
-    timezone: event.at('timezone').text() || (usualZone ?? 'UTC'),
     ...period,
+    timezone,
+    clock_change: wallClockOf(event, String(schedule), timezone),
     ...placeOf(event, data),
     ...overlapOf(event),
     pool: poolOf(category),

@@ -82,7 +82,7 @@ function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDe
     job.note(sharedTexts.timezone);
   const place = readPlace(job, defaults.host);
   const options = readOptions(job, { job: timezone, server: defaults.timezone ?? timezone });
-  const params = options.flatMap(({ declaration }) => declaration ?? []);
+  const params = options.flatMap(({ declaration }) => (declaration === null ? [] : [declaration]));
   for (const { name: param, required, default: usual } of schedule === '@manually' ? [] : params) {
     if (required === true && usual === undefined)
       job.reject(`the option ${param} is required, but scheduled runs get no value for it: give it a default`);

@@ -7,6 +7,9 @@ server: true
 # In a new cluster, a job without tags runs on one node, as with cron. `all` runs it on every node, as Dkron does.
 untagged-jobs: one
 
+# In a new cluster, a job runs once if daylight saving time skips or repeats its time, as with cron. `wall_clock` is as in Dkron.
+clock-change: once
+
 # Only this machine reaches the node, unless these say otherwise. A cluster also needs a token of `carillon certs` for each node.
 # http-addr: ":8080"
 # bind-addr: 10.0.0.1

@@ -209,6 +209,7 @@ spec:
             - --server
             - --node-name=$(POD_NAME)
             - --bootstrap-expect=3
+            - --clock-change=once
             - --bind-addr=$(POD_IP)
             - --retry-join=carillon-servers
             - --retry-interval=2s

@@ -1,6 +1,7 @@
 import { assertNever } from '../../common/assert.ts';
 import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
+import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
 import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
@@ -18,7 +19,7 @@ import { because } from '../runs/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
-import { changeTimezone, setUntagged } from '../settings/apply-settings.ts';
+import { changeTimezone, setClockChange, setUntagged } from '../settings/apply-settings.ts';
 import type { Import, ImportItem } from './command-fields.ts';
 
 type Item<Type extends ImportItem['type']> = Extract<ImportItem, { type: Type }>;
@@ -60,6 +61,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         if (ledger.untagged === null) setUntagged(ledger, item.untagged, out);
         if (item.timezone !== undefined && ledger.timezone?.isChosen !== true)
           changeTimezone(ledger, index, item.timezone, command.nowMs, out);
+        importClockChange(ledger, index, item.clockChange ?? 'wall_clock', out);
         ledger.access.restore(item);
         importHolds(ledger, command.nowMs, item, out);
         importNamed(ledger, item);
@@ -243,4 +245,10 @@ function importPlan(plans: PlanLedger, nowMs: WallMs, run: PlannedRecord): void 
   if (run.result !== null) plans.addEnded(run);
   else if (run.runStamp === 0n && run.scheduledAtMs > nowMs) plans.add(run);
   else plans.addEnded(withoutStart({ ...run, succeeded: 0, failed: 0 }, because('passed_before_restore'), nowMs));
+}
+
+/** The restored jobs must be due at the same times as before, so the rule of the backup replaces the initial one. */
+function importClockChange(ledger: Ledger, index: LogIndex, rule: ClockChangeRule, out: Change[]): void {
+  const { clockChange = 'wall_clock', isClockChangeChosen = false } = ledger.timezone ?? {};
+  if (clockChange !== rule && !isClockChangeChosen) setClockChange(ledger, index, rule, true, out);
 }

@@ -39,6 +39,7 @@ import { decodeRun, encodeRun, executionCodec } from '../runs/run-codec.ts';
 import { isRunKey } from '../runs/run-keys.ts';
 import { isEarlier } from '../runs/run-ledger.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
+import type { DefaultTimezone } from '../settings/records.ts';
 import { type BackedUpSettings, backedUpSettings, jobAttachments } from './records.ts';
 
 const limits = {
@@ -346,7 +347,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
   const isPrevious = origin.hasPreviousFormat === true;
   const writer = new FrameWriter();
   yield writer.begin();
-  const { lastStamp, jobCount: jobs } = snapshot.meta();
+  const { lastStamp, jobCount: jobs, timezone } = snapshot.meta();
   const header = {
     ...origin,
     appliedIndex: snapshot.appliedIndex(),
@@ -362,19 +363,28 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       yield null;
       continue;
     }
-    yield writer.frame(frameKinds.job, jobFields(encodeJob(stored), attachmentsOf(stored.name)));
+    yield writer.frame(
+      frameKinds.job,
+      jobFields(encodeJob(isPrevious ? withOwnClockChange(stored, timezone) : stored), attachmentsOf(stored.name)),
+    );
     yield* historyFrames(snapshot, writer, stored, isPrevious);
     if (!isPrevious) for (const run of plansOf(snapshot, stored.name)) yield runFrame(writer, run);
   }
   yield writer.end();
 }
 
+/** The previous release has no default for clock changes, and writes `wall_clock` as null. */
+const withOwnClockChange = (job: JobRecord, defaults: DefaultTimezone | null): JobRecord => ({
+  ...job,
+  clockChange: (job.clockChange ?? defaults?.clockChange) === 'once' ? 'once' : null,
+});
+
 /** Empty lists are left out, so that servers of older releases can restore a backup that doesn't need them. */
 const ifAny = <Key extends string, Item>(key: Key, items: readonly Item[] = []) =>
   (items.length === 0 ? {} : { [key]: items }) as { readonly [Name in Key]?: readonly Item[] };
 
 /** The tokens that servers create for their own machines are left out. Each server creates its own. */
-function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): BackedUpSettings {
+function settingsOf(snapshot: StoredTables, { defaultUntagged, hasPreviousFormat }: BackupOrigin): BackedUpSettings {
   const meta = snapshot.meta();
   const loginGroups = snapshot.single('loginGroups');
   return {
@@ -391,6 +401,7 @@ function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): 
     ...ifAny('cordons', snapshot.list('cordons')),
     ...ifAny('acknowledgements', acknowledgementsOf(snapshot)),
     ...ifAny('formerNames', snapshot.list('formerNames')),
+    ...(meta.timezone?.clockChange === 'once' && hasPreviousFormat !== true ? { clockChange: 'once' } : {}),
   };
 }
 

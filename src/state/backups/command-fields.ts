@@ -18,7 +18,7 @@ import { type PreviousExecution, previousNote } from '../conversion/previous-rec
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release08Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { secretRecord } from '../secrets/records.ts';
@@ -69,4 +69,7 @@ export const importFields = record({
 });
 export type Import = Static<typeof importFields>;
 
-export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);
+export function importLevel(item: ImportItem): number {
+  if (item.type === 'job') return jobLevel(item.job);
+  return item.type === 'settings' && item.clockChange !== undefined ? release08Level : oldestLevel;
+}

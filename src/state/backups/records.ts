@@ -33,6 +33,8 @@ export const backedUpSettings = record({
   cordons: later(listOf(cordon)),
   acknowledgements: later(listOf(acknowledgement)),
   formerNames: later(listOf(formerName)),
+  /** The rule of jobs without `clock_change`. Absent if it is `wall_clock`. */
+  clockChange: later(oneOf('once')),
 });
 export type BackedUpSettings = Static<typeof backedUpSettings>;
 

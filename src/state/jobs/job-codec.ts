@@ -11,6 +11,7 @@ import {
 } from '../../encoding/msgpack.ts';
 import { added, amount, record, type Shape, text } from '../../encoding/shapes.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
+import { type ClockChangeRule, clockChangeRules } from '../../schedule/zone-table.ts';
 import { encodeFieldsAfter, field, fields, type RecordCodec } from '../machine/table-row.ts';
 import { kubernetesTag } from '../nodes/targets.ts';
 import { runsOutsideNodes } from './executors.ts';
@@ -289,7 +290,7 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   };
 }
 
-const clockChangeOf = (text: string): 'once' | null => (text === 'once' ? text : null);
+const clockChangeOf = (text: string): ClockChangeRule | null => clockChangeRules.find((rule) => rule === text) ?? null;
 
 function readCalendars(cursor: PlainCursor): CalendarRule {
   const texts = (): string[] => Array.from({ length: cursor.tuple() }, () => cursor.string());

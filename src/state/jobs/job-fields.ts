@@ -1,5 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant } from '../../common/units.ts';
+import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { notifiedEvents } from '../notifications/notify-policy.ts';
 import { runLimits } from '../runs/limits.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
@@ -433,10 +434,10 @@ export const jobFields: Fields = {
       'name of a pool; all jobs in a pool share a limit on concurrent executions; the name may contain the same characters as job names',
   },
   clockChange: {
-    type: oneOf(['once']),
-    unset: 'jobs are not due at skipped times, and due twice at repeated times',
+    type: oneOf(clockChangeRules),
+    unset: 'the [setting of the cluster](../guide/schedules.md#time-zones)',
     about:
-      'what happens when daylight saving time begins or ends; `once`: the job is due exactly once for each time that is skipped or repeated',
+      'what happens when daylight saving time begins or ends; `once`: the job is due exactly once for each time that is skipped or repeated; `wall_clock`: it is not due at skipped times, and due twice at repeated times',
   },
   calendars: {
     type: {

@@ -15,6 +15,7 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import type { CalendarRule } from '../../schedule/calendars.ts';
+import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import { type endedStatuses, parentEnd } from '../runs/records.ts';
 import { unrepeatedSummary } from '../runs/unrepeated/records.ts';
@@ -135,11 +136,8 @@ export interface JobDefinition {
   readonly placement: PlacementRule | null;
   /** Jobs in a pool share a limit on concurrent executions. Null if the job has no pool. */
   readonly pool: string | null;
-  /**
-   * What happens when clocks change. With `once`, a time that daylight saving time skips or repeats is due exactly
-   * once. Null for Dkron's behaviour.
-   */
-  readonly clockChange: 'once' | null;
+  /** Null for the default rule of the cluster. */
+  readonly clockChange: ClockChangeRule | null;
   /** Calendars that restrict the job's due times. Null if there are none. */
   readonly calendars: CalendarRule | null;
   /** Parameters of the job's runs. Null if there are none. */

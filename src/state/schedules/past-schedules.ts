@@ -1,5 +1,6 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { clockChangeRules } from '../../schedule/zone-table.ts';
 import type { DefaultTimezone } from '../settings/records.ts';
 
 /** Everything that determined when a job was due at some time in the past. */
@@ -8,7 +9,7 @@ export const pastSchedule = record({
   timezone: text(),
   /** The time from which `@every` intervals are counted. */
   anchorMs: amount<WallMs>(),
-  clockChange: nullable(oneOf('once')),
+  clockChange: nullable(oneOf(...clockChangeRules)),
   calendars: nullable(record({ except: listOf(text()), only: listOf(text()) })),
 });
 export type PastSchedule = Static<typeof pastSchedule>;
@@ -16,11 +17,11 @@ export type PastSchedule = Static<typeof pastSchedule>;
 /** Returns the current schedule of a job, to be stored with due times that it has missed. */
 export const currentSchedule = (
   { schedule, timezone, anchorMs, clockChange, calendars }: PastSchedule,
-  defaultZone: Pick<DefaultTimezone, 'name'> | null,
+  defaultZone: Pick<DefaultTimezone, 'name' | 'clockChange'> | null,
 ): PastSchedule => ({
   schedule,
   timezone: timezone === '' ? (defaultZone?.name ?? '') : timezone,
   anchorMs,
-  clockChange,
+  clockChange: clockChange ?? defaultZone?.clockChange ?? null,
   calendars,
 });

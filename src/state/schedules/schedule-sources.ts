@@ -1,5 +1,6 @@
 import { type CalendarSource, dayNumbers } from '../../schedule/calendars.ts';
 import type { StateReader } from '../machine/state-reader.ts';
+import type { DefaultTimezone } from '../settings/records.ts';
 
 /** Provides the calendars of the committed state. They are cached until the state changes. */
 export class StoredCalendars implements CalendarSource {
@@ -27,23 +28,23 @@ export class StoredCalendars implements CalendarSource {
 export class StoredDefaultZone {
   readonly #reader: Pick<StateReader, 'timezone'>;
   /**
-   * The name of the cached time zone, or null if the cluster doesn't have a default yet. Undefined if it has to be read
+   * The cached time zone, or null if the cluster doesn't have a default yet. Undefined if it has to be read
    * again.
    */
-  #name: string | null | undefined;
+  #zone: DefaultTimezone | null | undefined;
 
   constructor(reader: Pick<StateReader, 'timezone'>) {
     this.#reader = reader;
   }
 
   /** Returns the default time zone, or null if the cluster doesn't have one yet. */
-  read(): string | null {
-    if (this.#name === undefined) this.#name = this.#reader.timezone()?.name ?? null;
-    return this.#name;
+  read(): DefaultTimezone | null {
+    if (this.#zone === undefined) this.#zone = this.#reader.timezone();
+    return this.#zone;
   }
 
   /** Discards the cached time zone. Must be called when the state has changed. */
   invalidate(): void {
-    this.#name = undefined;
+    this.#zone = undefined;
   }
 }

@@ -1,4 +1,5 @@
 import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
+import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
@@ -20,7 +21,7 @@ export function changeTimezone(ledger: Ledger, index: LogIndex, name: string, si
     ledger.timezone = { ...stored, isChosen: true };
     return;
   }
-  ledger.timezone = { name, isChosen: true, sinceMs, index };
+  ledger.timezone = { ...stored, name, isChosen: true, sinceMs, index };
   out.push({ type: 'timezoneSet', timezone: name });
 }
 
@@ -32,6 +33,20 @@ export function adoptTimezone(ledger: Ledger, index: LogIndex, name: string, out
   if (ledger.timezone !== null) return;
   ledger.timezone = { name, isChosen: false, sinceMs: wallMs(0), index };
   out.push({ type: 'timezoneSet', timezone: name });
+}
+
+/** Sets the rule of jobs without `clock_change`. Unless `isChosen`, it is the initial rule, which replaces no other. */
+export function setClockChange(
+  ledger: Ledger,
+  index: LogIndex,
+  clockChange: ClockChangeRule,
+  isChosen: boolean,
+  out: Change[],
+): void {
+  const stored = ledger.timezone;
+  if (stored === null || (!isChosen && stored.clockChange !== undefined)) return;
+  ledger.timezone = { ...stored, index, clockChange, isClockChangeChosen: isChosen };
+  out.push({ type: 'timezoneSet', timezone: stored.name });
 }
 
 /**

@@ -1,8 +1,10 @@
 import type { WallMs } from '../../common/units.ts';
-import { amount, nullable, oneOf, record, text } from '../../encoding/shapes.ts';
+import { amount, flag, nullable, oneOf, record, text } from '../../encoding/shapes.ts';
+import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { release08Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
-import { adoptTimezone, changeTimezone, setUntagged } from './apply-settings.ts';
+import { adoptTimezone, changeTimezone, setClockChange, setUntagged } from './apply-settings.ts';
 import { untaggedRules } from './records.ts';
 
 export const settingCommands = {
@@ -13,6 +15,22 @@ export const settingCommands = {
     audit: () => ({ action: 'settings_changed', about: 'untagged_jobs' }),
     apply(ledger, { untagged }, out) {
       setUntagged(ledger, untagged, out);
+      return DONE;
+    },
+  }),
+  setClockChange: command({
+    code: 110,
+    /**
+     * `timezone` only applies if the cluster has no default time zone yet. `isChosen`: false if the first leader of a new
+     * cluster proposes the rule in its configuration.
+     */
+    fields: record({ clockChange: oneOf(...clockChangeRules), timezone: text(), isChosen: flag }),
+    level: () => release08Level,
+    purpose: 'change',
+    audit: () => ({ action: 'settings_changed', about: 'clock_change' }),
+    apply(ledger, { clockChange, timezone, isChosen }, out, index) {
+      adoptTimezone(ledger, index, timezone, out);
+      setClockChange(ledger, index, clockChange, isChosen, out);
       return DONE;
     },
   }),

@@ -1,11 +1,12 @@
 import type { LogIndex, WallMs } from '../../common/units.ts';
-import { amount, count, flag, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, count, flag, later, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { clockChangeRules } from '../../schedule/zone-table.ts';
 
 /** Where jobs without `tags` run: on all nodes, as in Dkron, or on one. */
 export const untaggedRules = ['all', 'one'] as const;
 export type UntaggedRule = (typeof untaggedRules)[number];
 
-/** The time zone of jobs that don't specify one. */
+/** The time zone and the rule for clock changes of jobs that don't specify them. */
 export const defaultTimezone = record({
   name: text(),
   /**
@@ -18,7 +19,11 @@ export const defaultTimezone = record({
    * previous time zone.
    */
   sinceMs: amount<WallMs>(),
-  /** Index of the log entry that set the time zone. */
+  /** Index of the log entry that last changed the time zone or the rule. */
   index: count<LogIndex>(),
+  /** Absent if it was never set, which means `wall_clock`. */
+  clockChange: later(oneOf(...clockChangeRules)),
+  /** Like `isChosen`, for `clockChange`. */
+  isClockChangeChosen: later(flag),
 });
 export type DefaultTimezone = Static<typeof defaultTimezone>;

@@ -171,7 +171,7 @@ export class ApiHarness {
   constructor(ui = true) {
     this.state.nowMs = wallMs(Date.UTC(2026, 10, 21, 7, 5));
     const calendars = new StoredCalendars(this.state.reader);
-    const zonesOfCluster = new ZonesWithDefault(zones, () => this.state.reader.timezone()?.name ?? null);
+    const zonesOfCluster = new ZonesWithDefault(zones, () => this.state.reader.timezone());
     const rules = new ScheduleRules(zonesOfCluster, cronExtensions, calendars);
     this.#fleet = new Fleet({
       nodeName: NODE,

@@ -68,6 +68,14 @@ const commands: Readonly<Record<string, Command>> = {
   },
   /** zone ZONE: changes the default time zone of the cluster. */
   zone: (script, [timezone = '']) => script.apply({ type: 'setTimezone', timezone, changedAtMs: script.nowMs }),
+  /** clock-change once|wall_clock: changes the rule of jobs without `clock_change`. */
+  'clock-change': (script, [rule]) =>
+    script.apply({
+      type: 'setClockChange',
+      clockChange: rule === 'once' ? rule : 'wall_clock',
+      timezone: 'UTC',
+      isChosen: true,
+    }),
   /** next JOB: shows the stored next run. */
   next: (script, [name = '']) => script.say(timeText(script.state.job(name).next[0] * 1000)),
 };
@@ -194,7 +202,7 @@ export class SchedulerScript {
   set(name: string, fields: Partial<SubmittedJob>): void {
     const { nowMs } = this;
     const job = submitted(name, fields);
-    const zones = new ZonesWithDefault(testZones, () => this.state.reader.timezone()?.name ?? null);
+    const zones = new ZonesWithDefault(testZones, () => this.state.reader.timezone());
     const compiled = new ScheduleInterner(zones, cronExtensions).compile(job, job.name);
     const next = compiled.ok ? getNextRun(job, compiled.schedule, nowMs, nowMs) : null;
     this.apply({ type: 'setJob', nowMs, job, next });

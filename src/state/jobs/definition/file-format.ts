@@ -9,6 +9,7 @@ import {
   stringMap,
   text,
 } from '../../../encoding/json-schema.ts';
+import { clockChangeRules } from '../../../schedule/zone-table.ts';
 import { roles, tokenRules } from '../../access/records.ts';
 import { untaggedRules } from '../../settings/records.ts';
 
@@ -52,7 +53,12 @@ export const sections: Readonly<Record<SectionKey, Section>> = {
     noun: 'setting',
     only: 'value',
     settings: objectOf({ value: text }),
-    entries: { timezone: text, untagged_jobs: oneOf(untaggedRules), tokens: oneOf(tokenRules) },
+    entries: {
+      timezone: text,
+      untagged_jobs: oneOf(untaggedRules),
+      tokens: oneOf(tokenRules),
+      clock_change: oneOf(clockChangeRules),
+    },
     isOptIn: true,
   },
   vars: { noun: 'variable', only: 'value', settings: objectOf({ value: text }) },

@@ -3,6 +3,7 @@ import type { StringMap } from '../../../common/string-map.ts';
 import type { Instant, WallMs } from '../../../common/units.ts';
 import type { ZonedInstant } from '../../../encoding/json-time.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
+import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
 import { executorsWithEnvironment, exitCodeKeys, runsOutsideNodes } from '../executors.ts';
@@ -61,6 +62,10 @@ export interface JobRules {
   scheduleError(timing: Pick<Timing, 'name' | 'schedule' | 'timezone'>, wording?: Wording): string | null;
   /** The time zone of jobs that don't specify one. */
   defaultTimezone(): string;
+  /** The rule of jobs without `clock_change`. */
+  defaultClockChange(): ClockChangeRule;
+  /** Returns the first clock change within a year that skips or repeats a time of the schedule. Null if there is none. */
+  affectingClockChange(timing: Omit<Timing, 'startsAt' | 'clockChange'>, nowMs: WallMs): WallMs | null;
   /** Returns Go's error message if the time zone is unknown. Otherwise, returns null. */
   timezoneError(timezone: string): string | null;
   /** Parses a Go duration into nanoseconds. Null if it is invalid. */

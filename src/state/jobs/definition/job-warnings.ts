@@ -5,6 +5,7 @@ import { parseGoBool, parseGoInteger } from '../../../encoding/go-text.ts';
 import { calendarEndWarning } from '../../../schedule/calendars.ts';
 import { descriptors } from '../../../schedule/parse.ts';
 import { durationMsOf } from '../../../schedule/spelled-durations.ts';
+import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import { describeCaseMismatch, kubernetesProblem, matchesTags, neededTags, parseTags } from '../../nodes/targets.ts';
 import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { readAddresses, readRecipient } from '../../notifications/recipients.ts';
@@ -74,6 +75,8 @@ export interface WarningContext {
   readonly hasWebhook?: ((name: string) => boolean) | undefined;
   /** Returns where jobs without tags run. Undefined if not known. */
   readonly untagged?: (() => UntaggedRule) | undefined;
+  /** The rule of jobs without `clock_change`. Undefined if not known. */
+  readonly clockChange?: ClockChangeRule | undefined;
   /** Whether the servers can send email. Undefined if not known. */
   readonly hasMailServer?: boolean | undefined;
 }
@@ -91,6 +94,7 @@ export function jobWarnings(
     hasVariable,
     hasWebhook,
     untagged,
+    clockChange,
     hasMailServer,
   }: WarningContext,
 ): readonly string[] {
@@ -98,6 +102,7 @@ export function jobWarnings(
     ...placeholderWarnings(job, hasVariable),
     ...executorWarnings(job),
     ...(job.parentJob === '' ? scheduleWarnings(job, rules, nowMs) : []),
+    ...(job.parentJob === '' && clockChange === 'wall_clock' ? clockChangeWarnings(job, rules, nowMs) : []),
     ...(nodes === null ? [] : tagWarnings(neededTags(job), nodes)),
     ...(nodes === null || untagged === undefined ? [] : untaggedWarnings(neededTags(job), nodes, untagged)),
     ...recipientWarnings(job),
@@ -402,6 +407,13 @@ function* scheduleWarnings(job: CheckedJob, rules: JobRules, nowMs: WallMs): Gen
   if (schedule.startsWith('@')) return;
   const isValid = (meant: string): boolean => rules.scheduleError({ ...job, schedule: meant }) === null;
   yield* findScheduleMistakes(schedule, { isValid, today: Math.floor(nowMs / 1000 / SECONDS_PER_DAY) });
+}
+
+function clockChangeWarnings(job: CheckedJob, rules: JobRules, nowMs: WallMs): readonly string[] {
+  if (job.clockChange !== null || rules.affectingClockChange(job, nowMs) === null) return [];
+  return [
+    'the job is skipped or runs twice when daylight saving time begins or ends. To run it once, set "clock_change": "once"; if this is intended, set "clock_change": "wall_clock"',
+  ];
 }
 
 function untaggedWarnings(

@@ -3,10 +3,12 @@ import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { isWritable, type ZonedInstant } from '../../../encoding/json-time.ts';
 import { type CalendarSource, dayNumbers, findClosingCalendar, noCalendars } from '../../../schedule/calendars.ts';
+import { findAffectingClockChange } from '../../../schedule/clock-changes.ts';
 import type { DayExtensions } from '../../../schedule/parse.ts';
 import {
   addDueMinutes,
   type CompileResult,
+  clockChangeOf,
   getNextRun,
   nextDueMs,
   nextInstant,
@@ -14,6 +16,7 @@ import {
   ScheduleInterner,
   zoneOf,
 } from '../../../schedule/schedule.ts';
+import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import { checkTimezone, type ZoneSource } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
 import { jobLimits } from '../limits.ts';
@@ -53,6 +56,16 @@ export class ScheduleRules implements JobRules {
   defaultTimezone(): string {
     const found = this.#zones.find('');
     return found.ok ? found.zone.name : 'UTC';
+  }
+
+  defaultClockChange(): ClockChangeRule {
+    return clockChangeOf({}, this.#zones);
+  }
+
+  affectingClockChange(timing: Omit<Timing, 'startsAt' | 'clockChange'>, nowMs: WallMs): WallMs | null {
+    const once = this.#compile({ ...timing, clockChange: 'once' });
+    const wallClock = this.#compile({ ...timing, clockChange: 'wall_clock' });
+    return once.ok && wallClock.ok ? findAffectingClockChange(once.schedule, wallClock.schedule, nowMs) : null;
   }
 
   timezoneError(timezone: string): string | null {

@@ -109,6 +109,7 @@ spec:
             - --server
             - --node-name=$(POD_NAME)
             - --bootstrap-expect={{ $role.replicaCount }}
+            - --clock-change=once
             {{- include "carillon.args" $context | nindent 12 }}
             {{- with $role.etcd.endpoints }}
             - --log=etcd

@@ -427,8 +427,9 @@ const sections: readonly Section[] = [
         kind: 'choice',
         width: 'half',
         options: [
-          ['', 'Skip the run, or run twice'],
+          ['', 'Default of the cluster'],
           ['once', 'Run once, as cron does'],
+          ['wall_clock', 'Skip the run, or run twice'],
         ],
       },
     ],

@@ -1,5 +1,6 @@
 import { useEffect, useId, useRef, useState } from 'react';
 import { useCalendars } from '../../../api/calendars.ts';
+import { useClusterClockChange } from '../../../api/cluster-zone.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Segments } from '../../../components/segments.tsx';
@@ -44,24 +45,25 @@ const dates: readonly (readonly [day: DayOfMonth, short: string, name: string])[
   ['L', 'Last', 'Last day'],
 ];
 
-const repeatIn = (draft: Draft): Repeat | null =>
+const repeatIn = (draft: Draft, defaultClockChange: string): Repeat | null =>
   readRepeat(textAt(draft, 'schedule'), {
     timezone: textAt(draft, 'timezone'),
-    clockChange: textAt(draft, 'clock_change'),
+    clockChange: textAt(draft, 'clock_change') || defaultClockChange,
   });
 
 /** Fields for a repeating schedule. They change the cron expression, which the user can also edit directly. */
 export function RepeatFields({ form }: { readonly form: FormState }) {
   const { draft } = form;
   const schedule = textAt(draft, 'schedule');
+  const clockChange = useClusterClockChange();
   const [selected, setSelected] = useState<Repeat | null>(null);
   // If the current schedule was created by these fields, they show exactly what the user typed.
-  const repeat = selected !== null && writeRepeat(selected) === schedule ? selected : repeatIn(draft);
+  const repeat = selected !== null && writeRepeat(selected) === schedule ? selected : repeatIn(draft, clockChange);
   const [latest, setLatest] = useState(schedule);
   if (repeat !== null && latest !== schedule) setLatest(schedule);
   // If the fields can't show the schedule, they are disabled and still show the previous days and times. If they
   // disappeared, the cron expression would move while the user edits it.
-  const shown = repeat ?? repeatIn({ ...draft, schedule: latest });
+  const shown = repeat ?? repeatIn({ ...draft, schedule: latest }, clockChange);
   const set = (part: Partial<Repeat>): void => {
     const next = { ...(shown ?? usualRepeat), ...part };
     setSelected(next);

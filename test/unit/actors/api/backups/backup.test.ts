@@ -139,7 +139,13 @@ describe('a backup', () => {
     expect(taken(source)).toEqual([true, false, false]);
     for (const file of [late, early]) expect(restore(target, file).status).toBe(200);
     expect(taken(target)).toEqual([true, true, false]);
-    const settings = { untagged_jobs: 'one', tokens: 'everywhere', timezone: 'UTC', mail_server: true };
+    const settings = {
+      untagged_jobs: 'one',
+      tokens: 'everywhere',
+      timezone: 'UTC',
+      clock_change: 'wall_clock',
+      mail_server: true,
+    };
     expect(JSON.parse(textOf(target.send('GET', '/v1/settings')))).toEqual(settings);
     revoke(target, 'ann');
     restore(target, late);

@@ -145,6 +145,12 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
   [{ params: { to: '${var.tenant}' } }, { hasVariable: no }, { hasVariable: yes }],
   [{ env: { TO: '${var.tenant}' } }, { hasVariable: no }, { hasVariable: yes }],
   [{ env_secrets: { A: 'a' } }, { hasSecret: no }, { hasSecret: yes }],
+  [
+    { schedule: '30 2 * * *', timezone: 'Europe/Berlin' },
+    { clockChange: 'wall_clock' },
+    { clockChange: 'wall_clock' },
+    set,
+  ],
   [{ pool: 'db' }, { hasSize: no }, { hasSize: yes }],
   [{ calendars: { except: 'off' } }, { calendarDays: () => undefined }, { calendarDays: () => ({ '2099-01-01': '' }) }],
   [{ notify: { to: 'webhook:chat' } }, { hasWebhook: no }, { hasWebhook: yes }],

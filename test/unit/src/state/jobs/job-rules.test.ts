@@ -5,6 +5,8 @@ import { type JobRules, validateJob } from '../../../../../src/state/jobs/defini
 /** Rules that accept one valid value of each kind. */
 const rules: JobRules = {
   scheduleError: ({ schedule }) => (schedule === '@daily' ? null : 'bad spec'),
+  defaultClockChange: () => 'wall_clock',
+  affectingClockChange: () => null,
   defaultTimezone: () => 'UTC',
   timezoneError: (zone) => (zone === 'UTC' ? null : `unknown time zone ${zone}`),
   duration: (text) => (text === '5s' ? 5_000_000_000n : text === '-5s' ? -5_000_000_000n : null),

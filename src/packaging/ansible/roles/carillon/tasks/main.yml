@@ -63,6 +63,7 @@
         for_servers:
           bootstrap-expect: "{{ servers | length }}"
           untagged-jobs: one
+          clock-change: once
       notify: &restart "{{ ['Restart Carillon', 'Wait until the server is ready'] if carillon_state.stdout == 'active' else [] }}"
 
     - name: Create the folder for settings of the service
