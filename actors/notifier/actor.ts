@@ -12,6 +12,7 @@ import { Timers as CallbackTimers } from '../../src/runtime/callback-timers.ts';
 import { runtimeLimits } from '../../src/runtime/limits.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
+import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { readVersion } from '../../src/state/jobs/job-changes.ts';
@@ -58,7 +59,7 @@ export interface NotifierPorts {
   readonly senders: Senders;
   readonly secretKeys: SecretKeys;
   readonly timers: Timers;
-  readonly rules: (calendars: CalendarSource, readDefaultZone: () => string | null) => JobRules;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
 }
 
 /** How long a node that shuts down waits for messages that are still being sent. */
@@ -130,7 +131,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       // If this server can't reach the receiver, others try it within the same attempt.
       timeoutMs: SEND_MS,
     });
-    const rules = ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone()?.name ?? null);
+    const rules = ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone());
     this.#rules = rules;
     this.#timers = new CallbackTimers(context);
     this.#cluster = new KnownCluster(nodeName, () => this.#reader.list('cordons'), context.wallNow());

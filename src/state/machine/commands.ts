@@ -118,6 +118,7 @@ export type MaintenanceCommand = Extract<
       | 'rewindClock'
       | 'adoptRules'
       | 'setTimezone'
+      | 'setClockChange'
       | 'correctNextRuns'
       | 'resumeSchedules'
       | 'continueBulkChange'
