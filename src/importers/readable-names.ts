@@ -1,4 +1,4 @@
-import { hashOf } from './crontab/crontab-jobs.ts';
+import { crc32c } from '../encoding/crc32c.ts';
 
 /** Latin letters that aren't a plain letter with an accent. */
 const spellings: Readonly<Record<string, string>> = {
@@ -13,7 +13,8 @@ const spellings: Readonly<Record<string, string>> = {
   ı: 'i',
 };
 
-export const withHash = (name: string, text: string): string => `${name}-${hashOf(text).slice(0, 6)}`;
+export const withHash = (name: string, text: string): string =>
+  `${name}-${crc32c(new TextEncoder().encode(text)).toString(16).padStart(8, '0').slice(0, 6)}`;
 
 /**
  * Converts a title to a valid name of a job, pool or secret. Latin letters lose their accents. Scripts without lower

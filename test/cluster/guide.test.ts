@@ -28,7 +28,12 @@ const read = (document: string): string => readFileSync(path.join(repository, do
 
 /** If Podman isn't available, this is a string with the reason. */
 const podman = await Podman.start();
-const flags = [fewThreads, ...(typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`])];
+/** Readers start their node with `npm start`, which sets the rule for clock changes. */
+const flags = [
+  fewThreads,
+  '--clock-change=once',
+  ...(typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`]),
+];
 const needsContainers = (document: string): boolean => read(document).includes('\nexecutor: container\n');
 
 afterAll(async () => {

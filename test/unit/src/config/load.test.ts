@@ -94,6 +94,7 @@ describe('the default settings', () => {
       advertiseRpcPort: 6868,
       expectsOthers: false,
       untaggedJobs: 'all',
+      clockChange: 'wall_clock',
       join: { targets: [], retry: null },
       joinToken: null,
       joinTokenFile: '',

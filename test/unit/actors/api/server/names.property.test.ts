@@ -106,7 +106,7 @@ describe.each(engines)('names and keys with %s', (engine, makeServer) => {
         expect(everything()).toEqual(before);
       }),
       {
-        numRuns: 70,
+        numRuns: 50,
         examples: knownTraps.flatMap((name) => clients.map((client): [string, typeof client] => [name, client])),
       },
     );

@@ -146,7 +146,7 @@ describe('carillon jobs get', () => {
     const odd = await api.cli(['jobs', 'get', 'no\u001b[2J/../x']);
     expect([odd.exitCode, odd.error]).toEqual([
       2,
-      expect.stringMatching(/^Error: job no\?\[2J\/\.\.\/x: .*check the name/),
+      expect.stringMatching(/^Error: job no\?\[2J\/\.\.\/x: .*or contain a slash/),
     ]);
   });
 });

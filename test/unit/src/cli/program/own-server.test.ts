@@ -37,19 +37,26 @@ it('carillon tokens require --everywhere first creates and saves a token if the 
 });
 
 it.each([
-  ['operator', true],
-  ['admin', false],
-])('carillon tokens require --everywhere with the token of an %s saves a new one: %s', async (role, isSaved) => {
-  const home = new TemporaryFolder();
-  const created = await fetch(`${api.url}/v1/tokens`, { method: 'POST', body: JSON.stringify({ name: 'ci', role }) });
-  const environment = { CARILLON_API: api.url, CARILLON_TOKEN: ((await created.json()) as { token: string }).token };
-  const { exitCode, error } = await cli(['tokens', 'require', '--everywhere'], {
-    environment,
-    homeDirectory: home.path,
-  });
-  expect([exitCode, error.includes('You had no admin token')]).toEqual([0, isSaved]);
-  home.remove();
-});
+  ['operator', '', 3, false],
+  ['admin', '', 0, false],
+  ['admin', 'typo', 0, true],
+])(
+  'carillon tokens require --everywhere with the token of an %s and %j after it exits with %i, and saves a new one: %s',
+  async (role, end, code, isSaved) => {
+    const home = new TemporaryFolder();
+    const created = await fetch(`${api.url}/v1/tokens`, { method: 'POST', body: JSON.stringify({ name: 'ci', role }) });
+    const environment = {
+      CARILLON_API: api.url,
+      CARILLON_TOKEN: ((await created.json()) as { token: string }).token + end,
+    };
+    const { exitCode, error } = await cli(['tokens', 'require', '--everywhere'], {
+      environment,
+      homeDirectory: home.path,
+    });
+    expect([exitCode, error.includes('You had no admin token')]).toEqual([code, isSaved]);
+    home.remove();
+  },
+);
 
 it('carillon login --cluster saves the token for all servers of the cluster, and carillon logout deletes it', async () => {
   const home = new TemporaryFolder();

@@ -261,9 +261,9 @@ it('apply suggests no schedule that is due on other days than in cron', async ()
   expect(error).not.toContain('did you mean');
 });
 
-it('the import of a Rundeck job accepts enabled steps, and says that its schedule was off', async () => {
+it('the import of a Rundeck job accepts enabled steps, and says that it was disabled', async () => {
   const commands = [{ exec: 'true', enabled: true }];
-  folder.write('jobs.json', JSON.stringify([{ name: 'old', scheduleEnabled: false, sequence: { commands } }]));
+  folder.write('jobs.json', JSON.stringify([{ name: 'old', executionEnabled: false, sequence: { commands } }]));
   const { exitCode, error } = await type('jobs import jobs.json');
   expect([exitCode, error]).toEqual([0, expect.stringContaining('old: it was disabled or suspended')]);
 });

@@ -160,6 +160,12 @@ const command: fc.Arbitrary<Command> = fc.oneof(
     items: fc.array(fc.record({ job: name, next })),
   }),
   fc.record({ type: fc.constant('setUntagged' as const), untagged: fc.constantFrom('all' as const, 'one' as const) }),
+  fc.record({
+    type: fc.constant('setClockChange' as const),
+    clockChange: fc.constantFrom('once' as const, 'wall_clock' as const),
+    timezone: text,
+    isChosen: fc.boolean(),
+  }),
   fc.record({ type: fc.constant('setTimezone' as const), timezone: text, changedAtMs: fc.option(ms) }),
   fc.record({ type: fc.constant('correctNextRuns' as const), items: fc.array(fc.record({ job: name, next })) }),
   fc.record({
@@ -305,6 +311,7 @@ describe('log entries', () => {
       rewindClock: 15,
       setPool: 16,
       setUntagged: 17,
+      setClockChange: 110,
       changeAccess: 18,
       note: 19,
       noteRollback: 20,
