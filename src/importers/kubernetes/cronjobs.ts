@@ -61,10 +61,7 @@ function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJ
   refuseSeveralPods(job);
   const backoffLimit = job.at('backoffLimit').count() ?? defaultBackoffLimit;
   const deadline = job.at('activeDeadlineSeconds').count();
-  if (deadline !== null && backoffLimit > 0)
-    job.reject(
-      'its activeDeadlineSeconds limits all attempts together, but a timeout applies to each: set backoffLimit to 0, or move the deadline into the spec of the pod',
-    );
+  if (deadline === 0) job.reject('its Jobs fail at once, because activeDeadlineSeconds is 0: set "suspend" instead');
   const window = spec.at('startingDeadlineSeconds').count();
   if (window === 0)
     spec.reject('Kubernetes never starts it, because startingDeadlineSeconds is 0: set "suspend" instead');
@@ -86,6 +83,8 @@ function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJ
     // If several runs were missed, Kubernetes only starts the latest.
     catchup: { policy: 'once', window: window === null ? longWindow : `${window}s` },
     ...(retries === 0 ? {} : { retries, retry: { interval: '10s', backoff: 2, max_interval: '10m' } }),
+    // The deadline of a Job limits all attempts together. `timeout` lets Kubernetes end a pod even if no agent does.
+    run_timeout: deadline === null || retries === 0 ? null : `${deadline}s`,
     retention: successes === 3 && failures === 1 ? null : { count: Math.max(1, successes + failures) },
     metadata: Object.fromEntries(labels.keys.map((key) => [key, labels.at(key).text()])),
     executor: 'kubernetes',

@@ -291,7 +291,7 @@ async function refuseChanged(pairs: readonly LivePair[], api: KubernetesApi): Pr
 }
 
 /** The settings of a job that come from its CronJob. Other settings, such as `notify`, can only be set in the job. */
-const importedKeys = /^(?:schedule|timezone|concurrency|catchup|retries|retry|executor_config)\b/;
+const importedKeys = /^(?:schedule|timezone|concurrency|catchup|retries|retry|run_timeout|executor_config)\b/;
 
 /**
  * Shows jobs that differ from their CronJobs. If a CronJob was edited after the import, its job would run with the old

@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { convertCronJobs } from '../../../../../src/importers/kubernetes/cronjobs.ts';
+import { readManifests } from '../../../../../src/importers/kubernetes/manifests.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli } from '../../../../support/cli/cli.ts';
 import { imported, jobsIn } from '../../../../support/cli/imports.ts';
@@ -126,6 +128,18 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
     expect([jobs[0].clock_change, error]).toEqual(['wall_clock', expect.stringContaining('set clock_change to once')]);
   });
 
+  it.each([
+    ['', 'Never', 6, '600s'],
+    ['backoffLimit: 3', 'OnFailure', 2, '600s'],
+    ['backoffLimit: 0', 'Never', undefined, undefined],
+  ])('with %j and %s, activeDeadlineSeconds limits the whole run', (limit, policy, retries, runTimeout) => {
+    const manifest = simple('a', '', `${limit}\nactiveDeadlineSeconds: 600`).replace('Never', policy);
+    const { jobs } = convertCronJobs(readManifests(manifest), { namespace: 'a', timezone: 'UTC', cluster: null });
+    expect(jobs.map(({ settings }) => [settings.retries, settings.run_timeout, settings.executor_config])).toEqual([
+      [retries, runTimeout, expect.objectContaining({ timeout: '600s' })],
+    ]);
+  });
+
   it('keeps the deadlines of both the Job and its pod', async () => {
     const manifest = simple('a', '', 'backoffLimit: 0\nactiveDeadlineSeconds: 600');
     const { jobs } = await imported(manifest.replace('restartPolicy', 'activeDeadlineSeconds: 60, restartPolicy'));
@@ -237,7 +251,7 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
 
   it.each([
     ['a failure policy', simple('a', '', 'podFailurePolicy: { rules: [{ action: FailJob }] }'), /podFailurePolicy/],
-    ['a deadline for all attempts', simple('a', '', 'activeDeadlineSeconds: 60'), /set backoffLimit to 0, or move/],
+    ['no time for its Jobs', simple('a', '', 'activeDeadlineSeconds: 0'), /its Jobs fail at once/],
     ['a limited wait', simple('a', 'concurrencyPolicy: Forbid\nstartingDeadlineSeconds: 60'), /waits up to 60 seconds/],
     [
       'a queue',
