@@ -283,8 +283,9 @@ export class Nodes {
 
   /**
    * Chooses nodes for a job, at most `most`. Returns none if this leader can't reach any node that qualifies. Nodes that
-   * respond are chosen by their rank, lowest first. With `mayWait`, the work can wait for a node. Without it, nodes
-   * whose link broke less than a second ago are accepted too.
+   * respond are chosen by their rank, lowest first. With `mayWait`, the work can wait for a node. Without it, it would be
+   * refused, so two more kinds of nodes are accepted: those whose link broke less than a second ago, and connected ones
+   * that don't respond, because they may only be busy.
    */
   choose(
     tags: StringMap | null,
@@ -303,7 +304,9 @@ export class Nodes {
     const limit = Math.min(most, maxNodesOf(tags, this.untagged));
     const chosen = chooseTargets(available, tags, this.#chooser, rankOfAny, order, limit);
     const isReachable = (node: NodeRecord): boolean =>
-      !this.isUnreachable(node) && (node.status === 'reported' || !mayWait);
+      mayWait
+        ? node.status === 'reported' && !this.isUnreachable(node)
+        : node.status === 'reported' || !this.isUnreachable(node);
     return chosen.some(({ node }) => isReachable(this.of(node))) ? chosen : [];
   }
 }
