@@ -11,6 +11,7 @@ import type {
   Executor,
 } from '../../state/jobs/executors.ts';
 import { executionLimits } from '../limits.ts';
+import { OutputDrain } from '../output-drain.ts';
 import {
   ContainerEngine,
   type ContainerState,
@@ -284,7 +285,9 @@ class ContainerExecution implements ExecutionHandle {
     const { engine } = this.#tools;
     // The output is attached before the container starts, so that none is missed.
     const stream = await engine.attach(id, this.#over.signal);
-    const outputEnded = this.#listen(stream);
+    const drain = new OutputDrain(this.#tools.timers);
+    this.#cancels.push(() => drain.cancel());
+    const outputEnded = this.#listen(stream.on('data', () => drain.wrote()));
     if (this.#halt.signal.aborted) throw new NotRun('stopped before its start');
     const givenUp = new Promise<never>((_, reject) => {
       this.#giveUp = reject;
@@ -297,7 +300,7 @@ class ContainerExecution implements ExecutionHandle {
     // A stop request that arrived before the start had no container to signal, so it is repeated now.
     if (this.#halt.signal.aborted) this.stop(this.#graceMs);
     const state = await Promise.race([this.#end(id), givenUp]);
-    await Promise.race([outputEnded, this.#pause(executionLimits.outputDrainMs)]);
+    await Promise.race([outputEnded, new Promise<void>((giveUp) => drain.begin(giveUp))]);
     if (this.#excess === '' && !state.outOfMemory) this.#exitCode = state.exitCode;
     if (this.#excess === '' && successCodes.has(state.exitCode)) return '';
     return `exit status ${state.exitCode}${this.#excess || this.#memoryText(state)}`;

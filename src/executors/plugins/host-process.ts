@@ -3,9 +3,10 @@ import { type Duplex, PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { TailBuffer } from '../../common/tail-buffer.ts';
 import { system } from '../../platform/system.ts';
+import { systemTimers } from '../../platform/timers.ts';
 import type { ExecutionHandle, ExecutionResult } from '../../state/jobs/executors.ts';
 import { StoreFiles } from '../../store/store-files.ts';
-import { executionLimits } from '../limits.ts';
+import { OutputDrain } from '../output-drain.ts';
 import { PluginResponse } from './answer.ts';
 import { type FromHost, LineSplitter, MESSAGES_DESCRIPTOR, type ToHost } from './host-main.ts';
 import { pluginLimits } from './limits.ts';
@@ -133,13 +134,15 @@ export class HostProcess implements PluginRunner {
     child.on('error', (error) => {
       if (child.pid === undefined) this.#ended(run, error.message);
     });
+    const drain = new OutputDrain(systemTimers);
+    for (const stream of [child.stdout, child.stderr, messages]) stream?.on('data', () => drain.wrote());
     child.once('exit', (code, signal) => {
       const ended = (): void => {
-        clearTimeout(late);
+        drain.cancel();
         this.#ended(run, signal ?? `exit status ${code}`);
       };
       // Doesn't wait for `close` indefinitely, because child processes may keep the pipes open.
-      const late = setTimeout(ended, executionLimits.outputDrainMs);
+      drain.begin(ended);
       child.once('close', ended);
     });
     send(run, { type: 'open', settings });

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import path from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -38,28 +38,40 @@ describe('log frames of a container engine', () => {
 
 /**
  * Runs a job on a fake container engine, whose container prints `ding`. If `silentAt` is given, the engine doesn't
- * respond to this call, and the job is stopped during the call.
+ * respond to this call, and the job is stopped during the call. `lateOutput` arrives after the end of the container,
+ * while the executor is busy until its time for the rest of the output is over.
  */
 async function runOnEngine(
   state: Readonly<Record<string, unknown>>,
   silentAt: string | null = null,
+  lateOutput: string | null = null,
 ): Promise<ExecutionResult> {
   const folder = new TemporaryFolder();
   const socket = path.join(folder.path, 'engine.sock');
   const asked: string[] = [];
+  const { engineCallTimeoutMs, outputDrainMs } = executionLimits;
+  const timers = new HeldTimers([engineCallTimeoutMs, outputDrainMs]);
+  async function writeOutput(response: ServerResponse): Promise<void> {
+    response.write(frame(1, Buffer.from('ding')));
+    if (lateOutput === null) return void response.end();
+    // Like a real timer, this one must not fire while the event loop reads.
+    do await new Promise(setImmediate);
+    while (timers.count(outputDrainMs) === 0);
+    response.end(frame(1, Buffer.from(lateOutput)));
+    timers.fire(outputDrainMs);
+  }
   const server = createServer((request, response) => {
     const { url = '' } = request;
     const call = url.startsWith('/images/') ? 'pull' : (/([a-z]+)(?:\?.*)?$/.exec(url)?.[1] ?? '');
     asked.push(call);
     if (call === silentAt) return;
     if (call === 'create') response.writeHead(201).end('{"Id":"c1"}');
-    else if (call === 'attach') response.end(frame(1, Buffer.from('ding')));
+    else if (call === 'attach') void writeOutput(response);
     else if (call === 'json') response.end(url.includes('c1') ? JSON.stringify({ State: state }) : '[]');
     else response.writeHead(204).end();
   });
   server.listen(socket);
   await once(server, 'listening');
-  const timers = new HeldTimers([executionLimits.engineCallTimeoutMs]);
   const executor = createContainerExecutor({ socket, nodeKey: 'bells', stopGraceMs: 10_000, timers });
   const request = { executionId: '1-n0', jobName: 'bell', scheduledAtMs: 0, attempt: 1, outputLimitBytes: 1_000 };
   const result = await new Promise<ExecutionResult>((ended) => {
@@ -82,6 +94,14 @@ async function runOnEngine(
 
 describe('a container job', () => {
   const ended = { Status: 'exited', ExitCode: 0 };
+
+  it.each([
+    ['a short rest', 4],
+    ['a rest that needs many reads', 8 << 20],
+  ])('loses no output if the executor is busy when the container ends: %s', async (_, bytes) => {
+    const { output, droppedBytes } = await runOnEngine(ended, null, 'x'.repeat(bytes));
+    expect(output.length + droppedBytes).toBe('ding'.length + bytes);
+  });
 
   it.each([
     ['a container with exit code 0 succeeds', ended, ''],

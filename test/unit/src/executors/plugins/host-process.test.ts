@@ -1,5 +1,7 @@
+import { execSync } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
+import { executionLimits } from '../../../../../src/executors/limits.ts';
 import { HostProcess } from '../../../../../src/executors/plugins/host-process.ts';
 import { callPlugin, closeRunner } from '../../../../support/processes/plugin-calls.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -38,5 +40,29 @@ it.each([
       text,
     });
   }
+  await closeRunner(runner);
+});
+
+it('loses no output if the executor is busy when a plugin process ends', async () => {
+  const until = (file: string): string => `until [ -e ${folder.path}/${file} ]; do sleep 0.01; done`;
+  const writer = `${until('go')}; echo rest; touch ${folder.path}/written`;
+  folder.write(
+    'ends.cjs',
+    `require('node:child_process').spawn('sh', ['-c', '${writer}'], { stdio: 'inherit' }).unref()`,
+  );
+  const program = pathToFileURL(`${folder.path}/ends.cjs`);
+  const environment = { PATH: process.env.PATH };
+  const runner = new HostProcess({ program, settings: null, environment, idleMs: 60_000, printed: 'remarks' });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const { ended } = callPlugin(runner, {});
+  try {
+    do await new Promise(setImmediate);
+    while (vi.getTimerCount() === 0);
+    execSync(`touch ${folder.path}/go; ${until('written')}`);
+    vi.advanceTimersByTime(executionLimits.outputDrainMs);
+  } finally {
+    vi.useRealTimers();
+  }
+  expect((await ended).text).toBe('rest\n');
   await closeRunner(runner);
 });
