@@ -1,4 +1,5 @@
 import { assert } from '../common/assert.ts';
+import { metricHelp } from './metric-help.ts';
 import type { Metrics } from './platform.ts';
 
 export const limits = {
@@ -182,8 +183,15 @@ function families(kind: Kind, values: ReadonlyMap<string, number>): string[] {
     const name = familyName(kind, bare);
     samples.set(name, [...(samples.get(name) ?? []), `${name}${labels ?? ''} ${value}\n`]);
   }
-  return [...samples].map(([name, lines]) => `# TYPE ${name} ${kind}\n${lines.sort().join('')}`);
+  return [...samples].map(([name, lines]) => {
+    const help = metricHelp.get(name.replace(/^carillon_|_total$/g, ''));
+    return familyHead(name, kind, help) + lines.sort().join('');
+  });
 }
+
+/** The lines that describe a metric, before its values. */
+export const familyHead = (name: string, kind: Kind, help: string | undefined): string =>
+  `${help === undefined ? '' : `# HELP ${name} ${help}\n`}# TYPE ${name} ${kind}\n`;
 
 function familyName(kind: Kind, bare: string): string {
   const name = `carillon_${bare.replace(/[^a-zA-Z0-9_]/g, '_')}`;

@@ -1,7 +1,7 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
-import { METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
+import { familyHead, METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { kindOf, problemKinds } from '../../../src/state/problems/causes.ts';
 import type { Measurements } from '../../../src/state/runs/execution-result.ts';
@@ -42,6 +42,7 @@ const readProcess = (): ProcessFacts => {
 interface Family {
   readonly name: string;
   readonly type: 'counter' | 'gauge';
+  readonly help: string;
   /** The labels of each value, including their braces, and the value itself. */
   readonly samples: readonly (readonly [labels: string, value: number])[];
 }
@@ -75,46 +76,46 @@ function metricsPage(
       const value = read(measured);
       return value === undefined ? [] : [[`{job_name="${job}"}`, value] as const];
     });
+  const timesOf = (ended: readonly EndedJob[]): Family['samples'] =>
+    ended.map(({ name, at }) => [`{job_name="${name}"}`, at]);
   const failures = byJob((job) => job.failures);
   const successes = byJob((job) => job.successes);
   const events = [...source.readCounters()].flatMap(([name, value]) => {
     const event = /^member_events_total\{event="(\w+)"\}$/.exec(name)?.[1];
-    return event === undefined ? [] : [counter(`dkron_agent_event_received_member_${event}`, [['', value]])];
+    if (event === undefined) return [];
+    const help = `Changes of the members of the cluster of the kind ${event}.`;
+    return [counter(`dkron_agent_event_received_member_${event}`, help, [['', value]])];
   });
   const families: readonly Family[] = [
-    counter('carillon_job_failures_total', failures),
-    counter('carillon_job_successes_total', successes),
-    counter('dkron_job_executions_failed_total', failures),
-    counter('dkron_job_executions_succeeded_total', successes),
-    {
-      name: 'carillon_job_last_failure_timestamp_seconds',
-      type: 'gauge',
-      samples: failed.map(({ name, at }) => [`{job_name="${name}"}`, at]),
-    },
-    {
-      name: 'carillon_job_last_success_timestamp_seconds',
-      type: 'gauge',
-      samples: succeeded.map(({ name, at }) => [`{job_name="${name}"}`, at]),
-    },
-    {
-      name: 'carillon_problems_open',
-      type: 'gauge',
-      samples: (problems === null ? [] : problemKinds).map((kind) => [
+    counter('carillon_job_failures_total', 'Failed executions of a job.', failures),
+    counter('carillon_job_successes_total', 'Successful executions of a job.', successes),
+    counter('dkron_job_executions_failed_total', 'The same as carillon_job_failures_total.', failures),
+    counter('dkron_job_executions_succeeded_total', 'The same as carillon_job_successes_total.', successes),
+    gauge('carillon_job_last_failure_timestamp_seconds', 'Unix time of the last failure of a job.', timesOf(failed)),
+    gauge('carillon_job_last_success_timestamp_seconds', 'Unix time of the last success of a job.', timesOf(succeeded)),
+    gauge(
+      'carillon_problems_open',
+      'Open problems, including acknowledged ones.',
+      (problems === null ? [] : problemKinds).map((kind) => [
         `{kind="${kind}"}`,
         problems?.filter(({ problem }) => kindOf(problem.cause) === kind).length ?? 0,
       ]),
-    },
-    {
-      name: 'carillon_job_last_cpu_seconds',
-      type: 'gauge',
-      samples: usageOf(({ cpuMs }) => (cpuMs === undefined ? undefined : cpuMs / 1_000)),
-    },
-    { name: 'carillon_job_last_memory_bytes', type: 'gauge', samples: usageOf(({ memoryBytes }) => memoryBytes) },
-    { name: 'carillon_launches_held', type: 'gauge', samples: heldRuns === null ? [] : [['', heldRuns]] },
+    ),
+    gauge(
+      'carillon_job_last_cpu_seconds',
+      'CPU time of the latest execution of a job.',
+      usageOf(({ cpuMs }) => (cpuMs === undefined ? undefined : cpuMs / 1_000)),
+    ),
+    gauge(
+      'carillon_job_last_memory_bytes',
+      'Highest memory usage of the latest execution of a job.',
+      usageOf(({ memoryBytes }) => memoryBytes),
+    ),
+    gauge('carillon_launches_held', 'Runs that are due but do not start.', heldRuns === null ? [] : [['', heldRuns]]),
     ...events,
-    counter('process_cpu_seconds_total', [['', facts.cpuSeconds]]),
-    { name: 'process_resident_memory_bytes', type: 'gauge', samples: [['', facts.residentBytes]] },
-    { name: 'process_start_time_seconds', type: 'gauge', samples: [['', facts.startedAtSeconds]] },
+    counter('process_cpu_seconds_total', 'CPU time of this process.', [['', facts.cpuSeconds]]),
+    gauge('process_resident_memory_bytes', 'Resident memory of this process.', [['', facts.residentBytes]]),
+    gauge('process_start_time_seconds', 'Unix time at which this process started.', [['', facts.startedAtSeconds]]),
   ];
   return metricsText(withZeros(source)) + families.map(familyText).join('');
 }
@@ -139,11 +140,15 @@ const withZeros = (source: MetricsSource): MetricsSource => ({
   readGauges: () => source.readGauges(),
 });
 
-const counter = (name: string, samples: Family['samples']): Family => ({ name, type: 'counter', samples });
+const familyOf =
+  (type: Family['type']) =>
+  (name: string, help: string, samples: Family['samples']): Family => ({ name, type, help, samples });
+const counter = familyOf('counter');
+const gauge = familyOf('gauge');
 
-function familyText({ name, type, samples }: Family): string {
+function familyText({ name, type, help, samples }: Family): string {
   if (samples.length === 0) return '';
-  return `# TYPE ${name} ${type}\n${samples.map(([labels, value]) => `${name}${labels} ${value}\n`).join('')}`;
+  return familyHead(name, type, help) + samples.map(([labels, value]) => `${name}${labels} ${value}\n`).join('');
 }
 
 /** Number of jobs whose latest execution is read in one slice, which takes about a millisecond. */
