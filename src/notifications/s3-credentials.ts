@@ -29,6 +29,12 @@ interface CredentialsHost {
 /** A link to an output ends with the credentials that signed it, so they are renewed while a link can still last. */
 const RENEW_BEFORE_MS = 20 * 60_000;
 
+class NoResponse extends Error {}
+
+/** EC2 sends its token in a packet that, with a hop limit of 1, is dropped on its way into the network of a container. */
+const hopLimitAdvice =
+  'If this node runs in a container on EC2, the hop limit of the instance is probably 1. Raise it with `aws ec2 modify-instance-metadata-options --instance-id ID --http-put-response-hop-limit 2`, or give the container its own role';
+
 /**
  * The credentials of the machine, for accounts without keys. The sources, their order and their environment variables
  * are those of Amazon's clients: the environment, a web identity (IRSA), the container's role (ECS, EKS Pod Identity),
@@ -109,7 +115,9 @@ export class MachineCredentials {
     const service = this.#variable('AWS_EC2_METADATA_SERVICE_ENDPOINT') || 'http://169.254.169.254';
     const ask = (method: 'GET' | 'PUT', path: string, headers: CredentialsRequest['headers']): Promise<string> =>
       this.#ask({ method, url: new URL(`/latest/${path}`, service), headers, isLocal: true });
-    const token = await ask('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' });
+    const token = await ask('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' }).catch((error) => {
+      throw error instanceof NoResponse ? new Error(`${error.message}. ${hopLimitAdvice}`) : error;
+    });
     const headers = { 'x-aws-ec2-metadata-token': token };
     const roles = 'meta-data/iam/security-credentials/';
     const role = await ask('GET', roles, headers);
@@ -117,7 +125,10 @@ export class MachineCredentials {
   }
 
   async #ask(request: CredentialsRequest): Promise<string> {
-    const { status, text } = await this.#host.send(request);
+    const { status, text } = await this.#host.send(request).catch((error: Error) => {
+      if (error.name === 'TimeoutError') throw new NoResponse(`${request.url.href} did not respond`);
+      throw new Error(`${request.url.href} can't be reached: ${error.message}`);
+    });
     if (status === 200) return text;
     const [, message] = /<Message>([^<]{1,300})</.exec(text) ?? [];
     throw new Error(`${request.url.href} responded with ${status}${message === undefined ? '' : `: ${message}`}`);

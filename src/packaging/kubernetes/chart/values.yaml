@@ -81,6 +81,9 @@ kubernetesJobs:
   replicaCount: 2
   # Namespaces in which jobs may run. Empty: that of the release.
   namespaces: []
+  serviceAccount:
+    # These pods have their own service account. For outputs in S3 on EKS, set eks.amazonaws.com/role-arn here too.
+    annotations: {}
   log:
     level: info
   # Environment variables of these pods.

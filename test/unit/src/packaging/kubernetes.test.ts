@@ -107,6 +107,17 @@ describe('the Helm chart', needs('helm'), () => {
     expect(renderChart('encrypt: a')).not.toMatch(/carillon-jobs|--kubernetes/);
   });
 
+  it('annotates each of the two service accounts separately, for example for IRSA', () => {
+    const account = (role: string): string =>
+      `serviceAccount: { annotations: { eks.amazonaws.com/role-arn: ${role} } }`;
+    const values = `encrypt: a\n${account('nodes')}\nkubernetesJobs: { enabled: true, ${account('jobs')} }`;
+    const accounts = parseAllDocuments(renderChart(values)).flatMap((one) => {
+      const { kind, metadata } = one.toJS() ?? {};
+      return kind === 'ServiceAccount' ? [[metadata.name, metadata.annotations['eks.amazonaws.com/role-arn']]] : [];
+    });
+    expect(Object.fromEntries(accounts)).toEqual({ carillon: 'nodes', 'carillon-jobs': 'jobs' });
+  });
+
   // The first run of the validator compiles its Python code.
   const options = { ...needs(validator), timeout: 120_000 };
   it('renders manifests that match the Kubernetes API schema', options, () => {

@@ -8,6 +8,10 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "carillon.labels" . | nindent 4 }}
+  {{- with ($role.serviceAccount).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 automountServiceAccountToken: false
 {{- range $namespace := default (list .Release.Namespace) $role.namespaces }}
 ---
