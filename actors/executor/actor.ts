@@ -37,7 +37,7 @@ import { asciiParts, MaskedRun, OutputMask } from './core/output-mask.ts';
 import type { JournalWrite, WorkerEffect, WorkerInput, WorkerSettings } from './core/types.ts';
 import { Worker } from './core/worker.ts';
 import type { Guard } from './guard.ts';
-import { Journal, type JournalFile } from './journal.ts';
+import { describeLack, Journal, type JournalFile } from './journal.ts';
 import type { OutputArchive } from './output-archive.ts';
 import type { ExecutorCommand, ExecutorEvent, RunningCount } from './protocol.ts';
 import { ExecutorStartup, type StartedEpoch } from './startup.ts';
@@ -330,8 +330,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       return;
     }
     const { lacks } = error;
-    const why = lacks === 'space' ? 'the disk of the data directory is full' : 'too many files are open';
-    this.#context.log.error(`${why}: no jobs can be started`);
+    this.#context.log.error(`${describeLack(error)}: no jobs can be started`);
     this.#context.count('journal_full');
     this.#planFlush();
     this.#step({ type: 'journalFull', lacks });

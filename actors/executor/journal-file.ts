@@ -1,6 +1,7 @@
 import {
   closeSync,
   constants,
+  existsSync,
   fdatasync,
   fstatSync,
   ftruncateSync,
@@ -16,7 +17,7 @@ import { promisify } from 'node:util';
 import { flushDirectory } from '../../src/platform/flush-directory.ts';
 import { isTooManyFiles } from '../../src/platform/open-files.ts';
 import { StoreFull } from '../../src/store/port.ts';
-import type { Done, JournalFile } from './journal.ts';
+import { type Done, type JournalFile, JournalInUse } from './journal.ts';
 
 export const limits = {
   /** Obsolete bytes in the journal beyond which it is rewritten, if they are also more than half of the file. */
@@ -28,7 +29,7 @@ export const limits = {
 const writeAt = promisify(write);
 const flushData = promisify(fdatasync);
 
-/** The errors with which Windows refuses to replace a file that another process has opened, such as a virus scanner. */
+/** The errors with which Windows refuses to open or replace a file that another process has opened, such as a virus scanner. */
 const inUseCodes: ReadonlySet<unknown> = new Set(['EPERM', 'EACCES', 'EBUSY']);
 
 interface OpenFile {
@@ -143,13 +144,16 @@ export class DiskJournalFile implements JournalFile {
   #switchTo(next: OpenFile): void {
     // Windows can rename an open file, but not replace one.
     this.close();
-    try {
-      this.#rename(this.#nextPath, this.#path);
-    } catch (error) {
-      throw inUseCodes.has(codeOf(error)) ? new StoreFull('the file is in use', { cause: error }) : error;
-    }
+    unlessInUse(this.#nextPath, () => this.#rename(this.#nextPath, this.#path));
     this.#current = next;
     this.#isRenamed = true;
+    try {
+      fstatSync(next.descriptor);
+    } catch {
+      // On drives of Windows in WSL 2 and Docker Desktop, a descriptor still refers to the old name of its file. So the
+      // file is opened again.
+      this.close();
+    }
   }
 
   #reserve(): void {
@@ -167,15 +171,26 @@ export class DiskJournalFile implements JournalFile {
 
   /** Opens the successor with its reserved bytes. If it were truncated first, another process could take that space. */
   #openNext(): number {
-    return openSync(this.#nextPath, constants.O_RDWR | constants.O_CREAT, 0o600);
+    return unlessInUse(this.#nextPath, () => openSync(this.#nextPath, constants.O_RDWR | constants.O_CREAT, 0o600));
   }
 
   /** Opens the file for writes at any position, because Windows can't truncate a file that was opened for appending. */
   #open(): OpenFile {
     if (this.#current !== null) return this.#current;
-    const descriptor = openSync(this.#path, 'r+');
+    const descriptor = unlessInUse(this.#path, () => openSync(this.#path, 'r+'));
     this.#current = { descriptor, bytes: fstatSync(descriptor).size };
     return this.#current;
+  }
+}
+
+/** Throws `JournalInUse` if the access fails because another process may have opened the file. */
+function unlessInUse<Result>(path: string, access: () => Result): Result {
+  try {
+    return access();
+  } catch (cause) {
+    if (!inUseCodes.has(codeOf(cause)) || !existsSync(path)) throw cause;
+    const message = `another program, such as a virus scanner, seems to use the journal (${String(cause)})`;
+    throw new JournalInUse(message, { cause });
   }
 }
 

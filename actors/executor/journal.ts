@@ -31,6 +31,15 @@ export interface JournalFile {
   close(): void;
 }
 
+/** Another program, such as a virus scanner, has opened a file of the journal. Like a full disk, this may pass. */
+export class JournalInUse extends StoreFull {}
+
+/** Describes why the journal can't be written at the moment. */
+export function describeLack(error: StoreFull): string {
+  if (error instanceof JournalInUse) return error.message;
+  return error.lacks === 'space' ? 'the disk of the data directory is full' : 'too many files are open';
+}
+
 /** The records that are still needed: the latest change for each key, without the executions that were forgotten. */
 class LiveRecords {
   readonly #records = new Map<string, SizedWrite>();
@@ -75,6 +84,8 @@ class LiveRecords {
  * obsolete, it is replaced by one with a single frame that contains the live records.
  */
 export class Journal {
+  /** The number of bytes that `read` has ignored, because they follow a record with a wrong checksum. */
+  damagedBytes = 0;
   readonly #file: JournalFile;
   readonly #live = new LiveRecords();
   #fileBytes = 0;
@@ -97,13 +108,15 @@ export class Journal {
    * causes a `DecodeError`.
    */
   read(bootId: string): JournalContents {
-    const { writes, intactBytes, end } = decodeFrames(this.#file.read());
+    const bytes = this.#file.read();
+    const { writes, intactBytes, end } = decodeFrames(bytes);
     this.#live.apply(writes);
     this.#fileBytes = intactBytes;
     const { contents } = this.#live;
     const isSameBoot = bootId !== '' && contents.bootId === bootId;
     if ((end !== 'whole' && intactBytes === 0) || (end === 'damaged' && isSameBoot))
       throw new DecodeError(`the file is damaged after ${intactBytes} bytes`);
+    if (end === 'damaged') this.damagedBytes = bytes.length - intactBytes;
     return contents;
   }
 

@@ -5,7 +5,7 @@ import type { WorkerEpoch } from '../../src/state/runs/node-messages.ts';
 import { StoreFull } from '../../src/store/port.ts';
 import { executorLimits } from './core/limits.ts';
 import type { JournalContents } from './core/types.ts';
-import type { Journal } from './journal.ts';
+import { describeLack, type Journal, JournalInUse } from './journal.ts';
 import type { ExecutorCommand } from './protocol.ts';
 
 const limits = {
@@ -15,6 +15,8 @@ const limits = {
 
 /** The result of a completed startup: the new epoch is stored, and the processes of earlier epochs have been killed. */
 export interface StartedEpoch extends WorkerEpoch {
+  /** True if the journal had a wrong checksum, so that its later records are missing in `contents`. */
+  readonly isJournalDamaged: boolean;
   /** What the previous process of this node has written to the journal. */
   readonly contents: JournalContents;
 }
@@ -55,7 +57,15 @@ export class ExecutorStartup {
     this.#broken = broken;
     const next = nextEpoch(contents.epoch, context.wallNow());
     const sameBoot = ports.bootId !== '' && contents.bootId === ports.bootId;
-    this.#current = { epoch: next, sameBoot, journalSince: sameBoot ? contents.since : next, contents };
+    const { damagedBytes } = ports.journal;
+    const isJournalDamaged = damagedBytes > 0;
+    if (isJournalDamaged)
+      context.log.error(
+        'the journal is damaged, so its last records are ignored, and executions whose results they contain are recorded as lost. Unless the power has failed, check the disk',
+        { ignoredBytes: damagedBytes },
+      );
+    const journalSince = sameBoot ? contents.since : next;
+    this.#current = { epoch: next, sameBoot, journalSince, isJournalDamaged, contents };
     this.#done = done;
     this.#recordEpoch();
     this.#killOrphans(ports.executors);
@@ -84,7 +94,7 @@ export class ExecutorStartup {
       this.#context.enter(() => {
         const isFull = error instanceof StoreFull;
         if (error === null || (isFull && this.#isStopping)) this.#arrived('epoch');
-        else if (isFull) this.#waitForSpace();
+        else if (isFull) this.#waitForSpace(error);
         else this.#broken(error);
       });
     });
@@ -94,11 +104,10 @@ export class ExecutorStartup {
    * Called when the disk is full. The actor reports that it is ready, so that the rest of the node starts and users can
    * delete jobs to free space. Storing the epoch is tried again after a pause.
    */
-  #waitForSpace(): void {
+  #waitForSpace(error: StoreFull): void {
     if (!this.isDiskFull) {
-      this.#context.log.error(
-        'the disk of the data directory is full: no jobs can be started until there is free space',
-      );
+      const until = error instanceof JournalInUse ? 'it is closed' : 'there is free space';
+      this.#context.log.error(`${describeLack(error)}: no jobs can be started until ${until}`);
       this.#context.ready();
     }
     this.isDiskFull = true;

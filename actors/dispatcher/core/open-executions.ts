@@ -388,6 +388,7 @@ type Verdict =
 const unaccounted = "may have been running before its node's journal begins";
 export const rolledBack = 'may have run before the cluster came back from an older copy of its data';
 const rebooted = 'may have been running when its machine was restarted';
+const damaged = "has no result in its node's journal, which was damaged when the node started again";
 
 /**
  * Compares open executions with a worker's report. A worker writes each start to its journal before the work begins, so
@@ -401,7 +402,7 @@ export function judgeReport(
   const running = new Set(report.running);
   const finished = new Set(report.finished);
   const interrupted = new Map(report.interrupted.map((item) => [item.id, item.startedAtNs]));
-  return (execution) => {
+  const judge = (execution: OpenExecution): Verdict => {
     const { start, startedAtNs, phase } = execution;
     if (phase === 'ending' || execution.reassignedEpoch === report.epoch || finished.has(start.id))
       return { type: 'settled' };
@@ -419,5 +420,10 @@ export function judgeReport(
     const isAccountedFor = start.epoch >= report.journalSince && start.epoch < report.epoch;
     if (isAccountedFor && report.sameBoot) return { type: 'again' };
     return { type: 'lost', startedAtNs, why: report.sameBoot ? unaccounted : rebooted };
+  };
+  if (report.isJournalDamaged !== true) return judge;
+  return (execution) => {
+    const verdict = judge(execution);
+    return verdict.type === 'lost' && verdict.why !== rolledBack ? { ...verdict, why: damaged } : verdict;
   };
 }

@@ -97,7 +97,8 @@ export function reportOf(options: WorkerOptions, held: Iterable<TrackedExecution
     else interrupted.push({ id: entry.id, startedAtNs: entry.startedAtNs });
   }
   const { node, epoch, sameBoot, journalSince } = options;
-  return { type: 'workerReport', node, epoch, sameBoot, journalSince, running, finished, interrupted, seen };
+  const damage = options.isJournalDamaged === true ? { isJournalDamaged: true } : {};
+  return { type: 'workerReport', node, epoch, sameBoot, journalSince, running, finished, interrupted, seen, ...damage };
 }
 
 /**

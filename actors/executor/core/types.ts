@@ -71,6 +71,7 @@ export interface WorkerSettings {
 
 export interface WorkerOptions extends WorkerEpoch, WorkerSettings {
   readonly node: NodeName;
+  readonly isJournalDamaged?: boolean;
   readonly executors: ReadonlySet<string>;
   /** Executors that start processes and report them with `processStarted`. */
   readonly processExecutors: ReadonlySet<string>;

@@ -155,6 +155,8 @@ export const workerEvents = {
     /** Executions that were running when the node stopped. Their processes have been killed. */
     interrupted: listOf(record({ id: text<ExecutionId>(), startedAtNs: long<WallNs>() })),
     seen: optional(seenState),
+    /** True if the journal had a wrong checksum when the node started, so that its later records were ignored. */
+    isJournalDamaged: optional(flag),
   },
   /** Requests a renewal of the lease under which the node runs its executions. */
   leaseRenewal: {

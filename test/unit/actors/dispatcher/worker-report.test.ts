@@ -67,6 +67,16 @@ describe('judgeReport for an execution of an earlier epoch (P2)', () => {
     expect(verdict(execution(8), report({ sameBoot: false }))).toEqual({ type: 'lost', startedAtNs: 7n, why });
   });
 
+  it('names a damaged journal as the reason for a lost execution, whether or not its start is still recorded', () => {
+    const damaged = { sameBoot: false, isJournalDamaged: true };
+    const lost = { type: 'lost', why: expect.stringContaining("its node's journal, which was damaged") };
+    expect(verdict(execution(8), report(damaged))).toMatchObject(lost);
+    expect(verdict(execution(8), report({ ...damaged, interrupted: [{ id, startedAtNs: wallNs(9n) }] }))).toMatchObject(
+      lost,
+    );
+    expect(verdict(execution(8), report({ ...damaged, finished: [id] }))).toEqual({ type: 'settled' });
+  });
+
   it('repeats the start request if it was never sent, even after a reboot or with a new journal', () => {
     const unsent = execution(4, { isPossiblySent: false });
     expect(verdict(unsent, report({ sameBoot: false }))).toEqual({ type: 'again' });

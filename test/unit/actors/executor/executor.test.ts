@@ -441,6 +441,30 @@ describe('a node whose process was killed', () => {
     expect(machine.run().harness.stoppedNode).toBeNull();
   });
 
+  it.each([
+    ['one changed bit in the middle', (bytes: Uint8Array, at: number) => bytes.with(at, (bytes[at] ?? 0) ^ 4), true],
+    ['zeros after a power failure', (bytes: Uint8Array, at: number) => bytes.fill(0, at), true],
+    ['only an incomplete last record', (bytes: Uint8Array, at: number) => bytes.slice(0, at), false],
+  ])('after a reboot, a node logs and reports whether its journal was damaged: %s', (_, change, isDamaged) => {
+    const machine = new Machine();
+    const before = machine.run();
+    before.attach();
+    before.start(1, { run_ms: '60000' });
+    const secondAt = machine.journal.read().length;
+    before.start(2, { run_ms: '60000' });
+    before.start(3, { run_ms: '60000' });
+    const bytes = new Uint8Array(machine.journal.read());
+    machine.journal.content = change(bytes, secondAt + 20);
+    machine.processes = new SimulatedMachine('boot-2');
+    const run = machine.run();
+    run.attach(4);
+    const [report] = run.events();
+    expect(report).toMatchObject({ type: 'workerReport', interrupted: [{ id: idOf(1) }] });
+    expect(report?.type === 'workerReport' && report.isJournalDamaged).toBe(isDamaged || undefined);
+    const logged = run.harness.lines.filter(({ message }) => message.startsWith('the journal is damaged'));
+    expect(logged).toMatchObject(isDamaged ? [{ fields: { ignoredBytes: bytes.length - secondAt } }] : []);
+  });
+
   it('a restarted node reports the results that were not committed before the restart', () => {
     const machine = new Machine();
     const before = machine.run();
