@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import * as nodePath from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Marked } from 'marked';
 
+const { join } = nodePath;
 const docs = fileURLToPath(new URL('../../docs', import.meta.url));
 
 /** The ID of a heading, as on GitHub, so that the same links work on both. */
@@ -13,11 +14,11 @@ const idOf = (heading) =>
     .replaceAll(' ', '-');
 
 /** Returns the address of a linked page in the web interface. Null if the link refers to something else. */
-function addressOf(href, file) {
+export function addressOf(href, file, { dirname, join, relative, sep } = nodePath) {
   const [path, anchor] = href.split('#');
   const target = path === '' ? file : join(dirname(file), path);
-  const name = relative(docs, target);
-  if (name.startsWith('..') || !name.endsWith('.md') || !existsSync(target)) return null;
+  const name = relative(docs, target).replaceAll(sep, '/');
+  if (name.startsWith('..') || !name.endsWith('.md') || !existsSync(`${docs}/${name}`)) return null;
   return `docs/${name.replace(/\.md$/, '')}${anchor === undefined ? '' : `#${anchor}`}`;
 }
 
