@@ -213,7 +213,7 @@ const intlZoneName = (): string => new Intl.DateTimeFormat('en-US').resolvedOpti
 function nameOfFile(file: string, bytes: Buffer | null, files: ZoneFiles): string | null {
   if (bytes !== null && endsAsUtc(bytes)) return 'UTC';
   const path = bytes === null ? file : realpathSync(file);
-  const name = knownName(path.split('/zoneinfo/').at(-1) ?? '');
+  const name = knownName(zoneNameIn(path) ?? path);
   // In a container, /etc/localtime may be a link to UTC over which another zone file was mounted. So if the name is
   // that of UTC, the content has to be compared.
   if (bytes === null || (name !== null && !isNameOfUtc(name))) return name;
@@ -222,6 +222,12 @@ function nameOfFile(file: string, bytes: Buffer | null, files: ZoneFiles): strin
     !isNameOfUtc(other) && readIfThere(resolve(files.zones, other))?.equals(bytes) === true;
   return [written, ...zoneNames].find((other) => isAlike(other) && knownName(other) === other) ?? null;
 }
+
+/**
+ * Returns the part of a path below a folder of time zones. Null if it isn't in one. The folder may have a suffix, such as
+ * `zoneinfo.default` on macOS.
+ */
+export const zoneNameIn = (path: string): string | null => /.*\/zoneinfo(?:[.-][^/]+)?\/(.+)$/.exec(path)?.[1] ?? null;
 
 /**
  * Whether a time zone file describes UTC. Its last line contains the rule for future times, which in this case has no

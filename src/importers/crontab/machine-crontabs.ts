@@ -2,7 +2,7 @@ import { existsSync, readlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ConfigHost } from '../../config/host.ts';
 import { Accounts } from '../../platform/processes/accounts.ts';
-import { findServerZone, type ServerZone } from '../../schedule/time-zones.ts';
+import { findServerZone, type ServerZone, zoneNameIn } from '../../schedule/time-zones.ts';
 import {
   type Account,
   type CronKind,
@@ -99,8 +99,8 @@ function findZoneBelow(root: string): ServerZone | null {
   const files = { localTime, nameOfLocalTime: resolve(root, 'etc/timezone'), zones: '/usr/share/zoneinfo' };
   try {
     // If only some folders were copied from the machine, the target of the link doesn't exist here.
-    const [, name] = /\/zoneinfo\/(.+)$/.exec(readlinkSync(localTime)) ?? [];
-    if (name !== undefined) return findServerZone(name);
+    const name = zoneNameIn(readlinkSync(localTime));
+    if (name !== null) return findServerZone(name);
   } catch {
     // It is a normal file, or doesn't exist.
   }

@@ -46,6 +46,16 @@ describe("the server's time zone", () => {
     }
   });
 
+  it.each(['share/zoneinfo.default', 'timezone.d/2026a.1.0/zoneinfo', 'zoneinfo-leaps'])(
+    'keeps its name if the file is in %s, although an earlier zone has the same content',
+    (zones) => {
+      folder.write(`${zones}/Europe/Berlin`, berlin);
+      folder.delete('localtime');
+      symlinkSync(at(`${zones}/Europe/Berlin`), at('localtime'));
+      expect(find()).toEqual({ name: 'Europe/Berlin', unread: null });
+    },
+  );
+
   it('is that of the zone file with the same content if /etc/localtime is not a link', () => {
     folder.delete('localtime');
     folder.write('localtime', berlin);
