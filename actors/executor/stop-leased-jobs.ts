@@ -34,7 +34,7 @@ async function readRunning(directory: string, epoch: number): Promise<readonly J
 
 async function stopProcesses(running: readonly JournalEntry[], nodeKey: string): Promise<void> {
   const table = new CachedProcessTable(jobSystem.openProcessTable());
-  const killer = new TreeKiller(systemTimers);
+  const killer = new TreeKiller(table, systemTimers);
   const trees = running.flatMap(({ id, process }) => findOrphan(table, nodeKey, id, process) ?? []);
   for (const tree of trees) killer.terminate(tree);
   await Promise.all(

@@ -60,6 +60,9 @@ function latestMeta(file: number): Meta | null {
   return second.transaction > first.transaction ? second : first;
 }
 
+/** Whether an open file is the data file of an LMDB environment. */
+export const isLmdbFile = (file: number): boolean => metaAt(file, 0) !== null;
+
 function metaAt(file: number, at: number): Meta | null {
   const bytes = Buffer.alloc(META_BYTES);
   if (readSync(file, bytes, 0, META_BYTES, at) < META_BYTES || bytes.readUInt32LE(META.magic) !== MAGIC) return null;

@@ -1,6 +1,7 @@
-import { closeSync, openSync, readdirSync, readlinkSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, openSync, readdirSync, readlinkSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { BroadcastChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
+import { isLmdbFile } from './lmdb-pages.ts';
 
 /**
  * Name of the broadcast channel that notifies all threads when a store is opened. They all need to know this, because
@@ -44,7 +45,9 @@ class StoreOpenings {
   }
 }
 
-const DESCRIPTORS = '/proc/self/fd';
+/** macOS lists the descriptors in /dev/fd, but doesn't show their paths. */
+const showsPaths = existsSync('/proc/self/fd');
+const DESCRIPTORS = showsPaths ? '/proc/self/fd' : '/dev/fd';
 const DATA_FILE = '/data.mdb';
 
 export type Stdio = number | 'ignore' | 'pipe';
@@ -101,6 +104,7 @@ function descriptors(): number[] {
 
 function isDataFile(descriptor: number): boolean {
   try {
+    if (!showsPaths) return fstatSync(descriptor).isFile() && isLmdbFile(descriptor);
     return readlinkSync(`${DESCRIPTORS}/${descriptor}`).endsWith(DATA_FILE);
   } catch {
     return false;

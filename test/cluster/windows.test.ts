@@ -146,6 +146,7 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
     ['an exit code', { command: 'node -e "process.exit(3010)"' }, /^exit status 3010$/],
     ['a missing program', { command: 'nowhere', shell: 'false' }, /nowhere: no such file or directory/],
     ['a missing working directory', { command: 'cd', cwd: 'C:\\no\\where' }, /^chdir C:\\no\\where: no such file/],
+    ['a network folder for cmd', { command: 'del /q *.log', cwd: '\\\\?\\C:\\no' }, /^shell: cmd can't start in /],
     ['su', { command: 'echo ran', su: 'ann' }, /^shell: su is not supported on Windows\./],
     ['mem_limit', { command: 'echo ran', mem_limit: '1gb' }, /^shell: mem_limit is not supported on Windows\./],
   ])('a job fails because of %s', async (_, config, output) => {
@@ -192,6 +193,14 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
     expect(await resultOf('child')).toEqual([true, 'Bonn']);
   });
 
+  it('cmd passes values without quotes, even if the path of the agent contains a space', async () => {
+    const job = { tags: { os: 'windows:1' }, executor_config: { command: 'echo [%VALUE_A%]' } };
+    await api.create({ ...job, name: 'unquoted', executor_config: { command: 'echo a=1 >> %CARILLON_VALUES%' } });
+    await api.create({ ...job, name: 'unquoted-child', parent_job: 'unquoted' });
+    await api.run('unquoted');
+    expect(await resultOf('unquoted-child')).toEqual([true, '[1]']);
+  });
+
   it('runs HTTP jobs and plugins', async () => {
     const request = { method: 'GET', url: `${server.url}/health`, expectCode: '200' };
     expect((await runJob(request, { executor: 'http' }))[0]).toBe(true);
@@ -199,9 +208,32 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
   });
 
   // The `powershell` of Wine does nothing.
-  it.each(isWine ? ['pwsh'] : ['pwsh', 'powershell'])('runs a script in %s', async (shell) => {
-    const command = `$text = "a ""b"" $env:A"\nWrite-Output $text 'C:\\x y\\'\nexit 3`;
-    expect(await runJob({ command, shell, env: 'A=1' })).toEqual([false, 'exit status 3\na "b" 1\nC:\\x y\\']);
+  describe.each(isWine ? ['pwsh'] : ['pwsh', 'powershell'])('a script in %s', (shell) => {
+    it('keeps its quotes, its characters and its exit code', async () => {
+      const command = `$text = "a ""b"" $env:A"\nWrite-Output $text 'C:\\x y\\' '€ 日本'\nexit 3`;
+      const output = 'exit status 3\na "b" 1\nC:\\x y\\\n€ 日本';
+      expect(await runJob({ command, shell, env: 'A=1' })).toEqual([false, output]);
+    });
+
+    it('fails at the first error of a cmdlet', async () => {
+      const command = "Get-Item C:\\nowhere\nWrite-Output ('contin' + 'ued')\nexit $LASTEXITCODE";
+      const [success, output] = await runJob({ command, shell });
+      expect([success, output]).toEqual([false, expect.stringMatching(/^exit status 1\n.*nowhere/s)]);
+      expect(output).not.toContain('continued');
+    });
+
+    it('may begin with using and param, and fails with the code of its last program', async () => {
+      const command =
+        "# A\nusing namespace System.IO\nparam($a = 'x.txt')\ncmd /c exit 7\n[Path]::GetExtension($a) # end";
+      expect(await runJob({ command, shell })).toEqual([false, 'exit status 7\n.txt']);
+    });
+
+    it('does not wrap a long secret that it prints as a string', async () => {
+      const body = JSON.stringify({ value: 'long secret '.repeat(30).trim() });
+      expect((await server.request({ method: 'PUT', path: '/v1/secrets/long', body })).status).toBeLessThan(300);
+      const command = 'Write-Output "a $env:LONG"; Write-Host "b $env:LONG"';
+      expect(await runJob({ command, shell }, { env_secrets: { LONG: 'long' } })).toEqual([true, 'a ***\nb ***']);
+    });
   });
 
   it('a timeout ends the job', async () => {
@@ -232,13 +264,17 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
   });
 
   // Only Wine converts a signal from the test to Ctrl-C.
-  it.runIf(isWine)('after Ctrl-C during a run, the agent waits for the run and reports its result', async () => {
-    const name = await startJob({ command: `node hold.cjs ${holdPort} && echo finished` });
+  it.runIf(isWine)('after Ctrl-C, the agent waits for a run and reports its result, and daemons end', async () => {
+    await runJob({ command: `node orphan.cjs ${holdPort}` });
     await untilHeld(1);
+    const [daemon] = held;
+    const name = await startJob({ command: `node hold.cjs ${holdPort} && echo finished` });
+    await untilHeld(2);
     agent.child.kill('SIGINT');
     await until('the agent waits', () => agent.output().includes('THE NODE WAITS FOR ITS RUNNING JOBS'));
-    for (const socket of held) socket.end();
+    for (const socket of held) if (socket !== daemon) socket.end();
     expect(await agent.ended).toBe(0);
+    await untilHeld(0);
     expect(await resultOf(name)).toEqual([true, 'finished']);
     await startAgent();
   });

@@ -11,7 +11,8 @@ import { createParentVariables } from '../../state/runs/chains/after.ts';
 export function inheritedEnvironment(own: Readonly<Record<string, string | undefined>>): ReadonlyMap<string, string> {
   const inherited = new Map<string, string>();
   for (const [name, value] of Object.entries(own)) {
-    if (value !== undefined && jobSystem.inheritedNames.test(name)) inherited.set(name, value);
+    if (value !== undefined && jobSystem.inheritedNames.test(name))
+      inherited.set(name, jobSystem.inheritedValue(name, value));
   }
   const isComplete = jobSystem.userVariables.every((name) => inherited.has(name));
   return isComplete ? inherited : new Map([...variablesOfAgentsUser(), ...inherited]);

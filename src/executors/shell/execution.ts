@@ -150,9 +150,9 @@ export class ShellExecution {
    */
   stop(graceMs: number): void {
     if (this.#isOver || this.#ending === 'killing' || this.#ending === 'gone') return;
-    if (this.#ending === 'terminating') this.#killAfter(this.#treeOf(this.#pid), graceMs);
+    if (this.#ending === 'terminating') this.#killAfter(graceMs);
     else if (this.#stopAtStart !== null) this.#stopAtStart = Math.min(this.#stopAtStart, graceMs);
-    else if (this.#pid !== null) this.#terminate(this.#treeOf(this.#pid), graceMs);
+    else if (this.#pid !== null) this.#terminate(graceMs);
     else if (this.#launch.withdraw())
       setImmediate(() =>
         this.#finish(endText({ type: 'signalled', signal: 15, coreDumped: false }, this.#job.successCodes)),
@@ -167,7 +167,7 @@ export class ShellExecution {
   /** Sends SIGKILL to the whole process tree. */
   kill(): void {
     if (this.#pid === null) this.stop(0);
-    else this.#kill(this.#treeOf(this.#pid));
+    else this.#kill();
   }
 
   get #isStopping(): boolean {
@@ -182,27 +182,33 @@ export class ShellExecution {
     const { timeoutNs, memoryLimitBytes } = this.#job;
     // The process is only looked up after a delay, because most jobs end earlier.
     const identify = (): void => {
-      this.#treeOf(pid);
+      this.#withTree(() => undefined);
       this.#stopMeasuring = usage.add(pid);
     };
     this.#cancels.push(timers.after(limits.processIdentityMs, identify));
     if (timeoutNs !== null) {
       const delayMs = Math.ceil(Number(timeoutNs) / 1e6);
-      this.#cancels.push(timers.after(delayMs, () => this.#timedOut(this.#treeOf(pid), timeoutNs)));
+      this.#cancels.push(timers.after(delayMs, () => this.#timedOut(timeoutNs)));
     }
     if (memoryLimitBytes !== null) {
-      const tree = this.#treeOf(pid);
-      const exceeded = (bytes: number): void => this.#exceeded(tree, bytes, memoryLimitBytes);
-      this.#cancels.push(memory.add({ tree, limitBytes: memoryLimitBytes, exceeded }));
+      const exceeded = (bytes: number): void => this.#exceeded(bytes, memoryLimitBytes);
+      this.#withTree((tree) => {
+        if (this.#end === undefined) this.#cancels.push(memory.add({ tree, limitBytes: memoryLimitBytes, exceeded }));
+      });
     }
-    if (this.#stopAtStart !== null) this.#terminate(this.#treeOf(pid), this.#stopAtStart);
+    if (this.#stopAtStart !== null) this.#terminate(this.#stopAtStart);
   }
 
-  /** Returns the processes of the execution. The first call looks up the main process. */
-  #treeOf(pid: number | null): ProcessTree {
-    if (this.#tree !== null) return this.#tree;
+  /** Calls `use` with the processes of the execution when the process table is up to date, unless it is over by then. */
+  #withTree(use: (tree: ProcessTree) => void): void {
+    this.#tools.table.whenCurrent(() => {
+      if (!this.#isOver) use(this.#tree ?? this.#findTree());
+    });
+  }
+
+  #findTree(): ProcessTree {
     const { table, nodeKey } = this.#tools;
-    const root = pid === null ? null : table.identify(pid);
+    const root = this.#pid === null ? null : table.identify(this.#pid);
     if (root === null) table.lookAgain();
     const mark = markOf(this.#request.executionId);
     this.#tree = new ProcessTree(table, { mark, owner: ownerOf(nodeKey), root, groupOutlivesRoot: true });
@@ -210,38 +216,39 @@ export class ShellExecution {
     return this.#tree;
   }
 
-  #timedOut(tree: ProcessTree, timeoutNs: bigint): void {
-    this.#stopFor(tree, `execution time exceeding defined timeout ${formatGoDuration(timeoutNs)}`);
+  #timedOut(timeoutNs: bigint): void {
+    this.#stopFor(`execution time exceeding defined timeout ${formatGoDuration(timeoutNs)}`);
   }
 
-  #exceeded(tree: ProcessTree, bytes: number, limit: bigint): void {
-    this.#stopFor(tree, `memory usage (${bytes} bytes) exceeding defined limit (${limit} bytes)`);
+  #exceeded(bytes: number, limit: bigint): void {
+    this.#stopFor(`memory usage (${bytes} bytes) exceeding defined limit (${limit} bytes)`);
   }
 
   /**
    * Stops the execution because it exceeded a limit. As after any stop request, the job gets time to clean up, for
    * example to delete a lock file.
    */
-  #stopFor(tree: ProcessTree, excess: string): void {
-    if (this.#isOver || this.#excessText !== '') return;
-    this.#isProtected = tree.hasProtected();
-    // Dkron's message also includes the command. It is left out here, because it may contain secrets.
-    const outcome = this.#isProtected ? 'SIGKILL returned error. Job may not have been killed' : 'Job was killed';
-    this.#excessText = `shell: Job '${this.#request.jobName}' ${excess}. ${outcome}`;
-    this.stop(this.#tools.stopGraceMs);
+  #stopFor(excess: string): void {
+    this.#withTree((tree) => {
+      if (this.#excessText !== '') return;
+      this.#isProtected = tree.hasProtected();
+      // Dkron's message also includes the command. It is left out here, because it may contain secrets.
+      const outcome = this.#isProtected ? 'SIGKILL returned error. Job may not have been killed' : 'Job was killed';
+      this.#excessText = `shell: Job '${this.#request.jobName}' ${excess}. ${outcome}`;
+      this.stop(this.#tools.stopGraceMs);
+    });
   }
 
   #ended(end: ProcessEnd | null, cpuMs: number | null): void {
-    const pid = this.#pid;
-    assert(pid !== null || end === null, 'a process must not end before its start');
+    assert(this.#pid !== null || end === null, 'a process must not end before its start');
     this.#end = end;
     this.#measured = measurementsOf(cpuMs, this.#stopMeasuring?.() ?? null);
     this.#cancelAll();
     // If the exit status is unknown, the pre-forked shell that had started the job has died. The job may still be
     // running, so it is killed.
-    if (end === null && this.#ending !== 'killing') this.#kill(this.#treeOf(pid));
+    if (end === null && this.#ending !== 'killing') this.#kill();
     this.#awaitOutput();
-    if (this.#ending === 'terminating') this.#awaitGone(this.#treeOf(pid));
+    if (this.#ending === 'terminating') this.#awaitGone();
     this.#finishIfOver();
   }
 
@@ -257,12 +264,12 @@ export class ShellExecution {
    */
   #checkOutput(): void {
     if (this.#outputEnded || this.#isStopping) return;
-    if (this.#ending === 'none' && this.#wait.isWorthwhile() && this.#treeOf(this.#pid).hasBackgroundProcesses()) {
-      this.#cancels.push(this.#tools.timers.after(limits.outputPollMs, () => this.#checkOutput()));
-      return;
-    }
-    // If this thread was busy, the timer fires before the event loop has read the output that is already in the pipe.
-    setImmediate(() => this.#abandonOutput());
+    this.#withTree((tree) => {
+      if (this.#ending === 'none' && this.#wait.isWorthwhile() && tree.hasBackgroundProcesses())
+        this.#cancels.push(this.#tools.timers.after(limits.outputPollMs, () => this.#checkOutput()));
+      // If this thread was busy, the timer fires before the event loop has read the output that is already in the pipe.
+      else setImmediate(() => this.#abandonOutput());
+    });
   }
 
   #abandonOutput(): void {
@@ -272,32 +279,32 @@ export class ShellExecution {
     this.#finishIfOver();
   }
 
-  #terminate(tree: ProcessTree, graceMs: number): void {
+  #terminate(graceMs: number): void {
     this.#ending = 'terminating';
-    this.#tools.killer.terminate(tree);
-    this.#killAfter(tree, graceMs);
-    if (this.#end !== undefined) this.#awaitGone(tree);
+    this.#withTree((tree) => this.#tools.killer.terminate(tree));
+    this.#killAfter(graceMs);
+    if (this.#end !== undefined) this.#awaitGone();
   }
 
   /** Kills the process tree after `graceMs`. If this is called several times, the earliest deadline applies. */
-  #killAfter(tree: ProcessTree, graceMs: number): void {
+  #killAfter(graceMs: number): void {
     const cancelOthers = this.#cancelGrace;
-    const cancel = this.#tools.timers.after(graceMs, () => this.#kill(tree));
+    const cancel = this.#tools.timers.after(graceMs, () => this.#kill());
     this.#cancelGrace = () => {
       cancelOthers();
       cancel();
     };
   }
 
-  #awaitGone(tree: ProcessTree): void {
-    this.#cancels.push(this.#tools.killer.awaitGone(tree, () => this.#treeGone()));
+  #awaitGone(): void {
+    this.#withTree((tree) => this.#cancels.push(this.#tools.killer.awaitGone(tree, () => this.#treeGone())));
   }
 
-  #kill(tree: ProcessTree): void {
+  #kill(): void {
     if (this.#isOver || this.#ending === 'killing' || this.#ending === 'gone') return;
     this.#cancelGrace();
     this.#ending = 'killing';
-    this.#tools.killer.kill(tree, () => this.#treeGone());
+    this.#withTree((tree) => this.#tools.killer.kill(tree, () => this.#treeGone()));
   }
 
   #treeGone(): void {
@@ -355,7 +362,8 @@ export class ShellExecution {
  * This value is exact, but doesn't include daemons.
  */
 function measurementsOf(cpuMs: number | null, usage: Usage | null): Measurements {
-  const usedMs = usage === null ? cpuMs : Math.max(cpuMs ?? 0, usage.cpuMs);
+  const sampledMs = usage?.cpuMs ?? null;
+  const usedMs = sampledMs === null ? cpuMs : Math.max(cpuMs ?? 0, sampledMs);
   return {
     ...(usedMs === null ? {} : { cpuMs: Math.round(usedMs) }),
     ...(usage === null || usage.memoryBytes === 0 ? {} : { memoryBytes: usage.memoryBytes }),
@@ -393,12 +401,12 @@ interface LimitedTree {
 
 /** Checks the memory usage of all executions with a limit once per second. If there are none, no timer is running. */
 export class MemoryWatch {
-  readonly #table: ProcessTable;
+  readonly #table: CachedProcessTable;
   readonly #timers: Timers;
   readonly #watched = new Set<LimitedTree>();
   #cancel: (() => void) | null = null;
 
-  constructor(table: ProcessTable, timers: Timers) {
+  constructor(table: CachedProcessTable, timers: Timers) {
     this.#table = table;
     this.#timers = timers;
   }
@@ -417,8 +425,10 @@ export class MemoryWatch {
     if (this.#cancel !== null || this.#watched.size === 0) return;
     this.#cancel = this.#timers.after(limits.memoryPollMs, () => {
       this.#cancel = null;
-      for (const limited of [...this.#watched]) this.#look(limited);
-      this.#arm();
+      this.#table.whenCurrent(() => {
+        for (const limited of [...this.#watched]) this.#look(limited);
+        this.#arm();
+      });
     });
   }
 
@@ -438,9 +448,11 @@ export class MemoryWatch {
 
 /** Ends all processes of an execution, including those that have left its process group or session. */
 export class TreeKiller {
+  readonly #table: CachedProcessTable;
   readonly #timers: Timers;
 
-  constructor(timers: Timers) {
+  constructor(table: CachedProcessTable, timers: Timers) {
+    this.#table = table;
     this.#timers = timers;
   }
 
@@ -449,7 +461,7 @@ export class TreeKiller {
    * react otherwise.
    */
   terminate(tree: ProcessTree): void {
-    tree.signal(['SIGTERM', 'SIGCONT']);
+    this.#table.whenCurrent(() => tree.signal(['SIGTERM', 'SIGCONT']));
   }
 
   /**
@@ -473,12 +485,18 @@ export class TreeKiller {
   #whenGone(look: () => number, done: () => void): () => void {
     let pauseMs: number = limits.minKillPollIntervalMs;
     let stop: () => void = () => undefined;
-    const lookAgain = (): void => {
-      const left = look();
-      stop = this.#timers.after(left === 0 ? 0 : pauseMs, left === 0 ? done : lookAgain);
-      pauseMs = Math.min(pauseMs * 2, limits.maxKillPollIntervalMs);
-    };
+    let isWanted = true;
+    const lookAgain = (): void =>
+      this.#table.whenCurrent(() => {
+        if (!isWanted) return;
+        const left = look();
+        stop = this.#timers.after(left === 0 ? 0 : pauseMs, left === 0 ? done : lookAgain);
+        pauseMs = Math.min(pauseMs * 2, limits.maxKillPollIntervalMs);
+      });
     lookAgain();
-    return () => stop();
+    return () => {
+      isWanted = false;
+      stop();
+    };
   }
 }

@@ -175,7 +175,7 @@ class ShellExecutor implements Executor {
     this.#outputs = this.#pipes === null ? null : new OutputPipes(this.#pipes);
     this.#values = new ValueFiles(options.scratchDirectory ?? null);
     this.#table = new CachedProcessTable(processTable);
-    this.#killer = new TreeKiller(timers);
+    this.#killer = new TreeKiller(this.#table, timers);
     this.#tools = {
       launcher: jobSystem.openLauncher(processTable) ?? this.#openLauncher(options, timers),
       table: this.#table,

@@ -398,27 +398,31 @@ export class JobOutput {
   }
 }
 
-const temporary = (): string => mkdtempSync(join(tmpdir(), 'carillon-values-'));
+/** Whether a shell reads this path as one word, even if the job doesn't quote it. */
+const needsNoQuotes = (path: string): boolean => !/[\s&|<>()^,;=%!*?["'`$]/.test(path);
+
+const temporary = (): string =>
+  mkdtempSync(join(jobSystem.temporaryFolders().find(needsNoQuotes) ?? tmpdir(), 'carillon-values-'));
 
 /** The file in which an execution can pass values to the jobs that follow it. Most executions don't create it. */
 class ValueFile {
   readonly path: string;
-  /**
-   * Set if the job runs as a different user. This user has no access to the node's directory, so a separate folder and
-   * the file in it were created in advance.
-   */
-  readonly #made: { readonly folder: string; readonly file: number } | null;
+  /** Set if the file is in a separate folder, instead of the node's directory. */
+  readonly #folder: string | null;
+  /** Set if the file was created in advance, for a job that runs as a different user. */
+  readonly #file: number | null;
 
-  constructor(path: string, made: { readonly folder: string; readonly file: number } | null) {
+  constructor(path: string, folder: string | null = null, file: number | null = null) {
     this.path = path;
-    this.#made = made;
+    this.#folder = folder;
+    this.#file = file;
   }
 
   /** Returns the values and deletes the file. Null if the execution didn't set any. */
   take(): ReadValues | null {
-    const read = this.#made === null ? readPath(this.path) : readOpen(this.#made.file);
-    if (read !== null || this.#made !== null)
-      whereAllowed(() => rmSync(this.#made?.folder ?? this.path, { recursive: true, force: true }));
+    const read = this.#file === null ? readPath(this.path) : readOpen(this.#file);
+    if (read !== null || this.#folder !== null)
+      whereAllowed(() => rmSync(this.#folder ?? this.path, { recursive: true, force: true }));
     return read;
   }
 }
@@ -434,21 +438,24 @@ export class ValueFiles {
 
   /**
    * Returns the file for an execution. If the job runs as a different user, the file is in a separate folder, because
-   * this user can't access the node's directory. Returns null if the file can't be created.
+   * this user can't access the node's directory. So it is if the path of that directory needs quotes: below
+   * `C:\Program Files`, `>> %CARILLON_VALUES%` would write to `C:\Program`. Returns null if the file can't be created.
    */
   for(executionId: string, account: Account | null): ValueFile | null {
-    const directory = this.#directory;
-    if (account === null) return directory === null ? null : new ValueFile(join(directory, executionId), null);
-    return whereAllowed(() => {
+    const own = this.#directory === null ? null : new ValueFile(join(this.#directory, executionId));
+    if (account === null && (own === null || needsNoQuotes(own.path))) return own;
+    const separate = whereAllowed(() => {
       const folder = temporary();
-      chmodSync(folder, 0o711);
       const path = join(folder, 'values');
+      if (account === null) return new ValueFile(path, folder);
+      chmodSync(folder, 0o711);
       // The file stays open until the values are read from it. On network file systems, even root may not be allowed to
       // open files of other users later.
       const file = openSync(path, 'wx+', 0o600);
       fchownSync(file, account.userId, account.groupId);
-      return new ValueFile(path, { folder, file });
+      return new ValueFile(path, folder, file);
     });
+    return separate ?? (account === null ? own : null);
   }
 
   close(): void {
@@ -497,7 +504,7 @@ function readOpen(file: number): ReadValues | null {
     if (size === 0) return null;
     const bytes = new Uint8Array(runLimits.valuesBytes + 1);
     const read = bytes.subarray(0, readSync(file, bytes, 0, bytes.length, 0));
-    return readValues(read.length > runLimits.valuesBytes ? read : jobSystem.toUtf8(read));
+    return readValues(read.length > runLimits.valuesBytes ? read : jobSystem.decodeValues(read));
   } catch (error) {
     return unreadable(error);
   } finally {

@@ -117,7 +117,8 @@ export class ProcessTree {
     const isKnown = (row: ProcessRow): boolean =>
       seen.get(row.pid) === row.startTicks ||
       (row.startTicks >= bornTicks && this.#table.hasEnvironmentEntry(row.pid, mark) && this.#isOurs(row.pid));
-    if (root === null || root.startTicks === 0) return isKnown;
+    if (root === null) return isKnown;
+    // If the start time is unknown, the main process had already ended. A process with its PID is then unrelated.
     const leader = rows.find((row) => row.pid === root.pid);
     const ownsNumber = leader === undefined ? groupOutlivesRoot : leader.startTicks === root.startTicks;
     if (!ownsNumber) return isKnown;

@@ -190,12 +190,16 @@ const spawnOptions = (plan: LaunchPlan, stdio: Stdio[]): SpawnOptions => ({
   ...(plan.account === null ? {} : { uid: plan.account.userId, gid: plan.account.groupId }),
 });
 
+/** The numbers on Linux of those signals that have other numbers on macOS and BSD, and that can end a process. */
+const linuxSignals: Partial<Record<NodeJS.Signals, number>> = { SIGBUS: 7, SIGUSR1: 10, SIGUSR2: 12, SIGSYS: 31 };
+
 /**
  * Converts the exit status that Node.js reports. Node.js has no names for real-time signals. So if such a signal has
  * ended the process, this can't be distinguished from an exit with code 0.
  */
 function endOf(code: number | null, signal: NodeJS.Signals | null): ProcessEnd {
-  if (signal !== null) return { type: 'signalled', signal: constants.signals[signal], coreDumped: false };
+  if (signal !== null)
+    return { type: 'signalled', signal: linuxSignals[signal] ?? constants.signals[signal], coreDumped: false };
   return { type: 'exited', code: code ?? 0 };
 }
 

@@ -1,4 +1,4 @@
-import type { ProcessRow, ProcessTable } from '../../platform/processes/process-table.ts';
+import type { CachedProcessTable, ProcessRow } from '../../platform/processes/process-table.ts';
 import type { Timers } from '../../platform/timers.ts';
 
 export const limits = {
@@ -13,8 +13,11 @@ export const limits = {
 } as const;
 
 export interface Usage {
-  /** Processor time of the running processes, including that of ended child processes for which they have waited. */
-  readonly cpuMs: number;
+  /**
+   * Processor time of the running processes, including that of ended child processes for which they have waited. Null
+   * if the system doesn't report it.
+   */
+  readonly cpuMs: number | null;
   /** The highest total memory usage of all processes that was measured. */
   readonly memoryBytes: number;
 }
@@ -27,7 +30,7 @@ interface MeasuredRun {
 }
 
 interface UsageSources {
-  readonly table: Pick<ProcessTable, 'rows'>;
+  readonly table: Pick<CachedProcessTable, 'rows' | 'whenCurrent'>;
   /** Returns the highest memory usage of a process so far. 0 if it isn't known. */
   readonly peakBytes: (pid: number) => number;
   readonly timers: Timers;
@@ -72,7 +75,8 @@ export class UsageWatch {
     if (dueMs >= this.#dueMs) return;
     this.#cancel();
     this.#dueMs = dueMs;
-    this.#cancel = this.#sources.timers.after(dueMs - nowMs, () => this.#look());
+    const { timers, table } = this.#sources;
+    this.#cancel = timers.after(dueMs - nowMs, () => table.whenCurrent(() => this.#look()));
   }
 
   #rest(): void {
@@ -81,6 +85,7 @@ export class UsageWatch {
   }
 
   #look(): void {
+    if (this.#runs.size === 0) return;
     const { table, peakBytes, nowMs } = this.#sources;
     const startedMs = nowMs();
     let intervalMs: number = limits.maxUsageIntervalMs;
@@ -101,11 +106,9 @@ function highest(before: Usage | null, rows: readonly ProcessRow[], peakBytes: (
   const sumOf = (value: (row: ProcessRow) => number): number => rows.reduce((sum, row) => sum + value(row), 0);
   const memoryOf = ({ residentBytes = 0 }: ProcessRow): number => residentBytes;
   const largest = rows.reduce((a, b) => (memoryOf(b) > memoryOf(a) ? b : a));
+  const usedMs = sumOf(({ cpuMs = 0 }) => cpuMs);
   return {
-    cpuMs: Math.max(
-      before?.cpuMs ?? 0,
-      sumOf(({ cpuMs = 0 }) => cpuMs),
-    ),
+    cpuMs: largest.cpuMs === undefined ? null : Math.max(before?.cpuMs ?? 0, usedMs),
     // The peak of the largest process is also taken into account, because the process may have used more memory between
     // two measurements.
     memoryBytes: Math.max(before?.memoryBytes ?? 0, sumOf(memoryOf), peakBytes(largest.pid)),

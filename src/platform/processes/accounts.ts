@@ -34,7 +34,7 @@ export interface DirectoryClient {
   lineOf(output: string, table: Table, name: string): string;
 }
 
-const getent: DirectoryClient = {
+export const getent: DirectoryClient = {
   program: 'getent',
   args: (table, name) => [table, '--', name],
   lineOf: (output) => output,

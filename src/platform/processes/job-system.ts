@@ -1,16 +1,21 @@
 import { existsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import type { StringMap } from '../../common/string-map.ts';
 import { windowsCommand } from '../windows/command.ts';
 import { WindowsLauncher } from '../windows/launcher.ts';
+import { withoutModulesOfPwsh } from '../windows/module-path.ts';
 import { fromConsoleCodePage, OutputDecoder } from '../windows/output-decoder.ts';
 import { WindowsProcessTable } from '../windows/process-table.ts';
 import type { JobCommand, Launcher } from './launcher.ts';
-import { LinuxProcessTable, PortableProcessTable, type ProcessTable } from './process-table.ts';
+import { LinuxProcessTable, type ProcessTable } from './process-table.ts';
+import { PsProcessTable } from './ps-process-table.ts';
 
 /** How this operating system runs the programs of jobs. */
 export interface JobSystem {
   /** The names of the agent's environment variables that jobs inherit. They are documented in docs/reference/executors.md. */
   readonly inheritedNames: RegExp;
+  /** Returns the value that jobs get for an inherited variable. */
+  inheritedValue(name: string, value: string): string;
   /** The variables that describe the user, and that jobs get even if the agent doesn't have them. */
   readonly userVariables: readonly string[];
   openProcessTable(): ProcessTable;
@@ -18,8 +23,10 @@ export interface JobSystem {
   openLauncher(table: ProcessTable): Launcher | null;
   /** Reads the command of a job. Null if this system splits commands into words as Unix does. */
   readCommand(config: StringMap, inherited: ReadonlyMap<string, string>): JobCommand | null;
-  /** Converts a text file that a job has written. */
-  toUtf8(file: Uint8Array): Uint8Array;
+  /** Folders for temporary files, the preferred one first. */
+  temporaryFolders(): readonly string[];
+  /** Converts the file with values that a job has written. */
+  decodeValues(file: Uint8Array): Uint8Array;
 }
 
 const unixNames = 'PATH HOME LANG LANGUAGE LC_[A-Z]+ TZ USER LOGNAME SHELL TMPDIR TEMP TMP USERNAME';
@@ -31,26 +38,32 @@ const anyOf = (names: string): RegExp => new RegExp(`^(?:${names.split(/\s+/).jo
 
 const unix: JobSystem = {
   inheritedNames: anyOf(unixNames),
+  inheritedValue: (_name, value) => value,
   userVariables: ['HOME', 'LOGNAME', 'USER'],
-  openProcessTable: () => (existsSync('/proc/self/stat') ? new LinuxProcessTable() : new PortableProcessTable()),
+  openProcessTable: () => (existsSync('/proc/self/stat') ? new LinuxProcessTable() : new PsProcessTable()),
   openLauncher: () => null,
   readCommand: () => null,
-  toUtf8: (file) => file,
+  temporaryFolders: () => [tmpdir(), '/tmp'],
+  decodeValues: (file) => file,
 };
 
 const windows: JobSystem = {
   inheritedNames: anyOf(`${unixNames} ${windowsNames}`),
+  inheritedValue: (name, value) => (/^PSModulePath$/i.test(name) ? withoutModulesOfPwsh(value) : value),
   userVariables: [],
   openProcessTable: () => new WindowsProcessTable(),
   openLauncher: (table) => (table instanceof WindowsProcessTable ? new WindowsLauncher(table) : null),
   readCommand(config, inherited) {
     const [, systemRoot = 'C:\\Windows'] = [...inherited].find(([name]) => /^SystemRoot$/i.test(name)) ?? [];
-    return windowsCommand(config, systemRoot);
+    return windowsCommand(config, { system: systemRoot, agent: process.cwd() });
   },
+  temporaryFolders: () => [tmpdir(), `${process.env.SystemRoot ?? 'C:\\Windows'}\\Temp`],
   // The redirections of Windows PowerShell write UTF-16, and those of cmd the code page.
-  toUtf8(file) {
+  decodeValues(file) {
     const decoder = new OutputDecoder(fromConsoleCodePage);
-    return Buffer.concat([decoder.add(file), decoder.end()]);
+    const text = Buffer.concat([decoder.add(file), decoder.end()]).toString();
+    // In cmd, `echo a=1 >> FILE` also writes the space before the redirection.
+    return Buffer.from(text.replaceAll(' \r\n', '\r\n'));
   },
 };
 

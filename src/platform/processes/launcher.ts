@@ -29,7 +29,7 @@ export interface Account {
 /** The exit status of a process. */
 export type ProcessEnd =
   | { readonly type: 'exited'; readonly code: number }
-  /** `coreDumped` is also false if it is unknown whether there is a core dump. */
+  /** `signal` is its number on Linux. `coreDumped` is also false if it is unknown whether there is a core dump. */
   | { readonly type: 'signalled'; readonly signal: number; readonly coreDumped: boolean };
 
 /**

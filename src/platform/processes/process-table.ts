@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 
 import { readBootId } from '../boot-id.ts';
@@ -26,6 +25,11 @@ export interface ProcessRow {
 
 /** Provides information about all processes on this machine. */
 export interface ProcessTable {
+  /**
+   * Only for tables that can't be read immediately. Calls `use` when the table has been read after this call. The other
+   * methods are only up to date during `use`.
+   */
+  whenCurrent?(use: () => void): void;
   /** Returns the identity of a process. If the process has ended, `startTicks` is 0. */
   identify(pid: number): ProcessIdentity;
   /** Returns all processes that are visible to this user. Blocks for about 20 µs per process. */
@@ -60,7 +64,7 @@ export function isProtected(pid: number): boolean {
 }
 
 /** Sends a signal. Returns false if the process doesn't exist or belongs to another user. */
-function sendSignal(pid: number, signal: NodeJS.Signals): boolean {
+export function sendSignal(pid: number, signal: NodeJS.Signals): boolean {
   try {
     return process.kill(pid, signal);
   } catch {
@@ -222,6 +226,16 @@ export class CachedProcessTable implements ProcessTable {
     this.#table = table;
   }
 
+  /** Calls `use` when the table is up to date. On most systems, it does so immediately. */
+  whenCurrent(use: () => void): void {
+    if (this.#table.whenCurrent === undefined) use();
+    else
+      this.#table.whenCurrent(() => {
+        this.lookAgain();
+        use();
+      });
+  }
+
   identify(pid: number): ProcessIdentity {
     const identity = this.#table.identify(pid);
     const isListed = (row: ProcessRow): boolean => row.pid === pid && row.startTicks === identity.startTicks;
@@ -276,69 +290,5 @@ export class CachedProcessTable implements ProcessTable {
   #look(): readonly ProcessRow[] {
     setImmediate(() => this.lookAgain());
     return this.#table.rows();
-  }
-}
-
-const line = /^\s*([0-9]+)\s+([0-9]+)\s+([0-9]+)\s+([0-9]+)\s+(\S+)\s+(.+?)\s*$/;
-
-/**
- * The process table for systems without /proc. It uses the POSIX command `ps`, which doesn't show environment
- * variables. So if a process of a job has left its process group, and its parents have ended, it can't be found.
- * Sessions aren't shown either, so process groups are used instead.
- */
-export class PortableProcessTable implements ProcessTable {
-  identify(pid: number): ProcessIdentity {
-    const startTicks = this.rows().find((row) => row.pid === pid)?.startTicks ?? 0;
-    return { pid, startTicks, bootId: '' };
-  }
-
-  rows(): readonly ProcessRow[] {
-    return this.#list();
-  }
-
-  hasEnvironmentEntry(_pid: number, _entry: string): boolean {
-    return false;
-  }
-
-  environment(_pid: number): ReadonlySet<string> {
-    return new Set();
-  }
-
-  residentBytes(pid: number): number {
-    return this.#list().find((row) => row.pid === pid)?.residentBytes ?? 0;
-  }
-
-  signal(pid: number, signal: NodeJS.Signals): boolean {
-    return sendSignal(pid, signal);
-  }
-
-  signalGroup(groupId: number, signal: NodeJS.Signals): boolean {
-    return sendSignal(-groupId, signal);
-  }
-
-  isProtected(pid: number): boolean {
-    return isProtected(pid);
-  }
-
-  #list(): readonly ProcessRow[] {
-    const listing = spawnSync('ps', ['-A', '-o', 'pid=,ppid=,pgid=,rss=,stat=,lstart='], {
-      encoding: 'utf8',
-      env: { PATH: process.env.PATH, LC_ALL: 'C' },
-      maxBuffer: 64 << 20,
-    });
-    return (listing.stdout ?? '').split('\n').flatMap((text) => {
-      const [, pid, parentPid, groupId, kilobytes, state = 'Z', startedAt = ''] = line.exec(text) ?? [];
-      if (pid === undefined || state.startsWith('Z')) return [];
-      const startTicks = Date.parse(startedAt) / 1_000;
-      const row = {
-        pid: Number(pid),
-        parentPid: Number(parentPid),
-        groupId: Number(groupId),
-        sessionId: Number(groupId),
-        startTicks: Number.isFinite(startTicks) ? startTicks : 0,
-        residentBytes: Number(kilobytes) * 1_024,
-      };
-      return [row];
-    });
   }
 }

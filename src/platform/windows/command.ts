@@ -11,11 +11,35 @@ const unsupported: Readonly<Record<string, string>> = {
 
 const refuse = (reason: string): JobCommand => ({ ok: false, error: `shell: ${reason}` });
 
+export interface WindowsFolders {
+  /** The folder of Windows. */
+  readonly system: string;
+  /** The working directory of the agent. */
+  readonly agent: string;
+}
+
 /**
  * Returns the command line of a job. A program on Windows gets a single line and splits it itself, so the text of the
- * user is passed on unchanged. `systemRoot` is the folder of Windows.
+ * user is passed on unchanged.
  */
-export function windowsCommand(config: StringMap, systemRoot: string): JobCommand {
+export function windowsCommand(config: StringMap, folders: WindowsFolders): JobCommand {
+  const command = commandOf(config, folders.system);
+  const directory = win32.resolve(folders.agent, config.cwd ?? '');
+  // cmd only prints a warning, and then runs the command in the folder of Windows, where it may delete the wrong files.
+  if (command.ok && nameOf(command.program) === 'cmd' && directory.startsWith('\\'))
+    return refuse(
+      `cmd can't start in ${directory}, because it needs a folder with a drive letter. Set "shell": "powershell", or set cwd to a local folder and use full paths in the command`,
+    );
+  return command;
+}
+
+const nameOf = (program: string): string =>
+  win32
+    .basename(program)
+    .toLowerCase()
+    .replace(/\.exe$/, '');
+
+function commandOf(config: StringMap, systemRoot: string): JobCommand {
   for (const [key, advice] of Object.entries(unsupported))
     if ((config[key] ?? '') !== '') return refuse(`${key} is not supported on Windows. ${advice}`);
   const command = (config.command ?? '').trim();
@@ -25,10 +49,7 @@ export function windowsCommand(config: StringMap, systemRoot: string): JobComman
   const isWanted = parseGoBool(shell === '' ? 'true' : shell);
   if (isWanted.ok && !isWanted.value) return withoutShell(command);
   const { program, rest } = splitProgram(isWanted.ok ? 'cmd' : shell);
-  const name = win32
-    .basename(program)
-    .toLowerCase()
-    .replace(/\.exe$/, '');
+  const name = nameOf(program);
   // Windows would search the job's working directory first, so its own shells are started by their paths.
   const inSystem = (path: string): string =>
     win32.basename(program) === program ? win32.join(systemRoot, 'System32', path) : program;
@@ -59,7 +80,23 @@ const inCmd = (program: string, options: string, command: string): JobCommand =>
  * PowerShell writes errors as XML. With `-NonInteractive`, a prompt fails instead of waiting forever.
  */
 const inPowerShell = (program: string, options: string, command: string): JobCommand =>
-  started(program, '-NoProfile', '-NonInteractive', options, '-Command', quoteArgument(command));
+  started(program, '-NoProfile', '-NonInteractive', options, '-Command', quoteArgument(strictScript(command)));
+
+/** Statements that PowerShell only accepts at the beginning of a script, and comments between them. */
+const usingStatements =
+  /^(?:(?:\s|#[^\n]*\n|<#(?:(?!#>)[\s\S])*#>)*using\s+(?:namespace|module|assembly)\s[^;\n]*[;\n])*/i;
+
+/**
+ * As in GitHub Actions, the script fails at the first error of a cmdlet, or with the exit code of its last program. It
+ * also prints UTF-8, because the code page lacks most characters. (The constrained language mode forbids this setting.)
+ * The script is a block, so that it may begin with `param`. Its line numbers stay the same.
+ */
+function strictScript(script: string): string {
+  const [usings = ''] = usingStatements.exec(script) ?? [];
+  const inUtf8 = 'try { [Console]::OutputEncoding = [Text.UTF8Encoding]::new() } catch { $Error.Clear() }';
+  const exit = 'if (Test-Path variable:LASTEXITCODE) { exit $LASTEXITCODE }';
+  return `${usings}$ErrorActionPreference = 'Stop'; ${inUtf8}; . {${script.slice(usings.length)}\n}; ${exit}`;
+}
 
 const started = (program: string, ...parts: readonly string[]): JobCommand => ({
   ok: true,

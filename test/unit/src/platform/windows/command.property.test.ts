@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { windowsCommand } from '../../../../../src/platform/windows/command.ts';
 
-function lineOf(config: Readonly<Record<string, string>>): string {
-  const command = windowsCommand(config, 'C:\\Windows');
+function lineOf(config: Readonly<Record<string, string>>, agent = 'C:\\Carillon'): string {
+  const command = windowsCommand(config, { system: 'C:\\Windows', agent });
   return command.ok ? [command.argumentZero, ...command.args].join(' ') : command.error;
 }
 
@@ -29,13 +29,13 @@ describe('the command line of a job on Windows', () => {
     [
       'powershell -ExecutionPolicy Bypass',
       'echo "a"',
-      '"C:\\Windows\\System32\\WindowsPowerShell\\v1.0\\powershell.exe" -NoProfile -NonInteractive -ExecutionPolicy Bypass -Command "echo \\"a\\""',
+      '"C:\\Windows\\System32\\WindowsPowerShell\\v1.0\\powershell.exe" -NoProfile -NonInteractive -ExecutionPolicy Bypass -Command "…echo \\"a\\"…"',
     ],
-    ['"C:\\P 7\\pwsh.exe"', 'ls', '"C:\\P 7\\pwsh.exe" -NoProfile -NonInteractive -Command "ls"'],
+    ['"C:\\P 7\\pwsh.exe"', 'ls', '"C:\\P 7\\pwsh.exe" -NoProfile -NonInteractive -Command "…ls…"'],
     ['bash', 'ls', '"bash" -c "ls"'],
     ['bash -lc', 'ls', '"bash" -lc "ls"'],
   ])('with the shell %j and the command %j', (shell, command, line) => {
-    expect(lineOf({ shell, command })).toBe(line);
+    expect(lineOf({ shell, command }).replace(/\$ErrorAction.*?\. \{(.*)\n.*\}/, '…$1…')).toBe(line);
   });
 
   it.each([
@@ -47,12 +47,28 @@ describe('the command line of a job on Windows', () => {
     expect(lineOf(config)).toContain(error);
   });
 
-  it('passes each script to PowerShell as one unchanged argument', () => {
+  it.each([
+    [{ cwd: '\\\\files\\exports' }, 'C:\\Carillon'],
+    [{ cwd: '//files/exports', shell: 'cmd /v:on' }, 'C:\\Carillon'],
+    [{ cwd: '\\\\?\\D:\\exports' }, 'C:\\Carillon'],
+    [{ cwd: '\\\\files\\exports', shell: 'false', command: 'CMD.exe /c del /q *.log' }, 'C:\\Carillon'],
+    [{ cwd: 'exports' }, '\\\\files\\carillon'],
+    [{}, '\\\\files\\carillon'],
+  ])('is refused if cmd would leave the folder: %j with an agent in %s', (config, agent) => {
+    expect(lineOf({ command: 'del /q *.log', ...config }, agent)).toMatch(/^shell: cmd can't start in \\\\/);
+  });
+
+  it.each([{ cwd: 'D:\\exports' }, { shell: 'pwsh' }, { shell: 'false' }])(
+    'is accepted for %j, even if the agent is in a network folder',
+    (config) => expect(lineOf({ command: 'job', ...config }, '\\\\files\\carillon')).toMatch(/^"/),
+  );
+
+  it('passes each script to PowerShell unchanged, within one argument', () => {
     const script = fc.string({ unit: fc.constantFrom(...'a \n"\'\\$%&ü') }).filter((text) => text.trim() !== '');
     fc.assert(
       fc.property(script, (command) => {
         const [, argument = ''] = lineOf({ shell: 'pwsh', command }).split(' -Command ');
-        expect(readArgument(argument)).toBe(command.trim());
+        expect(readArgument(argument)).toContain(`. {${command.trim()}\n}`);
       }),
     );
   });
