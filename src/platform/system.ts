@@ -16,6 +16,8 @@ export interface System {
   readonly logSocket: string | null;
   /** Whether /etc exists, and only administrators can create files in it. */
   readonly hasEtc: boolean;
+  /** The data directory of the service that Carillon's service file for this system starts. */
+  readonly serviceData: string;
   /** Whether programs print in a code page, and replace or drop the characters that it lacks. */
   readonly hasCodePages: boolean;
 }
@@ -30,13 +32,14 @@ const linux: System = {
   stopSignals: ['SIGTERM'],
   logSocket: '/dev/log',
   hasEtc: true,
+  serviceData: '/var/lib/carillon',
   hasCodePages: false,
 };
 
 const otherUnix: System = { ...linux, hasHelperShells: false, logSocket: null };
 
 /** On macOS, kqueue reports no event when the last writer closes a named pipe. Go doesn't poll them for this reason. */
-const macOs: System = { ...otherUnix, reportsEndOfPipes: false };
+const macOs: System = { ...otherUnix, reportsEndOfPipes: false, serviceData: '/var/db/carillon' };
 
 const windows: System = {
   hasHelperShells: false,
@@ -52,10 +55,11 @@ const windows: System = {
   logSocket: null,
   // The path would mean C:\etc, which each user may create.
   hasEtc: false,
+  serviceData: 'C:\\Program Files\\Carillon\\carillon.data',
   hasCodePages: true,
 };
 
-const systems: Partial<Record<NodeJS.Platform, System>> = { linux, darwin: macOs, win32: windows };
+export const systems: Partial<Record<NodeJS.Platform, System>> = { linux, darwin: macOs, win32: windows };
 
 export const system: System = systems[process.platform] ?? otherUnix;
 

@@ -14,7 +14,7 @@ import { configPath, mergeSettings, type Settings } from '../../config/settings.
 import { isJsonObject, type JsonObject, type KeyOf, memberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { isLoopback } from '../../platform/loopback.ts';
-import { inEtc } from '../../platform/system.ts';
+import { inEtc, system } from '../../platform/system.ts';
 import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-files.ts';
 import { OWN_TOKEN_FILE } from '../../state/access/access.ts';
 import { CliError, type CliHost, exitCodes, messageOf } from '../program/types.ts';
@@ -167,9 +167,6 @@ export function parentsIn(job: JsonObject): readonly string[] {
   return parent === '' ? [] : [parent];
 }
 
-/** Data directory of the service (docs/operate/installation.md). */
-const SERVICE_DATA = '/var/lib/carillon';
-
 /** Whether the URL refers to this machine. */
 function isHere({ hostname }: URL, host: ConfigHost): boolean {
   const name = hostname.replace(/^\[|\]$/g, '');
@@ -181,7 +178,7 @@ function isHere({ hostname }: URL, host: ConfigHost): boolean {
  * null. Null if there is none.
  */
 function fromOwnNode<Found>(host: ConfigHost, file: string, read: (text: string) => Found | null): Found | null {
-  for (const directory of [dataDirectory(host), SERVICE_DATA]) {
+  for (const directory of [dataDirectory(host), system.serviceData]) {
     try {
       const found = read(host.readFile(join(directory, file)) ?? '');
       if (found !== null) return found;
@@ -208,7 +205,7 @@ function agentSettings(host: ConfigHost): Settings | null {
 
 function dataDirectory(host: ConfigHost): string {
   const settings = agentSettings(host);
-  return settings === null ? SERVICE_DATA : resolvePath(host, settings.text('data-dir'));
+  return settings === null ? system.serviceData : resolvePath(host, settings.text('data-dir'));
 }
 
 /** Environment variable with the token for all commands. */

@@ -1,7 +1,11 @@
 import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
 import { ApiClient } from '../../../../../src/cli/client/api-client.ts';
+import { system } from '../../../../../src/platform/system.ts';
+import { cli } from '../../../../support/cli/cli.ts';
 import { fakeConfigHost } from '../../../../support/fakes/config-host.ts';
 
 /** A server that closes each connection 100 ms after its response. It has its own thread, so the test can't delay it. */
@@ -32,4 +36,17 @@ it('the client can send requests after a computation during which the server has
     await client.close();
     await server.terminate();
   }
+});
+
+it("a command sends the admin token from the data directory of this system's service", async () => {
+  const sent: unknown[] = [];
+  const server = createServer(({ headers }, response) => {
+    sent.push(headers.authorization);
+    response.setHeader('content-type', 'application/json').end('[]');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const api = `--api=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  await cli(['pools', 'list', api], { files: { [`${system.serviceData}/admin-token`]: 'secret\n' } });
+  server.close().closeAllConnections();
+  expect(sent).toContain('Bearer secret');
 });

@@ -12,7 +12,7 @@ describe('the documentation', () => {
     const named = readText(path)
       .replaceAll('\\\n', ' ')
       .split('\n')
-      .filter((line) => /\bcarillon\b/.test(line) && !/npm|docker|systemctl|npx|curl|helm|kubectl/.test(line))
+      .filter((line) => /\bcarillon\b/.test(line) && !/npm|docker|systemctl|npx|curl|helm|kubectl|\btar -/.test(line))
       .flatMap((line) => line.match(/(?<![\w-])--[a-z][a-z-]+/g) ?? []);
     expect([...new Set(named)].filter((flag) => !known.has(flag))).toEqual([]);
   });
