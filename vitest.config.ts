@@ -77,7 +77,8 @@ const compiledModules: Plugin = {
   enforce: 'pre',
   resolveId(source, importer) {
     if (importer === undefined || !source.startsWith('.')) return null;
-    const file = path.relative(import.meta.dirname, path.resolve(path.dirname(importer), source));
+    const target = path.resolve(path.dirname(importer), source);
+    const file = path.relative(import.meta.dirname, target).replaceAll(path.sep, '/');
     // The web interface is compiled into a few large files.
     if (!/^(?:src(?!\/web\/)|actors|bench)\/.*\.ts$/.test(file)) return null;
     return path.join(import.meta.dirname, 'dist', file.replace(/ts$/, 'js'));
@@ -95,7 +96,7 @@ export default defineConfig({
     }),
     // All projects, and later runs, share the transformed modules.
     experimental: { fsModuleCache: true, fsModuleCachePath: moduleCacheFolder(import.meta.dirname) },
-    setupFiles: ['test/support/processor-time.ts', 'test/support/seed-properties.ts'],
+    setupFiles: ['test/support/processor-time.ts', 'test/support/seed-properties.ts', 'test/runner/mark-processes.mjs'],
     testTimeout: 30_000,
     hookTimeout: 60_000,
     expect: { poll: { timeout: 20_000 } },

@@ -1,7 +1,10 @@
 // The results of a test run are rows: one for each test file, check or mutant.
 import { withRealProcesses } from './test-files.mjs';
 
-/** `error` is the first error of the row. `firstError` is that of the first attempt, if the file was run again. */
+/**
+ * `error` is the first error of the row. `firstError` is that of the first attempt, if the file was run again. `needed`
+ * has an item for each test that was skipped because the machine lacks something.
+ */
 export const row = (name, fields) => ({
   name,
   passed: 0,
@@ -9,7 +12,7 @@ export const row = (name, fields) => ({
   skipped: 0,
   error: '',
   firstError: '',
-  missingPrograms: [],
+  needed: [],
   durationMs: 0,
   processorMs: 0,
   ...fields,
@@ -65,8 +68,9 @@ export function slowestLines(files) {
 export function summaryLines(rows, seed) {
   const lines = [];
   const indented = (error) => error.split('\n', 5).map((line) => `    ${line}`);
-  const missing = [...new Set(rows.flatMap(({ missingPrograms }) => missingPrograms))].sort();
-  if (missing.length > 0) lines.push(`skipped tests need these missing programs: ${missing.join(', ')}`);
+  const needed = rows.flatMap((each) => each.needed);
+  const counts = [...new Set(needed)].sort().map((what) => `${what} (${needed.filter((one) => one === what).length})`);
+  if (counts.length > 0) lines.push(`skipped tests need what this machine lacks: ${counts.join(', ')}`);
   for (const { name, firstError } of rows)
     if (firstError !== '') lines.push(`run again: ${name}. Its first error was:`, ...indented(firstError));
   for (const { name, failed, error } of rows) if (failed > 0) lines.push(`failed: ${name}`, ...indented(error));

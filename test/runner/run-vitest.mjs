@@ -1,5 +1,6 @@
-import { relative } from 'node:path';
+import { relative, sep } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { chooseMark, endLeftProcesses } from './left-processes.mjs';
 import { afterRetry, failure, filesToRetry, row } from './results.mjs';
 import { root } from './test-files.mjs';
 
@@ -19,9 +20,16 @@ export async function runTests(paths, projects) {
 async function runVitest(paths, project) {
   // `ensure` may have installed Vitest only after this process started.
   const { startVitest } = await import('vitest/node');
+  const mark = chooseMark();
   const vitest = await startVitest('test', paths, { root, run: true, watch: false, project });
   const files = vitest.state.getTestModules().map(rowOf);
   await vitest.close();
+  for (const [name, processes] of await endLeftProcesses(mark)) {
+    const error = `left processes behind:\n${processes.join('\n')}`;
+    const file = files.find((each) => each.name === name);
+    if (file === undefined) files.push(failure(name, error));
+    else Object.assign(file, { failed: file.failed + 1, error: file.error || error });
+  }
   const unhandled = vitest.state.getUnhandledErrors().map((error) => {
     const file = error?.VITEST_TEST_PATH;
     return failure(
@@ -46,12 +54,12 @@ function rowOf(module) {
   ];
   const [before, after] = module.meta().processorMs ?? [0, 0];
   const { duration, collectDuration, setupDuration, prepareDuration } = module.diagnostic();
-  return row(relative(root, module.moduleId), {
+  return row(relative(root, module.moduleId).replaceAll(sep, '/'), {
     passed: inState('passed').length,
     failed: Math.max(failed.length, isBroken ? 1 : 0),
     skipped: inState('skipped').length,
     error: errors[0] ?? (isBroken ? 'the file did not run to its end' : ''),
-    missingPrograms: tests.flatMap((test) => test.meta().missingPrograms ?? []),
+    needed: inState('skipped').flatMap((test) => test.meta().needed?.join(' and ') ?? []),
     durationMs: duration + collectDuration + setupDuration + prepareDuration,
     // A process that runs only one file has also started for it.
     processorMs: module.project.config.isolate ? after : after - before,

@@ -4,6 +4,8 @@ import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { system } from '../../../src/platform/system.ts';
+import { endProcesses, listProcesses } from '../../runner/processes.mjs';
 import { type HttpAnswer, type HttpRequest, type SendOptions, send } from '../api/http-client.ts';
 import { waitUntil } from '../wait-until.ts';
 import { freePorts } from './free-ports.ts';
@@ -68,8 +70,8 @@ export interface Ports {
 }
 
 /**
- * A real node in a separate process, with its own data directory. It only kills the process that it has started, by its
- * PID.
+ * A real node in a separate process, with its own data directory. It only kills the process that it has started and
+ * the jobs of this process, by their PIDs.
  */
 export class NodeProcess {
   readonly name: string;
@@ -291,10 +293,32 @@ export class NodeProcess {
     await this.boot();
   }
 
-  /** Kills the process if it is running, and deletes its data. */
+  /** Kills the process if it is running, and its jobs, and deletes its data. */
   async dispose(): Promise<void> {
+    // A suspended node starts no further jobs, and is still the parent of the others.
+    if (system.hasProcessGroups) this.#child?.kill('SIGSTOP');
+    const started = this.#startedProcesses();
     if (this.#child !== undefined) await this.kill();
+    // A job may have forked in the meantime.
+    const killed = new Set<number>();
+    for (let left = started; left.length > 0; left = this.#startedProcesses().filter((pid) => !killed.has(pid))) {
+      endProcesses(left);
+      for (const pid of left) killed.add(pid);
+    }
     await rm(this.dataDir, { recursive: true, force: true });
+  }
+
+  /**
+   * Returns the descendants of the process and their process groups, and the jobs of earlier processes, whose
+   * environment contains the folder of this node.
+   */
+  #startedProcesses(): number[] {
+    const all = listProcesses().filter(({ pid }) => pid !== process.pid);
+    const found = new Set(this.#child?.pid === undefined ? [] : [this.#child.pid]);
+    for (const { pid, words } of all) if (words.includes(this.dataDir)) found.add(pid);
+    for (const member of found)
+      for (const { pid, parentPid, groupId } of all) if (parentPid === member || groupId === member) found.add(pid);
+    return [...found].filter((pid) => pid !== this.#child?.pid);
   }
 
   #flags(): string[] {
